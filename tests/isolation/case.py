@@ -30,6 +30,18 @@ CHANGES_PLANS = re.compile(r"DROP PRIMARY KEY|PARTITION BY")  # Matches the tabl
 ENDING = re.compile(r"(COMMIT|ROLLBACK$|XA COMMIT|XA ROLLBACK)")
 
 
+def tables_reached(case, step):
+    """Returns the tables that the step names, and those to which a foreign key or a trigger may lead from them."""
+    def names_in(sql):
+        return {name.replace("renamed", "log") for name in re.findall(r"\b(t|c|log|renamed|copied|trigger\d)\b", sql)}
+
+    tables = names_in(step.sql)
+    links = [names_in(sql) for sql in (*case.schema, *(other.sql for other in case.steps)) if re.search("FOREIGN KEY|TRIGGER", sql)]
+    for link in () if step.statement.startswith("SELECT") else links * 2:
+        tables |= link if link & tables else set()
+    return tables
+
+
 def rows_text(rows, is_ordered):
     """Returns the rows as one string for a trace. AUTO_INCREMENT values become '*', because the two servers may skip
     different values."""

@@ -38,7 +38,7 @@ def judge(reference, tessera_server, case, mysql, tessera):
         return dataclasses.replace(verdict, fault="a statement never ends")
     if (tessera.events, tessera.final_rows) == (mysql.events, mysql.final_rows) and not tessera.replaced_outcomes:
         return verdict
-    history = History(case, tessera)
+    history = History(case, tessera, mysql)
     if history.anomaly:
         return dataclasses.replace(verdict, fault="the isolation level is violated", detail=history.anomaly)
     if not case.has_known_plans:

@@ -328,4 +328,6 @@ def generate(seed, has_large_tables, ddl_share=DDL_SHARE):
     if any("DROP PRIMARY KEY" in sql for sql in schema.variants):
         steps = tuple(Step(step.connection, re.sub(r"(?<= c) FORCE INDEX \(PRIMARY\)| /\*\+ INDEX\(c `PRIMARY`\) \*/", "", step.sql)) for step in steps)
     settings = tuple(Step(name, sql) for name in scripts for sql in variants.draw_settings(rng, only_neutral=False))
-    return Case(str(seed), level, schema.statements, tuple(rows), steps, schema.variants, settings)
+    becomes_parent = any("REFERENCES t " in step.sql for step in steps)  # A table with a time to live cannot be referenced.
+    fitting = tuple(sql for sql in schema.variants if not (becomes_parent and re.match(r"ALTER TABLE t .*TTL=", sql)))
+    return Case(str(seed), level, schema.statements, tuple(rows), steps, fitting, settings)

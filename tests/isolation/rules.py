@@ -16,7 +16,7 @@ import itertools
 import re
 from typing import Callable
 
-from case import CONSTRAINT_ERRORS, DEADLOCK, FILLER_IDS, INTERRUPT, Case, Step, Trace, Wait
+from case import CONSTRAINT_ERRORS, DEADLOCK, FILLER_IDS, INTERRUPT, Case, Step, Trace, Wait, tables_reached
 from model.history import History
 from servers import has_cycle
 
@@ -116,18 +116,6 @@ class Divergence:
         if DEADLOCK in self.expected.values() and DEADLOCK not in self.actual.values():
             return "deadlock only on MySQL"
         return "other outcome" if self.wrong else "blocks only on MySQL" if self.early else "blocks only on Tessera"
-
-
-def tables_reached(case, step):
-    """Returns the tables that the step names, and those to which a foreign key or a trigger may lead from them."""
-    def names_in(sql):
-        return {name.replace("renamed", "log") for name in re.findall(r"\b(t|c|log|renamed|copied|trigger\d)\b", sql)}
-
-    tables = names_in(step.sql)
-    links = [names_in(sql) for sql in (*case.schema, *(other.sql for other in case.steps)) if re.search("FOREIGN KEY|TRIGGER", sql)]
-    for link in () if step.statement.startswith("SELECT") else links * 2:
-        tables |= link if link & tables else set()
-    return tables
 
 
 # ---- the key range of a statement ----
@@ -521,13 +509,16 @@ def failed_partition_scan(divergence, number):
 
 
 def expiring_conflict(divergence, number):
-    """In a table with a time to live, a duplicate or a RESTRICT child counts only while it is alive, so Tessera locks its row.
-    The step must have met such a conflict, or need a row of a transaction that has. As proof, Tessera must behave like MySQL
-    without the time to live."""
+    """In a table with a time to live, a duplicate counts only while it is alive. So INSERT IGNORE locks its row under SERIALIZABLE,
+    and any insert waits for a prepared branch that has written the row. The step must have met such a duplicate, or need a row
+    of a transaction that has. As proof, Tessera must behave like MySQL without the time to live."""
     case, at = divergence.case, divergence.at
     lasting = dataclasses.replace(case, variants=tuple(sql for sql in case.variants if "TTL=" not in sql))
-    conflicts = [other for event in divergence.mysql.events[:at + 1] for other, outcome in event.outcomes.items()
-                 if outcome in ("error 1062", "error 1451") or "INSERT IGNORE" in case.steps[other].statement]
+    conflicts = [event.step for event in divergence.mysql.events[:at + 1]
+                 if case.level == "SERIALIZABLE" and "INSERT IGNORE" in case.steps[event.step].statement]
+    if (divergence.expected.get(number) == "error 1062" or "INSERT IGNORE" in case.steps[number].statement) and any(
+            is_prepared(divergence, name) and divergence.rows_wanted[number] & divergence.history.rows_locked(at, name) for name in "ABCD"):
+        conflicts.append(number)
     return lasting != case and number in divergence.late and any(
         other == number or divergence.rows_wanted[number] & divergence.history.rows_held(at, case.steps[other].connection)
         for other in conflicts) and divergence.play_on_tessera(lasting).events[:at + 1] == divergence.mysql.events[:at + 1]

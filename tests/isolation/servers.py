@@ -66,7 +66,8 @@ class Server:
             try:
                 self.monitors[0].query(sql)
             except SqlError as error:
-                if error.number not in variants.REFUSALS:
+                # MySQL refuses to partition a table with such a key, under the general ER_NOT_SUPPORTED_YET (1235).
+                if error.number not in variants.REFUSALS and "generated invisible primary key" not in str(error):
                     raise
 
     def prepare(self, case):

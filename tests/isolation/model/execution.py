@@ -117,9 +117,10 @@ class Execution:
                 versions += [row] * (row not in versions)
         return self.choose(("dirty", group_of(key)), versions)
 
-    def has_passed(self, key, is_as_now, held=None):
+    def has_passed(self, key, is_as_now, held=None, earlier=()):
         """Returns whether the statement has missed the row, because it came by when is_as_now(version) was false. From that
-        moment on, it must have had the locks `held` on the earlier rows of its scan."""
+        moment on, it must have had the locks `held` on the earlier rows of its scan. `earlier` has the keys that may precede the row
+        with the same indexed value."""
         if self.context.locks_ranges or key in self.writes or key in self.locks:
             return False
         moments = self.context.moments[-2::-1]
@@ -130,9 +131,22 @@ class Execution:
                 return False
             # Only the semi-consistent read of an UPDATE passes a row whose uncommitted version would qualify.
             must_wait = self.current.verb != "UPDATE" and any(other.writes.get(key) and is_as_now(other.writes[key]) for other in others)
+            must_wait |= any(self.was_stopped_by(other, moments[at:], is_as_now) for other in earlier)
             if at in misses and not must_wait:
                 return self.choose(("passed", group_of(key)), (False, True))
         return False
+
+    def was_stopped_by(self, key, moments, qualifies):
+        """Returns whether the row has qualified at all these moments, and one other transaction has held it exclusively."""
+        holders = moments[0].transactions.keys() - {self.context.connection}
+        return any(all(moment.transactions[name].locks.get(key) == EXCLUSIVE and key in moment.rows and qualifies(moment.rows[key])
+                       for moment in moments) for name in holders)
+
+    def meets_uncommitted(self, query, key, row):
+        """Returns whether a locking scan must wait for this version, which another transaction wrote before the scan began."""
+        may_pass = query.policy or self.current.verb == "UPDATE" and not self.context.locks_ranges
+        return not may_pass and query is self.statement.queries[0] and any(
+            other.writes.get(key) is row for other in self.context.moments[0].transactions.values())
 
     def examine(self, key, mode):
         self.examined[key] = max(mode, self.examined.get(key, 0))
@@ -200,9 +214,13 @@ class Execution:
                 self.examine(key, mode)
             if query.policy == "NOWAIT" and conflicts(self.context.possible_locks, key, mode):
                 self.possible_errors.add(LOCK_NOWAIT)
+            if not is_visible and self.meets_uncommitted(query, key, row):
+                self.must_wait = True
             if not is_visible or not passes(row, source.conditions[1:]) or query.policy == "SKIP" and self.skips(key, mode):
                 continue
-            if mode and self.has_passed(key, lambda old: old[column] == row[column] and passes(old, source.conditions), held):
+            equals = self.context.postings.get((source.table, column, row[column]), ()) if mode and not query.policy else ()
+            earlier = [other for other in equals if (other > key if query.is_descending else other < key)]
+            if mode and self.has_passed(key, lambda old: old[column] == row[column] and passes(old, source.conditions), held, earlier):
                 continue
             if len(query.sources) == 1:  # A join may still reject and unlock the row.
                 held[key] = mode

@@ -17,8 +17,8 @@ import math
 import re
 from typing import NamedTuple
 
-from case import DEADLOCK, FILLER_IDS, GENERATED_ID_FIRST, rows_text
-from model.execution import Context, Execution, Moment, executions, strongest
+from case import DEADLOCK, FILLER_IDS, GENERATED_ID_FIRST, rows_text, tables_reached
+from model.execution import SHARED, Context, Execution, Moment, conflicts, executions, strongest
 from model.schema import Change, Schema
 from model.syntax import NotModelled, parse
 
@@ -53,6 +53,29 @@ def is_dml(step):
     return not step.is_control and not step.is_ddl and "SAVEPOINT" not in step.statement
 
 
+def adds_keys(step):
+    return bool(re.match(r"INSERT|REPLACE|UPDATE .* SET (?!(\w\.)?v )", step.statement))
+
+
+def has_first_writer(moments, moment, table):
+    """Returns whether a transaction that had written to the table at the first moment has kept such writes until `moment`.
+    ALTER TABLE reads no row before these transactions have ended."""
+    until = next(at for at, other in enumerate(moments) if other is moment)
+    return any(all(any(key[0] == table for key in earlier.transactions[name].writes) for earlier in moments[:until + 1])
+               for name in moment.transactions)
+
+
+def overtakes_writer(state, change):
+    """Returns whether the DDL changes the columns of a table in which an open transaction has written."""
+    written = {table for transaction in state.transactions.values() for table, _ in transaction.writes}
+    return any(name not in change.schema.tables or change.schema.tables[name].columns != table.columns
+               for name, table in state.moments[-1].schema.tables.items() if name in written)
+
+
+def versions_at(moment, tables):
+    return {name: table.version for name, table in moment.schema.tables.items() if name in tables}
+
+
 @functools.lru_cache(maxsize=1)
 def first_state(case):
     """Returns the state before the first step, the postings of its rows (see Context), and an empty cache of transitions.
@@ -80,9 +103,13 @@ def cached(transition):
 
 
 class History:
-    """The replay of one trace. `anomaly` is the reason why the isolation level does not allow the trace, or None if it does."""
+    """The replay of one trace. `anomaly` is the reason why the isolation level does not allow the trace, or None if it does.
 
-    def __init__(self, case, trace):
+    `mysql` is MySQL's trace of the case. A deadlock needs a possible cycle of waits, unless both traces are equal up to it."""
+
+    def __init__(self, case, trace, mysql=None):
+        common = itertools.takewhile(lambda pair: pair[0] == pair[1], zip(trace.events, mysql.events if mysql else ()))
+        self.mysql_victims = {number for event, _ in common for number, outcome in event.outcomes.items() if outcome == DEADLOCK}
         self.case, self.trace, self.outcomes = case, trace, trace.outcomes | trace.replaced_outcomes
         self.first_ids = {event.step: GENERATED_ID_FIRST + IDS_PER_STATEMENT * (at + 1) for at, event in enumerate(trace.events)}
         self.postings = self.transitions = None
@@ -111,6 +138,9 @@ class History:
         """Returns the step's context, with the locks and writes that the other unfinished steps may have by now."""
         context, blocked = self.context(state, number), list(self.previews(state, without(state.running, number)))
         context.possible_locks = strongest(context.possible_locks, *(execution.examined for execution in blocked))
+        for key, mode in state.transactions[context.connection].locks.items():  # A waiter takes nothing from the holder of a lock.
+            if context.possible_locks.pop(key, None) and mode == SHARED:
+                context.possible_locks[key] = SHARED
         context.foreign_writes = {key: row for execution in blocked for key, row in execution.writes.items() if row} | context.foreign_writes
         return context
 
@@ -118,7 +148,7 @@ class History:
     def rows_examined(self, state, number):
         step = self.case.steps[number]
         runs = executions(self.context_among_blocked(state, number), parse(step.statement)) if is_dml(step) else ()
-        return {key for execution in runs for key in execution.examined}
+        return strongest(*(execution.examined for execution in runs))
 
     def advanced(self, state, name, transaction, database=None):
         """Returns the state at the next moment. `database` is the new schema with the new committed rows."""
@@ -168,11 +198,13 @@ class History:
         for moment in {(id(moment.schema), id(moment.rows)): moment for moment in context.moments}.values():
             change = Change(moment.schema, moment.rows, f"CREATE TABLE {copy[1]} (id INT, v INT)" if copy else sql)
             yield from ((f"error {error}", Transaction(), None) for error in change.errors)
+            if not copy and has_first_writer(context.moments, moment, sql.split()[2]):
+                change.row_counts = set() if change.rewrites_rows else {0}
             if not change.errors and not copy and moment is not context.moments[-1]:  # Writers may have run after the rows were counted.
                 counts = change.row_counts
                 change = Change(*context.moments[-1][:2], sql)
                 change.row_counts = counts
-            if not change.errors and not copy:
+            if not change.errors and not copy and not overtakes_writer(state, change):
                 yield from ((f"ok {count}", Transaction(), (change.schema, change.rows)) for count in change.row_counts)
         if copy and not change.errors:
             context.moments = (*context.moments[:-1], context.moments[-1]._replace(schema=change.schema))
@@ -185,7 +217,9 @@ class History:
         statement = parse(step.statement)
         context = (self.context_among_blocked if statement.queries[0].policy else self.context)(state, number)
         takes_snapshot = step.is_plain_read and self.case.level == "REPEATABLE READ" and not own.snapshot
-        for snapshot in context.moments if takes_snapshot else [own.snapshot]:
+        # A read that has waited for DDL takes its snapshot afterwards.
+        moments = (moment for moment in context.moments if versions_at(moment, statement.tables) == versions_at(state.moments[-1], statement.tables))
+        for snapshot in moments if takes_snapshot else [own.snapshot]:
             for execution in executions(dataclasses.replace(context, snapshot=snapshot), statement):
                 yield from (self.after(execution, outcome, own) for outcome in execution.outcomes)
 
@@ -199,25 +233,46 @@ class History:
             return outcome, Transaction(), (execution.schema, applied(execution.committed, own.writes))
         return outcome, own, None
 
-    def may_wait_for(self, state, number, other):
-        """Returns whether an unfinished step may wait for the transaction of another. It may need the same table or row, or
-        put a key into a locked range."""
-        step, other_step = self.case.steps[number], self.case.steps[other]
-        if not all(one.is_ddl or is_dml(one) for one in (step, other_step)):
-            return False
-        if step.is_ddl or other_step.is_ddl or re.match(r"INSERT|REPLACE|UPDATE \w+ SET (?!v )", step.statement):
-            return True
-        contended = state.transactions[other_step.connection].examined.keys() | self.rows_examined(state, other)
-        return not parse(step.statement).queries[0].policy and bool(contended & self.rows_examined(state, number))
+    def tables_locked(self, state, number):
+        """Returns the tables in which the transaction of an unfinished step may have locked a range or a key without a row."""
+        name = self.case.steps[number].connection
+        steps = self.case.steps[number if self.case.is_autocommit(name) else 0:number + 1]
+        return {table for step in steps if step.connection == name and (not step.is_plain_read or self.case.level == "SERIALIZABLE")
+                and (self.case.locks_ranges or adds_keys(step)) for table in tables_reached(self.case, step)}
 
+    def awaited_locks(self, state, number, other):
+        """Returns the locks for which an unfinished step may wait, and which the transaction of another may hold or wait for.
+        A row's lock is named by its key, and the lock of a range or a vacant key by its table."""
+        step, other_step = self.case.steps[number], self.case.steps[other]
+        if not all(is_dml(one) or " AS SELECT " in one.sql for one in (step, other_step)):
+            return set()  # A table lock that closes a cycle backs off, so it needs no victim.
+        tables = tables_reached(self.case, step) & self.tables_locked(state, other)
+        if step.is_ddl or other_step.is_ddl:
+            return tables
+        if parse(step.statement).queries[0].policy:
+            return set()
+        contended = strongest(state.transactions[other_step.connection].examined, self.rows_examined(state, other))
+        own = state.transactions[step.connection].locks
+        rows = {key for key, mode in self.rows_examined(state, number).items() if conflicts(contended, key, mode) and own.get(key, 0) < mode}
+        schema, target = state.moments[-1].schema, parse(step.statement).table
+        has_actions = schema.foreign_keys_to(target) or any(when.endswith(f" ON {target}") for when, _ in schema.triggers.values())
+        return rows | tables if adds_keys(step) or has_actions else rows
+
+    def may_be_cycle(self, state, numbers):
+        """Returns whether each of these steps may wait for the next. Waiters for a single row form a queue, unless one of them
+        upgrades a shared lock, which it has from an earlier statement or from a subquery."""
+        edges = [self.awaited_locks(state, *pair) for pair in itertools.pairwise((*numbers, numbers[0]))]
+        if not all(edges):
+            return False
+        lock, *others = set.union(*edges)
+        steps = (self.case.steps[number] for number in numbers)
+        return bool(others) or isinstance(lock, str) or any(
+            lock in state.transactions[step.connection].examined or "(SELECT" in step.statement for step in steps)
+
+    @cached
     def may_be_victim(self, state, number):
-        """Returns whether the step may be in a cycle of waits. DDL that locks no rows is the victim only of other DDL."""
-        step = self.case.steps[number]
-        if step.is_ddl and "SELECT" not in step.sql:
-            return sum(self.case.steps[other].is_ddl for other in state.running) > 1
-        edges = {pair for pair in itertools.permutations(state.running, 2) if self.may_wait_for(state, *pair)}
         paths = (path for length in range(1, len(state.running)) for path in itertools.permutations(without(state.running, number), length))
-        return any(set(itertools.pairwise((number, *path, number))) <= edges for path in paths)
+        return any(self.may_be_cycle(state, (number, *path)) for path in paths)
 
     @cached
     def ends(self, state, number):
@@ -230,15 +285,15 @@ class History:
         return ends
 
     @cached
-    def states_after(self, state, number, outcome):
-        is_victim = outcome == DEADLOCK and self.may_be_victim(state, number)
+    def states_after(self, state, number, outcome, is_victim):
         return [self.advanced(state._replace(running=without(state.running, number)), self.case.steps[number].connection, *effects)
                 for effects in ([[Transaction()]] if is_victim else self.ends(state, number).get(outcome, ()))]
 
     def finish(self, state, number):
         """Returns the states in which the step can have left the model, given its outcome."""
         step, outcome = self.case.steps[number], self.outcomes[number]
-        if not (states := self.states_after(state, number, outcome)):
+        is_victim = outcome == DEADLOCK and (number in self.mysql_victims or self.may_be_victim(state, number))
+        if not (states := self.states_after(state, number, outcome, is_victim)):
             allowed = " or ".join(sorted(self.ends(state, number))[:4])
             obstacle = "its transaction has met a phantom" if step.is_control else "it needs a row that another transaction has locked"
             self.fail(state, f"{step.connection}: {step.sql} gave {outcome}, but {'the model allows ' + allowed if allowed else obstacle}")
@@ -280,7 +335,7 @@ class History:
         """Returns the rows that each statement which runs in the event may lock, before or after the event's commits."""
         state = self.states[at]
         later = state._replace(moments=(*state.moments, self.states.get(at + 1, state).moments[-1]))
-        return {number: self.rows_examined(state, number) | self.rows_examined(later, number) for number in state.running}
+        return {number: {*self.rows_examined(state, number), *self.rows_examined(later, number)} for number in state.running}
 
     def needs_write_of(self, at, number, connection):
         """Returns whether the step would lock a row that the connection has written, if that connection committed first."""

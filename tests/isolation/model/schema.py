@@ -46,12 +46,18 @@ class Table:
         self.foreign_keys = {}  # Maps each name to its clauses. Every foreign key leads from t_id to t.id.
         first_partition = re.search(r"LESS THAN \((\d+)\)", options)
         self.first_partition_end = first_partition and int(first_partition[1])
+        self.is_hashed = False
         self.has_invisible_columns = False  # A table variant has added columns whose values the model does not know.
         self.version = 0  # The number of times that DDL may have rebuilt the table or an index, which old snapshots cannot read.
 
     @property
     def unique_columns(self):
         return [self.primary, *(columns for is_unique, columns in self.indexes.values() if is_unique and columns in self.columns)]
+
+    @property
+    def layout(self):
+        """The properties that no server changes without rewriting every row: the partitioning, and the type of the column v."""
+        return self.is_hashed, self.first_partition_end, self.columns.get("v", "").partition(" ")[0]
 
     def default(self, name):
         default = re.search(r"DEFAULT (\d+)", self.columns[name])
@@ -89,6 +95,7 @@ class Change:
     def __init__(self, schema, rows, sql):
         self.schema, self.rows, self.errors = copy.deepcopy(schema), dict(rows), set()
         self.name = self.table = None
+        self.rewrites_rows = False
         self.row_counts = {0}  # The numbers of affected rows that the statement may report.
         self.dispatch(self.STATEMENTS, sql)
 
@@ -129,14 +136,19 @@ class Change:
         if not self.open(name):
             return
         self.table.version += bool(re.search(r"MODIFY|STORED|COPY|PARTITION|ADD (UNIQUE )?INDEX", actions)) or self.table.has_invisible_columns
+        layout = self.table.layout
         for action in split(actions):
             self.dispatch(self.ACTIONS, action)
         self.require(not self.table.first_partition_end or len(self.table.unique_columns) == 1, KEY_LACKS_PARTITION)
         if not self.errors:
             self.validate(self.own_rows().values())
+        self.rewrites_rows = self.table.layout != layout
+        if self.rewrites_rows:
+            self.row_counts.clear()
+        if not all(re.match(r"RENAME|ALTER|DROP (CHECK|FOREIGN)", action) for action in split(actions)):
+            self.row_counts.add(len(self.own_rows()))  # The rule ddl-row-count.
 
     def validate(self, rows):
-        self.row_counts.add(len(rows))  # The rule ddl-row-count.
         for row in rows:
             self.errors.update(self.table.violations(row))
             self.require(not self.table.foreign_keys or row["t_id"] is None or ("t", row["t_id"]) in self.rows, NO_PARENT)
@@ -223,6 +235,9 @@ class Change:
         if self.require(self.table.first_partition_end, NOT_PARTITIONED):
             self.delete_rows(self.table.first_partition_end)
 
+    def partition_by_hash(self):
+        self.table.is_hashed = True
+
     def remove_partitioning(self):
         self.require(self.table.first_partition_end, NOT_PARTITIONED)
         self.table.first_partition_end = None
@@ -248,5 +263,6 @@ class Change:
         r"RENAME TO (\w+)": rename_table,
         r"TRUNCATE PARTITION p0": truncate_partition,
         r"REMOVE PARTITIONING": remove_partitioning,
-        r"ALGORITHM = COPY|PARTITION BY HASH .*": lambda self: None,
+        r"PARTITION BY HASH .*": partition_by_hash,
+        r"ALGORITHM = COPY": lambda self: None,
     }

@@ -97,6 +97,28 @@ def test_the_model_finds_a_phantom():
     assert not compare.History(*history_of("READ COMMITTED", script, "(10,1)(15,1)")).anomaly
 
 
+HOLDS = ["A: BEGIN", "A: UPDATE t SET v = 2 WHERE id = 10"]
+LOCKS = "SELECT v FROM t WHERE id = 10 FOR UPDATE"
+
+
+@pytest.mark.parametrize("steps, events, right, wrong", [
+    ([f"B: {LOCKS}", f"C: {LOCKS}"], "2;3;4|4=ok 0|2=(2)|3={}", "(2)", "error 1213"),
+    (["B: ALTER TABLE t ADD INDEX v (v)", f"C: {LOCKS}"], "2;3;4|4=ok 0|2=ok 0|3={}", "(2)", "error 1213"),
+    ([f"B: {LOCKS}", f"A: {LOCKS} SKIP LOCKED"], "2;3|3={};4|4=ok 0|2=(2)", "(2)", "no rows"),
+    (["B: SELECT id FROM t WHERE v = 2 FOR UPDATE"], "2;3|3=ok 0|2={}", "(10)", "no rows"),
+], ids=["a queue is no cycle", "DDL needs no victim", "an own row is not skipped", "an uncommitted row is awaited"])
+def test_the_model_checks_results_among_waits(steps, events, right, wrong):
+    def anomaly_with(outcome):
+        sent = (f"sent {event}" for event in f"0|0=ok 0;1|1=ok 1;{events.format(outcome)}".split(";"))
+        (parsed,) = case_format.parse("\n".join([
+            "case waiting", "level READ COMMITTED", "schema CREATE TABLE t (id INT PRIMARY KEY, v INT)", "rows INSERT INTO t VALUES (10, 1)",
+            *HOLDS, *steps, "A: COMMIT", *sent, "final t (10,2)"]))
+        return compare.History(*parsed).anomaly
+
+    assert not anomaly_with(right)
+    assert anomaly_with(wrong)
+
+
 def test_a_wait_excuses_no_unrelated_step():
     text = EXCUSED.replace("A: COMMIT", "A: COMMIT\nC: SELECT v FROM t WHERE id = 20 FOR UPDATE")
     (case, recorded), = case_format.parse(text.replace("sent 3", "sent 4|4=(1)\nsent 3"))
@@ -114,7 +136,7 @@ def test_no_corrupted_trace_passes(path, monkeypatch):
 
 
 def assert_corruptions_are_faults(case, recorded, trace):
-    assert not (anomaly := compare.History(case, trace).anomaly), f"the model rejects the right trace: {anomaly}"
+    assert not (anomaly := compare.History(case, trace, recorded).anomaly), f"the model rejects the right trace: {anomaly}"
     for wrong in corrupt.corruptions(case, trace):
         if (wrong.events, wrong.final_rows) != (recorded.events, recorded.final_rows):
             verdict = compare.judge(None, None, case, recorded, wrong)
