@@ -15,7 +15,7 @@ DENIALS = (DATABASE_DENIED, ACCOUNT_DENIED, TABLE_DENIED, COLUMN_DENIED, NEEDS_P
 NO_SUCH_DATABASE, CANNOT_REOPEN, NOT_UPDATABLE, NO_SUCH_ROUTINE, NO_EXPLAIN, VIEW_INVALID = 1049, 1137, 1288, 1305, 1345, 1356
 NAMED_TWICE, NO_SUCH_GRANT, WRONG_OBJECT, TEMPORARY_IN_VIEW, ACCOUNT_FAULT = 1066, 1147, 1347, 1352, 1396
 SUBQUERY_READS_TARGET, VIEW_READS_TARGET = 1093, 1443
-DUPLICATE, NO_SUCH_TRIGGER, NO_DEFINER, FUNCTION_IN_DEFAULT = 1062, 1360, 1449, 3770
+DUPLICATE, NO_GRANTS, NO_SUCH_TRIGGER, NO_DEFINER, FUNCTION_IN_DEFAULT = 1062, 1141, 1360, 1449, 3770
 UNWRITABLE = (NOT_UPDATABLE, 1348, 1393, 1394, 1395, 1471)  # Each of these errors gives a reason why a view cannot be changed.
 
 # The errors that a rule may excuse. Each needs a statement that matches its pattern.
@@ -34,6 +34,7 @@ CAUSES = {
     1054: rf"missing|{VIEW}",  # ER_BAD_FIELD_ERROR
     1442: r"^CREATE .*(TRIGGER|FUNCTION)",  # ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG
     NO_DEFINER: r"^CREATE .*(TRIGGER|FUNCTION|PROCEDURE|VIEW)",
+    NO_GRANTS: "^SHOW GRANTS$",
     NO_SUCH_TRIGGER: "DROP TRIGGER",
     CANNOT_REOPEN: TABLE,
     WRONG_OBJECT: rf"{VIEW}|VIEW",
@@ -60,6 +61,7 @@ ERROR_PAIRS = (
     ((*DATA_DENIALS, NO_DEFINER), (ROUTINE_DENIED,), DEFINES_PROGRAM),
     ((*UNWRITABLE, VIEW_INVALID, COLUMN_DENIED), UNWRITABLE, VIEW_WRITE),
     (UNWRITABLE, (*DATA_DENIALS, VIEW_INVALID), VIEW_WRITE),
+    ((ACCOUNT_DENIED,), DATA_DENIALS, DEFINES_VIEW),
     ((VIEW_INVALID,), (*DATA_DENIALS, ROUTINE_DENIED), DEFINES_VIEW),
     ((*DATA_DENIALS, ROUTINE_DENIED), (VIEW_INVALID,), DEFINES_VIEW),
 )
@@ -166,7 +168,7 @@ def dropped_account(difference):
     if "login" in tessera or "login" in difference.mysql:
         return "login" in tessera and "login" in difference.mysql
     if is_error(tessera):
-        return number_of(tessera) in (*DENIALS, VIEW_INVALID, NO_EXPLAIN) or sql.startswith("SHOW") and number_of(tessera) == NO_SUCH_ROUTINE
+        return number_of(tessera) in (*DENIALS, VIEW_INVALID, NO_EXPLAIN) or sql.startswith("SHOW") and number_of(tessera) in (NO_SUCH_ROUTINE, NO_GRANTS)
     if "CURRENT_ROLE" in sql:
         return tessera == difference.mysql.split("|")[0] + "|NONE"
     shows_no_object = not OBJECT_NAME.search(tessera) and not any(name in tessera for name in DATABASES)
