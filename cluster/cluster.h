@@ -554,6 +554,8 @@ void txn_set_reads(struct txn *txn, enum statement_reads reads);
 void txn_read_nearest(struct txn *txn);
 /* Returns a timestamp at or above that of every commit which this daemon has completed. */
 uint64_t cluster_timestamp_seen(const struct cluster *cluster);
+/* Returns whether the transaction is SERIALIZABLE and explicit, so that all its reads lock. */
+bool txn_locks_every_read(const struct txn *txn);
 /* Returns whether reads without a locking clause take shared locks now, because of txn_set_reads or
  * because of SERIALIZABLE (SCAN-4). */
 bool txn_reads_lock(const struct txn *txn);

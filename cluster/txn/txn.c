@@ -307,10 +307,11 @@ void txn_set_reads(struct txn *txn, enum statement_reads reads) {
         reads == READS_LOCKED || (reads == READS_LOCKED_IF_REPEATABLE && is_repeatable);
 }
 
-bool txn_reads_lock(const struct txn *txn) {
-    return txn->reads_lock ||
-           (txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn));
+bool txn_locks_every_read(const struct txn *txn) {
+    return txn->options.isolation == ISOLATION_SERIALIZABLE && !txn_is_autocommit(txn);
 }
+
+bool txn_reads_lock(const struct txn *txn) { return txn->reads_lock || txn_locks_every_read(txn); }
 
 bool txn_releases_rejected(const struct txn *txn) {
     return txn->options.isolation <= ISOLATION_READ_COMMITTED;

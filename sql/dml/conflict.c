@@ -149,16 +149,6 @@ static enum status read_into_states(const struct conflict_search *search, struct
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Returns whether reads lock even if their statement does not ask for it, as in a SERIALIZABLE
- * transaction. */
-static bool locks_every_read(struct txn *txn) {
-    if (!txn_reads_lock(txn)) return false;
-    txn_set_reads(txn, READS_SNAPSHOT);
-    const bool still_locks = txn_reads_lock(txn);
-    txn_set_reads(txn, READS_LOCKED);
-    return still_locks;
-}
-
 /* Does the work of read_into_states for rows whose index entries are locked. A search for expired
  * rows comes first, because it locks no live row and mostly finds nothing (DML-CONFLICT-6). */
 static enum status read_liveness(const struct conflict_search *search, struct lookup *lookup,
@@ -203,7 +193,7 @@ static enum status read_rows(const struct conflict_search *search, struct lookup
     spec.positions = buffer_slice(&positions);
     if (spec.position_count == 0) return STATUS_OK;
     if (needs_liveness && !lookup->rechecks_key &&
-        !locks_every_read(search->execution->context->txn))
+        !txn_locks_every_read(search->execution->context->txn))
         return read_liveness(search, lookup, &spec, places);
     return read_into_states(search, lookup, &spec, places);
 }
