@@ -129,7 +129,7 @@ static enum key_match match_of(const struct access_input *input, const struct ex
     if (column_kind_is_string(side->type.kind)) return match_of_strings(comparison, type);
     if (side->type.kind == COLUMN_JSON) {
         if (column_kind_is_numeric(type->kind)) return KEY_JSON_NUMBER;
-        return column_kind_is_string(type->kind) && type->collation != COLLATION_BINARY
+        return column_kind_is_string(type->kind) && (type->flags & COLUMN_SPATIAL) == 0
                    ? KEY_STRICTER
                    : KEY_UNUSABLE;
     }

@@ -9,6 +9,7 @@
  *       value, the direction of the change decides whether the bound is open or closed (ACCESS-2).
  */
 #include "base/abbreviated_sort.h"
+#include "base/codec/base64.h"
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
@@ -112,15 +113,32 @@ static struct bound bound_of_member(const struct value *original, const struct c
     return bound;
 }
 
-/* Replaces a JSON scalar by its SQL value. Returns false unless it is a string for a string column,
- * or a number for a numeric one. */
+/* Decodes an opaque JSON value, whose Base64 digits are broken into lines. */
+static bool bytes_of_opaque(const struct json *json, struct arena *arena, struct value *out) {
+    struct slice lines, bytes;
+    json_opaque_type(json, &lines);
+    if (lines.size > GIB) return false;
+    uint8_t *digits = arena_array(arena, uint8_t, lines.size + 1);
+    size_t size = 0;
+    for (size_t i = 0; i < lines.size; i++)
+        if (lines.data[i] != '\n') digits[size++] = lines.data[i];
+    if (!base64_decode((struct slice){.data = digits, .size = size}, arena, &bytes)) return false;
+    *out = value_of_string(bytes, COLLATION_BINARY);
+    return true;
+}
+
+/* Replaces a JSON scalar by its SQL value. Returns false unless it is a string for a text column,
+ * an opaque value for a binary one, or a number for a numeric one. */
 static bool json_unwrap(struct maker *maker, const struct column_type *type, struct value *value) {
     const enum json_kind kind = json_root_kind(value_slice(value));
     const bool is_string = column_kind_is_string(type->kind);
     struct json_reading reading = {.is_normal = true};
     struct json json;
-    if (is_string ? kind != JSON_STRING : kind < JSON_INT || kind > JSON_DECIMAL) return false;
+    const enum json_kind string_kind =
+        type->collation == COLLATION_BINARY ? JSON_OPAQUE : JSON_STRING;
+    if (is_string ? kind != string_kind : kind < JSON_INT || kind > JSON_DECIMAL) return false;
     if (json_read(value_slice(value), maker->arena, &reading, &json) != STATUS_OK) return false;
+    if (kind == JSON_OPAQUE) return bytes_of_opaque(&json, maker->arena, value);
     *value = is_string ? value_of_string(json.text, COLLATION_UTF8MB4_BIN)
                        : json_number_value(&json, maker->arena);
     return true;
