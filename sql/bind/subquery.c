@@ -9,6 +9,7 @@
  *   x < ANY (q)             SUBQUERY_ANY      x < ALL (q)                  SUBQUERY_ALL
  */
 #include "sql/bind/private.h"
+#include "sql/expr/coerce.h"
 
 /* ---- assigning a subquery to its block ---- */
 
@@ -141,6 +142,19 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
     return node;
 }
 
+/* Returns the node that IN compares with `operand`. */
+static struct expr *member_node(struct binder *binder, const struct bound_query *query,
+                                uint32_t column, const struct expr *operand) {
+    struct expr *node = inner_node(binder, query, column);
+    const struct bound_select *select = query->arms[0].select;
+    /* The select item decides whether a string that is no number is reported (expr/operand.c). */
+    if (select != NULL && coerce_is_text(node)) node->origin = select->items[column].expr;
+    /* The members are hashed, so a constant cannot be compared with a tolerance (COERCE-4). */
+    bool is_rounded = coerce_is_fixed_real(node) && operand->type.kind == COLUMN_DECIMAL &&
+                      (operand->flags & EXPR_STATEMENT_CONSTANT) != 0;
+    return is_rounded ? coerce_round(binder->arena, node, node->type.scale) : node;
+}
+
 /* Builds one comparison for each column of an IN, ANY or ALL subquery. The two sides of each
  * comparison, with any casts, are stored in subquery->operands and subquery->inner_columns. */
 static enum status bind_pairs(struct binder *binder, struct bound_subquery *subquery,
@@ -156,10 +170,13 @@ static enum status bind_pairs(struct binder *binder, struct bound_subquery *subq
     subquery->comparisons = arena_array(binder->arena, struct expr *, count);
     for (uint32_t i = 0; i < count; i++) {
         struct expr *operand = left->kind == EXPR_ROW ? left->args[i] : (struct expr *)left;
-        struct expr *inner = inner_node(binder, subquery->query, i), *pair;
+        struct expr *inner = subquery->kind == SUBQUERY_IN
+                                 ? member_node(binder, subquery->query, i, operand)
+                                 : inner_node(binder, subquery->query, i);
         const struct expr *item = subquery->query->items[i].expr;
         const struct expr *value = item != NULL && subquery->query->arm_count == 1 ? item : inner;
         operand = bind_indexed_for(binder, operand, subquery->kind == SUBQUERY_IN ? value : NULL);
+        struct expr *pair;
         enum status status = bind_compare(binder, subquery->comparison, operand, inner, &pair);
         if (status != STATUS_OK) return status;
         subquery->comparisons[i] = pair;

@@ -32,7 +32,7 @@ static bool is_exempt_function(const struct function *function) {
                                         "DAYNAME", "GREATEST", "LEAST",     "SUBDATE",  "SUBTIME"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(function->name, names[i]) == 0) return true;
-    return false;
+    return function->class == FUNCTION_AGGREGATE || function->class == FUNCTION_WINDOW;
 }
 
 /* Returns whether MySQL reads this expression's strings as numbers without a report. The choice
@@ -43,7 +43,7 @@ static bool is_exempt(const struct expr *source) {
     if (!operand_is_parsed(source)) return true; /* a branch of CASE that is no string */
     switch ((enum expr_kind)source->kind) {
     case EXPR_COLUMN: return column_kind_is_blob(source->type.kind);
-    case EXPR_SLOT:
+    case EXPR_SLOT: return source->origin == NULL || is_exempt(source->origin);
     case EXPR_COALESCE:
     case EXPR_ARITHMETIC:
     case EXPR_BIT_NOT: return true;

@@ -369,16 +369,28 @@ static uint64_t *known_with(struct planner *planner, const uint64_t *known,
     return set;
 }
 
-static void add_with_subqueries(struct planner *planner, struct expr *const *list, uint32_t count,
-                                struct conditions *conditions) {
-    for (uint32_t i = 0; i < count; i++)
-        if ((list[i]->flags & EXPR_HAS_SUBQUERY) != 0) conditions_add(planner, conditions, list[i]);
+/* Returns whether the expression reads a column by which its table may be searched. */
+static bool reads_key_column(const struct expr *expr) {
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (reads_key_column(expr->args[i])) return true;
+    if (expr->kind != EXPR_COLUMN || expr->table == NULL) return false;
+    if (expr->table->kind != BOUND_BASE || expr->table->arrays != NULL) return true;
+    const struct table_definition *definition = expr->table->base->definition;
+    for (uint32_t i = 0; i < definition->index_count; i++)
+        if (index_has_column(&definition->indexes[i], expr->column)) return true;
+    return partitioning_has_column(definition->partitioning, expr->column);
 }
 
+/* Adds the conditions of ON in which a subquery may give a key. The other subqueries wait for a
+ * row, so that they raise no error in an empty join. */
 static void add_ons_with_subqueries(struct planner *planner, const struct bound_from *from,
                                     struct conditions *conditions) {
     if (from->kind != FROM_JOIN) return;
-    add_with_subqueries(planner, from->conditions, from->condition_count, conditions);
+    for (uint32_t i = 0; i < from->condition_count; i++) {
+        struct expr *on = from->conditions[i];
+        if ((on->flags & EXPR_HAS_SUBQUERY) != 0 && reads_key_column(plan_merged_expr(planner, on)))
+            conditions_add(planner, conditions, on);
+    }
     add_ons_with_subqueries(planner, from->left, conditions);
     add_ons_with_subqueries(planner, from->right, conditions);
 }
@@ -389,7 +401,8 @@ static enum status plan_first_subqueries(struct planner *planner, const struct c
                                          const uint64_t *known, struct plan_node **out) {
     struct conditions all = {0};
     for (uint32_t i = 0; i < where->count; i++)
-        if (!where->items[i].is_used) add_with_subqueries(planner, &where->items[i].expr, 1, &all);
+        if (!where->items[i].is_used && (where->items[i].expr->flags & EXPR_HAS_SUBQUERY) != 0)
+            conditions_add(planner, &all, where->items[i].expr);
     add_ons_with_subqueries(planner, where->block->from, &all);
     const struct apply_want want = {.place = APPLY_FIRST, .have = known, .conditions = &all};
     return plan_apply_make(planner, &want, out);

@@ -1,7 +1,7 @@
 /* plan/subquery.c: decides where in a plan a subquery of WHERE, ON or SET runs.
  *
  *     the subquery                                    runs
- *     is uncorrelated, scalar, read by a condition    once, before the first table (APPLY, first)
+ *     is uncorrelated, scalar, in WHERE or an ON key  once, before the first table (APPLY, first)
  *     is in an outer join's ON, reads the outer side  above the outer side
  *     is in an outer join's ON, reads the inner side  for each pair of rows (plan_join.apply)
  *     is in an assigned value                         before that assignment (plan_modify.applies)
