@@ -4,6 +4,7 @@ In the templates, {c} is the searched column or expression, {k} is the number of
 {3}, {5}, {8} and {12} are rare values in ascending order, and {31} is the greatest value, which most rows may have.
 """
 import collections
+import copy
 import random
 import re
 
@@ -146,6 +147,13 @@ class Table:
             columns = f"s {column.source}, {columns} AS ({column.expression}) {self.random.choice(['VIRTUAL', 'STORED'])}"
         return (f"CREATE TABLE t (id INT NOT NULL, a INT DEFAULT 1, b INT, n INT DEFAULT 0, {columns}, "
                 f"{'UNIQUE' if self.is_primary else 'PRIMARY'} KEY (id), KEY (b), {self.index.format(c='c(3)' if has_prefix else 'c')})")
+
+    def without_index(self):
+        """Returns the same table with no index on `c`. The index moves to `id`, because statements name it in hints."""
+        table = copy.copy(self)
+        start, separator, _ = self.definition.rpartition("KEY (b), ")
+        table.definition = f"{start}{separator}{'PRIMARY KEY' if self.is_primary else 'KEY k'} (id))"
+        return table
 
     def value(self, k):
         return self.column.value.format(k=k)

@@ -7,7 +7,7 @@ import sys
 import time
 
 import sample
-from observe import MySQL, Server, cases_of, faults_of, launch
+from observe import MySQL, Server, cases_of, expected_of, faults_of, launch
 
 CASE_COUNT = 150
 
@@ -26,7 +26,8 @@ def compare(options, mysql, tessera):
     passed, failed, end = 0, 0, time.monotonic() + options.seconds
     for seed in itertools.count(options.seed):
         table, cases = cases_of(seed, CASE_COUNT)
-        if faults := faults_of(table, cases, mysql.play(table, cases), tessera.play(table, cases)):
+        actual = tessera.play(table, cases)
+        if faults := faults_of(table, cases, expected_of(mysql, table, cases, actual), actual):
             print(f"--seed {seed} --seconds 0: {table.definition}", *faults, sep="\n  ", flush=True)
         passed, failed = passed + len(cases) - len(faults), failed + len(faults)
         if time.monotonic() >= end:

@@ -1,4 +1,6 @@
 """Replays generated statements, and compares the rows that they return, examine and lock with MySQL's (tests/access/README.md)."""
+import types
+
 import pytest
 
 from live import import_from
@@ -26,13 +28,29 @@ def test_an_ignored_index_is_noticed(server):
     assert {fault.split()[0] for fault in faults} == {"locks", "examines"}
 
 
-INT, VARCHAR, DATE, TIMESTAMP, DOUBLED = 0, 8, 19, 22, 32  # seeds with these column types
+@pytest.mark.parametrize("indexed, unindexed, tessera, is_accepted", [
+    ("0:", "1:5", "1:5", True), ("0:", "0:5", "1:5", False), ("0:", "2:5", "1:5", False), ("1:5", "1:1-9", "1:1-9", False)])
+def test_only_a_contradiction_of_mysql_excuses_a_difference(indexed, unindexed, tessera, is_accepted):
+    def outcomes(text):
+        result, locked = text.split(":")
+        return [observe.Outcome(result, 0, observe.ranges_of(locked))]
+
+    table, cases = observe.cases_of(0, 1)
+    mysql = types.SimpleNamespace(play=lambda asked, _: outcomes(indexed if asked.definition == table.definition else unindexed))
+    expected = observe.expected_of(mysql, table, cases, outcomes(tessera))
+    assert (not observe.faults_of(table, cases, expected, outcomes(tessera))) == is_accepted
+
+
+INT, VARCHAR, VARBINARY, DATE, TIMESTAMP, DOUBLED = 0, 8, 17, 19, 22, 32  # seeds with these column types
 KEYED = "c INT, PRIMARY KEY (id), KEY (c)"
 EXISTS = "EXISTS (SELECT 1 FROM o WHERE v = c AND k < 4)"
 OUTER_JOIN = "INSERT INTO sink SELECT id, n FROM o LEFT JOIN t ON {} WHERE k < 3"
 
 # Combinations that are rarely or never drawn: the seed, the rest of the table, the statement, and the rows that it changes and may lock.
 RARE_CASES = [
+    (VARBINARY, "c VARBINARY(20), PRIMARY KEY (id), KEY (c)",
+     "DELETE FROM t WHERE c IN (JSON_EXTRACT(JSON_ARRAY('m03'), '$[0]'), JSON_EXTRACT(JSON_ARRAY(BINARY 'm05'), '$[0]'))", 1, {5}),
+    (INT, KEYED, OUTER_JOIN.format("c = (SELECT v FROM o WHERE k = 5)"), 2, {5}),
     (DATE, "c DATE, PRIMARY KEY (id), KEY (c)", "DELETE FROM t WHERE c = (SELECT 20240105)", 1, {5}),
     (TIMESTAMP, "c TIMESTAMP, PRIMARY KEY (id), KEY (c)", f"DELETE FROM t WHERE {EXISTS}", 3, {1, 2, 3}),
     (DOUBLED, "s DECIMAL(8,2), c DECIMAL(8,2) AS (s * 2), PRIMARY KEY (id), KEY (c)",
