@@ -321,6 +321,13 @@ def random_comparison(client, rng):
     keys = ", ".join(form.format(rng.randrange(end)) for _ in range(rng.choice([1, 1, 3, 20])))
     found, scanned = (client(f"SELECT id, code, name, team, n FROM t {hint} WHERE {column} IN ({keys}) ORDER BY id")
                       for hint in ("", "USE INDEX ()"))
+    if column != "team" and found != scanned:
+        # A transaction that reuses a unique key of its snapshot sees two rows with it. As on MySQL, a search
+        # through the unique index returns only the first.
+        first_rows = {}
+        for row in scanned:
+            first_rows.setdefault(row[1] if column == "code" else row[2].lower(), row)
+        scanned = tuple(first_rows.values())
     assert found == scanned, (column, keys)
 
 

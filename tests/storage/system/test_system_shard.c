@@ -170,8 +170,10 @@ Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
     cr_assert_eq(world_read(world, 1, 1, snapshot), 0);
     cr_assert_geq(inspect_garbage_of(shard->fragments).version_count, 5000);
     uint32_t cell;
-    while (memory_take(&shard->store->memory, MEMORY_PAGE_BYTES, MEMORY_GROW, &cell) == STATUS_OK) {
-    }
+    /* Memory becomes short but not full, so that the next writes can advance the GC horizon. */
+    struct memory *memory = &shard->store->memory;
+    while (memory_has_pages(memory, 8, MEMORY_GROW))
+        cr_assert_eq(memory_take(memory, MEMORY_PAGE_BYTES, MEMORY_GROW, &cell), STATUS_OK);
     for (write.id = 1; write.id <= 2; write.id++)
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     live(world, world_snapshot(world) + 1, snapshot);
