@@ -67,11 +67,13 @@ subdir('protocol')
 subdir('io')
 subdir('client')
 subdir('server')
+subdir('tool')
 subdir('sim')
-subdir('bench')
+subdir('bench/workloads')
+subdir('bin')
 subdir('tests')
 
-# `meson install` installs these files, and the four programs of server/meson.build. The documents
+# `meson install` installs these files, and the programs of bin/meson.build. The documents
 # keep their relative paths, so that most links between them still work. The configuration file is
 # an example and does not go to /etc, where each upgrade would overwrite the operator's changes.
 doc_dir = get_option('datadir') / 'doc' / 'tessera'

@@ -156,7 +156,7 @@ class Tessera:
         self.port, self.redis_port = 0, redis_port
 
     def tool(self, *arguments, **options):
-        return subprocess.run([os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data],
+        return subprocess.run([os.path.join(self.build, "bin", "tessera"), *arguments, "--data", self.data],
                               **{"check": True, **options})
 
     def start(self):
@@ -173,7 +173,7 @@ class Tessera:
         return {node["name"]: int(node["pid"]) for node in self.status()["nodes"] if node.get("pid")}
 
     def stop(self):
-        subprocess.run([os.path.join(self.build, "server", "tessera"), "down", "--data", self.data],
+        subprocess.run([os.path.join(self.build, "bin", "tessera"), "down", "--data", self.data],
                        stdout=subprocess.DEVNULL, check=False)
 
 
@@ -187,7 +187,7 @@ class Canned(Tessera):
     def start(self):
         behind = super().start().port
         self.port = free_port()
-        self.process = subprocess.Popen([os.path.join(self.build, "bench", "bench_canned"), f"127.0.0.1:{self.port}",
+        self.process = subprocess.Popen([os.path.join(self.build, "bin", "bench_canned"), f"127.0.0.1:{self.port}",
                                          f"127.0.0.1:{behind}"], start_new_session=True)
         wait_port(self.port, 30, self.process)
         return self

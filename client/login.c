@@ -2,7 +2,7 @@
  *
  *     GREETING --> [TLS] --> VERDICT <--> PUBLIC_KEY
  *
- * protocol/scramble.c explains the challenges and responses from the server's side.
+ * protocol/mysql/scramble.c explains the challenges and responses from the server's side.
  *
  *   (CLIENT-LOGIN-1) A client that needs TLS never goes on without it, and treats no bytes from
  *       before the TLS handshake as protected.
@@ -16,7 +16,7 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
-#include "protocol/lenenc.h"
+#include "protocol/mysql/lenenc.h"
 #include "protocol/protocol.h"
 
 #define NATIVE_PLUGIN   "mysql_native_password"

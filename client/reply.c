@@ -8,7 +8,7 @@
  * because ALTER TABLE can change their types while a statement stays prepared.
  */
 #include "client/codec.h"
-#include "protocol/lenenc.h"
+#include "protocol/mysql/lenenc.h"
 #include "protocol/protocol.h"
 
 #define BINARY_CHARSET 63

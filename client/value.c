@@ -8,13 +8,13 @@
 #include <math.h>
 
 #include "client/codec.h"
-#include "protocol/lenenc.h"
+#include "protocol/mysql/lenenc.h"
 #include "row/type/type.h"
 
-#define UNSIGNED_BIT    0x8000
-#define SECOND_US       INT64_C(1000000)
-#define TIME_LIMIT_US   ((838 * 3600 + 59 * 60 + 59) * SECOND_US)
-#define TIME_DAYS_MAX   34
+#define UNSIGNED_BIT  0x8000
+#define SECOND_US     INT64_C(1000000)
+#define TIME_LIMIT_US ((838 * 3600 + 59 * 60 + 59) * SECOND_US)
+#define TIME_DAYS_MAX 34
 
 static bool datetime_is_valid(const struct tessera_datetime *t) {
     return t->year <= 9999 && t->month <= 12 && t->day <= 31 && t->hour < 24 && t->minute < 60 &&

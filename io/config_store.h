@@ -1,7 +1,7 @@
 /* io/config_store.h: the controller's key-value store with compare-and-set.
  *
  * The interface has two implementations. config_store.c keeps the pairs in a SQLite database, which
- * only one process can have open. server/driver/etcd_store.h keeps them in etcd, where several
+ * only one process can have open. server/etcd/etcd_store.h keeps them in etcd, where several
  * controllers share them. Results arrive through the event loop. Reads are linearizable, and a
  * change that returns STATUS_OK is durable. Revisions grow, but may have gaps.
  */

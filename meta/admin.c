@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "meta/controller_private.h"
-#include "meta/hosts.h"
+#include "meta/member/hosts.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 

@@ -18,7 +18,7 @@
  */
 
 #include "meta/controller_private.h"
-#include "meta/hosts.h"
+#include "meta/member/hosts.h"
 #include "row/json/json_build.h"
 
 #define RETRY_US           100000

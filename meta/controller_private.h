@@ -10,21 +10,21 @@
 #include "base/list.h"
 #include "base/machine.h"
 #include "meta/admin.h"
-#include "meta/binlog.h"
-#include "meta/bucket_map.h"
-#include "meta/clocks.h"
-#include "meta/dictionary_store.h"
-#include "meta/election.h"
+#include "meta/dictionary/dictionary_store.h"
 #include "meta/event_log.h"
-#include "meta/move.h"
-#include "meta/placement_store.h"
-#include "meta/reachability.h"
-#include "meta/recover.h"
-#include "meta/registration.h"
-#include "meta/shape.h"
+#include "meta/leader/election.h"
+#include "meta/leader/placement_store.h"
+#include "meta/member/clocks.h"
+#include "meta/member/reachability.h"
+#include "meta/member/registration.h"
+#include "meta/member/upgrade.h"
+#include "meta/member/zones.h"
+#include "meta/placement/binlog.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/move.h"
+#include "meta/placement/recover.h"
+#include "meta/placement/shape.h"
 #include "meta/state.h"
-#include "meta/upgrade.h"
-#include "meta/zones.h"
 
 struct controller;
 
@@ -250,7 +250,8 @@ struct changes {
     /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
      * (struct pending_request). */
     struct list answers;
-    struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job_private.h). */
+    struct running_job
+        *jobs;     /* One for each of the META_JOBS_MAX slots (meta/job/job_private.h). */
     uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
     struct running_job *deciding; /* The job whose step the current decision has, or NULL. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */

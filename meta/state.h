@@ -1,7 +1,7 @@
 /* meta/state.h: the controller's durable state, as key-value pairs and as structs.
  *
  * The placement is one value of the configuration store, which packs these pairs
- * (meta/placement_store.h):
+ * (meta/leader/placement_store.h):
  *
  *     key                 value (little endian; a string has a varint length)
  *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
@@ -28,20 +28,20 @@
  *     restarts            u64 id of the command that restarts the nodes, its description
  *     zone                the zone that primaries prefer (E8)
  *     binlog              the stream and its nodes (wire/binlog_state.c)
- *     floor/00011         how far the node's logs have been (meta/log_floor.c)
+ *     floor/00011         how far the node's logs have been (meta/member/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
  *
  *     epoch               written by the shard (storage/txn/dictionary.c)
  *     statement/NONCE     the database and text of a running job's statement, for the history
- *     logged/NONCE        what that statement adds to the binlog (meta/stream.c)
+ *     logged/NONCE        what that statement adds to the binlog (meta/dictionary/stream.c)
  *     stream/statement, stream/tables    for the stream nodes (row/table/dictionary_table.h)
  *     dictionary          u32 version, u32 next table id
  *     database/NAME       u32 version, bytes
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
  *     object/DB\0NAME     u32 version, bytes
- *     owner/KIND KEY      the account that is charged for that entry (meta/owner.h)
- *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job.c)
+ *     owner/KIND KEY      the account that is charged for that entry (meta/dictionary/owner.h)
+ *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *                         or: u32 first version without some of the table's columns, u8 1
  *     done/00017          a recent DDL result: u64 sequence number, u64 nonce, u8 status,
@@ -59,8 +59,8 @@
 
 #include "base/map.h"
 #include "base/slice_map.h"
+#include "meta/dictionary/owner.h"
 #include "meta/meta.h"
-#include "meta/owner.h"
 #include "row/table/table.h"
 #include "wire/join.h"
 #include "wire/pack.h"
@@ -121,7 +121,7 @@ static inline bool meta_nodes_share_zone(const struct meta_node *a, const struct
     return slice_equal(a->zone, b->zone) && (a->zone.size > 0 || slice_equal(a->host, b->host));
 }
 
-/* A token with which hosts may join the cluster (meta/hosts.h). */
+/* A token with which hosts may join the cluster (meta/member/hosts.h). */
 struct join_token {
     uint8_t hash[JOIN_TOKEN_HASH_BYTES];
     uint64_t expires_at_s; /* Seconds since 1970. */

@@ -1,26 +1,22 @@
 protocol_sources = files(
-    'command.c',
-    'connection.c',
-    'handshake.c',
-    'http.c',
-    'http_head.c',
-    'login.c',
-    'packet.c',
-    'parameter.c',
-    'replica_client.c',
-    'reply.c',
-    'reply_row.c',
-    'resp.c',
-    'rest.c',
-    'rest_value.c',
-    'scramble.c',
-    'compression.c',
+    'http/http.c',
+    'http/http_head.c',
+    'http/rest.c',
+    'http/rest_value.c',
+    'mysql/command.c',
+    'mysql/compression.c',
+    'mysql/connection.c',
+    'mysql/handshake.c',
+    'mysql/login.c',
+    'mysql/packet.c',
+    'mysql/parameter.c',
+    'mysql/replica_client.c',
+    'mysql/reply.c',
+    'mysql/reply_row.c',
+    'mysql/scramble.c',
+    'redis/resp.c',
 )
 
 protocol_below = [row_dep, base_dep]
-protocol_dep = declare_dependency(dependencies: protocol_below)
-if protocol_sources.length() > 0
-    protocol_lib = static_library('tessera_protocol', protocol_sources,
-        c_args: frame_args, dependencies: protocol_below)
-    protocol_dep = declare_dependency(link_with: protocol_lib, dependencies: protocol_below)
-endif
+protocol_lib = static_library('tessera_protocol', protocol_sources, c_args: frame_args, dependencies: protocol_below)
+protocol_dep = declare_dependency(link_with: protocol_lib, dependencies: protocol_below)

@@ -13,7 +13,7 @@
 #ifndef SIM_CENSUS_H
 #define SIM_CENSUS_H
 
-#include "sim/sim_cluster.h"
+#include "sim/cluster/sim_cluster.h"
 
 #define CENSUS_SMALL      8
 #define CENSUS_FACTOR_MAX 2

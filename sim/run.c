@@ -3,10 +3,12 @@
  *   1. The cluster starts, and the clients make their first commits.
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted. A cluster with three controllers runs the
- *      checks of sim/election.c, and goes on with one.
- *   4. Some seeds run scripted recovery checks (sim/outage.c, sim/mix_up.c, sim/disaster.c), a
- *      partition (sim/partition.c), a check of full or stalled disks (sim/disk_trouble.c), orderly
- *      restarts (sim/restart.c), or a long outage during a job.
+ *      checks of sim/fault/election.c, and goes on with one.
+ *   4. Some seeds run scripted recovery checks (sim/fault/outage.c, sim/fault/mix_up.c,
+ *   sim/fault/disaster.c), a
+ *      partition (sim/fault/partition.c), a check of full or stalled disks
+ *      (sim/fault/disk_trouble.c), orderly restarts (sim/operator/restart.c), or a long outage
+ *      during a job.
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive. Others
@@ -18,19 +20,19 @@
  *       finish its audit in time is a violation.
  *   (RUN-2) With `replicated` durability, processes are killed but never lose power. That mode may
  *       lose commits if all replicas lose power (D5), and the checkers accept no loss. The
- *       exceptions are `power` (sim/power.h), and phase 7, which checks only the dictionary.
+ *       exceptions are `power` (sim/fault/power.h), and phase 7, which checks only the dictionary.
  */
 #include "sim/run.h"
 
 #include <stdio.h>
 
-#include "sim/daemon_pause.h"
-#include "sim/disaster.h"
-#include "sim/disk_trouble.h"
-#include "sim/link_cut.h"
-#include "sim/mix_up.h"
-#include "sim/outage.h"
-#include "sim/power.h"
+#include "sim/fault/daemon_pause.h"
+#include "sim/fault/disaster.h"
+#include "sim/fault/disk_trouble.h"
+#include "sim/fault/link_cut.h"
+#include "sim/fault/mix_up.h"
+#include "sim/fault/outage.h"
+#include "sim/fault/power.h"
 
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000

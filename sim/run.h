@@ -2,21 +2,21 @@
 #ifndef SIM_RUN_H
 #define SIM_RUN_H
 
-#include "sim/binlog.h"
-#include "sim/buckets.h"
-#include "sim/disaster.h"
-#include "sim/elastic.h"
-#include "sim/election.h"
-#include "sim/hosts.h"
-#include "sim/job_crash.h"
-#include "sim/members.h"
-#include "sim/mix_up.h"
-#include "sim/partition.h"
-#include "sim/planned.h"
-#include "sim/restart.h"
+#include "sim/fault/disaster.h"
+#include "sim/fault/election.h"
+#include "sim/fault/job_crash.h"
+#include "sim/fault/mix_up.h"
+#include "sim/fault/partition.h"
+#include "sim/operator/binlog.h"
+#include "sim/operator/buckets.h"
+#include "sim/operator/elastic.h"
+#include "sim/operator/hosts.h"
+#include "sim/operator/members.h"
+#include "sim/operator/planned.h"
+#include "sim/operator/restart.h"
+#include "sim/operator/upgrade.h"
+#include "sim/operator/zones.h"
 #include "sim/seed_options.h"
-#include "sim/upgrade.h"
-#include "sim/zones.h"
 
 /* The number of stages of a full shard copy. The replica receives the rows, builds their indexes,
  * and then persists them. */
@@ -24,7 +24,7 @@
 
 struct run_options {
     uint64_t seed;
-    const char *pins; /* The features that every seed has or lacks (sim/feature.h). */
+    const char *pins; /* The features that every seed has or lacks (sim/core/feature.h). */
     enum planted_fault fault;
     enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;
@@ -47,16 +47,17 @@ struct seed_result {
     /* Writes that committed under the range lock of an earlier read, which book rooms in the OLTP
      * workload (OLTP-CLIENT-8). */
     uint64_t bookings;
-    /* Counters of the bulk workload (sim/bulk_client.h). */
+    /* Counters of the bulk workload (sim/workload/bulk_client.h). */
     uint64_t full_errors, cas_updates, large_commits, large_rollbacks, emptied;
     uint64_t death_notices, bit_flips, wipes, full_disks, orphan_changes, events;
     uint64_t branches, named_locks, link_cuts;
     uint64_t dropped_columns, variants;
     uint64_t disk_refusals, unfit_blocks, stalled_disks, ranges_compared;
-    /* Counters of the lock order workload (sim/order_client.h). */
+    /* Counters of the lock order workload (sim/workload/order_client.h). */
     uint64_t ordered_commits, retractions, prepared_scans;
-    uint64_t alone, alone_undecided, empty; /* Counters of the recovery checks (sim/outage.h). */
-    /* Counters of the migration workload (sim/migration_client.h). */
+    uint64_t alone, alone_undecided,
+        empty; /* Counters of the recovery checks (sim/fault/outage.h). */
+    /* Counters of the migration workload (sim/workload/migration_client.h). */
     uint64_t migration_checks, resolved_changes;
     struct job_crashes job_crashes;
     struct election_counts elections;
@@ -72,7 +73,7 @@ struct seed_result {
     struct disaster_counts disasters;
     /* Failures of a whole host, and those among them that also destroyed its disks. */
     uint64_t hosts, hosts_lost;
-    uint64_t power_failures, lost_tails; /* See sim/power.h. */
+    uint64_t power_failures, lost_tails; /* See sim/fault/power.h. */
     struct partition_counts partitions;
     struct restart_counts restarts;
 };

@@ -1,4 +1,4 @@
-/* sim/seed_options.c: draws a random cluster configuration for each seed.
+/* seed_options.c: draws a random cluster configuration for each seed.
  *
  * Every limit of a storage node is an option (struct store_options). The simulator scales the
  * limits down, so that a megabyte and a second reach the code that would need a gigabyte and an
@@ -6,12 +6,12 @@
  */
 #include "sim/seed_options.h"
 
-#include "sim/binlog.h"
-#include "sim/buckets.h"
-#include "sim/elastic.h"
-#include "sim/election.h"
-#include "sim/planned.h"
-#include "sim/zones.h"
+#include "sim/fault/election.h"
+#include "sim/operator/binlog.h"
+#include "sim/operator/buckets.h"
+#include "sim/operator/elastic.h"
+#include "sim/operator/planned.h"
+#include "sim/operator/zones.h"
 
 #define SHORT_ROW_BYTES (14u << 10) /* Longer rows keep their long values outside. */
 

@@ -3,10 +3,10 @@
 #ifndef SIM_SEED_OPTIONS_H
 #define SIM_SEED_OPTIONS_H
 
-#include "sim/sim_cluster.h"
+#include "sim/cluster/sim_cluster.h"
 
 /* Draws all options of a simulated cluster, except for the planted fault. The pins must be valid
- * (sim/feature.h). */
+ * (sim/core/feature.h). */
 struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins);
 
 #endif

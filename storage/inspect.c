@@ -9,11 +9,11 @@
 
 #include "base/hash.h"
 #include "row/format/stub.h"
-#include "storage/hand_over.h"
+#include "storage/node/store_private.h"
 #include "storage/replica/backup.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_private.h"
-#include "storage/store_private.h"
+#include "storage/shard/hand_over.h"
 #include "storage/txn/backup_read.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/run.h"

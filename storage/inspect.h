@@ -101,7 +101,7 @@ uint64_t inspect_position_sum(const struct store *store, enum inspect_position w
  * primaries (enum copy_stage in storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };
 enum inspect_copy inspect_copy_of(const struct store *store);
-/* The most advanced hand-over among the store's shards (storage/hand_over.h). */
+/* The most advanced hand-over among the store's shards (storage/shard/hand_over.h). */
 #define INSPECT_HAND_OVER_LAST 7
 struct inspect_hand_over {
     uint8_t state; /* enum hand_over_state, from 0 to INSPECT_HAND_OVER_LAST */

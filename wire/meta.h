@@ -66,7 +66,7 @@ enum ddl_kind {
  *                  start, so that the requester need not hold a table lock until then.
  *     locked_names The tables of a table lock, whose schema change jobs the request waits for. Each
  *                  is a database and a name with varint sizes. An empty one stands for all.
- *     owner        The account whose quota the entry counts against (meta/owner.h), or empty.
+ *     owner        The account whose quota the entry counts against, or empty.
  *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
  *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
  *                  TABLE .. SELECT then fills its table, and an ALTER TABLE locks its table again.

@@ -1,10 +1,10 @@
 /* wire/node_clock.h: a node's copy of the cluster time, on which most hosts agree (X21).
  *
- * The controller compares the wall clocks of the hosts (meta/clocks.c), and gives each node the
- * offset from its monotonic clock to the cluster time. A jump of the node's own wall clock thus has
- * no effect. The offset is known only within a round trip, so the node has an earliest and a latest
- * time, as with TrueTime (Corbett et al., "Spanner", OSDI 2012). Times count microseconds since
- * 1970 UTC, and are 0 until the controller has sent the first offset.
+ * The controller compares the wall clocks of the hosts (meta/member/clocks.c), and gives each node
+ * the offset from its monotonic clock to the cluster time. A jump of the node's own wall clock thus
+ * has no effect. The offset is known only within a round trip, so the node has an earliest and a
+ * latest time, as with TrueTime (Corbett et al., "Spanner", OSDI 2012). Times count microseconds
+ * since 1970 UTC, and are 0 until the controller has sent the first offset.
  *
  *   (NODE-CLOCK-1) The earliest time stands still instead of going back, unless it was wrong by
  *       more than CLOCK_TOLERANCE_US. A new measurement thus brings no expired row back.

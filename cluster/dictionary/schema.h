@@ -80,7 +80,8 @@ struct schemas {
     struct list versions;
     struct list pinned;    /* The tables that have pins (struct schema_table). */
     struct schema *newest; /* NULL until the first dictionary has arrived. */
-    /* The next three fields track a transfer of the whole dictionary (meta/dictionary_push.c). */
+    /* The next three fields track a transfer of the whole dictionary
+     * (meta/dictionary/dictionary_push.c). */
     struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
     uint64_t transfer_id;
     uint32_t partial_next; /* The number of the next expected part. */

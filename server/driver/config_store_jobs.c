@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "base/list.h"
-#include "server/driver/etcd_members.h"
+#include "server/etcd/etcd_members.h"
 
 #define SHARED_PREFIX "/tessera/"
 #define MOVED_FILE    "placement-in-etcd"

@@ -3,7 +3,7 @@
 #ifndef SERVER_DRIVER_CONFIG_STORE_JOBS_H
 #define SERVER_DRIVER_CONFIG_STORE_JOBS_H
 
-#include "server/driver/etcd_store.h"
+#include "server/etcd/etcd_store.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
 

@@ -1,4 +1,4 @@
-/* redis.c: the dialect of the Redis port, which joins protocol/resp.c and sql/redis/.
+/* redis.c: the dialect of the Redis port, which joins protocol/redis/resp.c and sql/redis/.
  *
  *   (FRONT-REDIS-1) The default account is `default`, or `root` if no such account matches the
  *       client's host. If it has no password, a client is logged in to it without AUTH, as it is in

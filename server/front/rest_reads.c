@@ -1,4 +1,4 @@
-/* rest_reads.c: runs the reads of a REST request (protocol/rest.h) as one key batch.
+/* rest_reads.c: runs the reads of a REST request (protocol/http/rest.h) as one key batch.
  *
  *   (REST-READS-1) All reads of a request are one batch without locks, so they see one snapshot
  *       (KEY-BATCH-2), and count as one query against the account's limits.

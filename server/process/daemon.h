@@ -27,7 +27,7 @@
 #define CONTROLLERS_FILE "controllers"
 
 /* While the controller wants stream nodes on a host, its storage daemons list their numbers
- * in this file (server/tool/stream_nodes.h). */
+ * in this file (tool/host/stream_nodes.h). */
 #define STREAMS_FILE       "streams"
 #define STREAMS_FILE_BYTES 32
 

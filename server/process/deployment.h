@@ -94,7 +94,7 @@ void deployment_client_settings(struct client_options *clients,
 #define DEPLOYMENT_ARCHIVER                                                                        \
     ((struct deployment_node){.name = "archiver", .role = DEPLOYMENT_ROLE_ARCHIVER})
 #define DEPLOYMENT_SCHEDULE_FILE "schedule.json"
-/* The web console (server/console/) is such a client too. */
+/* The web console (tool/console/) is such a client too. */
 #define DEPLOYMENT_ROLE_CONSOLE (UINT8_MAX - 2)
 #define DEPLOYMENT_CONSOLE                                                                         \
     ((struct deployment_node){.name = "console", .role = DEPLOYMENT_ROLE_CONSOLE})

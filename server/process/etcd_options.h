@@ -3,7 +3,7 @@
 #ifndef SERVER_PROCESS_ETCD_OPTIONS_H
 #define SERVER_PROCESS_ETCD_OPTIONS_H
 
-#include "server/driver/etcd_store.h"
+#include "server/etcd/etcd_store.h"
 #include "server/process/setting.h"
 
 #define ETCD_PREFIX_DEFAULT "/tessera/default/"

@@ -12,7 +12,8 @@
  *     LOCK=NONE           writers can run
  *
  *   (ALTER-METHOD-1) A change in place is atomic, because the controller prepares new indexes and
- *       constraints unseen. It refuses the combinations for which it cannot (meta/alter_step.c).
+ *       constraints unseen. It refuses the combinations for which it cannot
+ *       (meta/job/alter_step.c).
  *   (ALTER-METHOD-2) AUTO_INCREMENT = n below the counter sets it back to n, or to the value after
  *       the largest one in the table. A counter can never decrease, because statements and caches
  *       in all SQL daemons hold ranges of it. So the table is rebuilt with a new counter.

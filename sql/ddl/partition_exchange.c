@@ -1,5 +1,5 @@
 /* partition_exchange.c: the SQL daemon's part of ALTER TABLE .. EXCHANGE PARTITION. The
- * controller's part is in meta/exchange.c.
+ * controller's part is in meta/job/exchange.c.
  *
  *   1. We check that both tables have the same columns and keys.
  *   2. The controller freezes both tables.

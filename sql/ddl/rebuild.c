@@ -1,7 +1,7 @@
 /* rebuild.c: an ALTER TABLE that rewrites all rows while others write to the table (V10).
  *
  * The controller creates the table's successor, and makes all writers mirror their writes in it
- * (meta/rebuild_online.c, sql/dml/mirror.c). This session then does the rest:
+ * (meta/job/rebuild_online.c, sql/dml/mirror.c). This session then does the rest:
  *
  *     backfill --> lock the table --> count both tables --equal--> the controller switches
  *                        ^                    |

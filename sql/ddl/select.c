@@ -6,8 +6,8 @@
  *
  * The controller creates the table as a hidden one, and an INSERT .. SELECT fills it in one
  * transaction. The controller then makes it visible, or drops it if the INSERT has failed or this
- * daemon has died (meta/job_select.c). The statement holds a table lock on the name throughout, so
- * other statements that name the table wait for the outcome, as in MySQL.
+ * daemon has died (meta/job/job_select.c). The statement holds a table lock on the name throughout,
+ * so other statements that name the table wait for the outcome, as in MySQL.
  */
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"

@@ -1,8 +1,9 @@
 /* logged.h: the form in which a DDL or account statement enters the binlog (S5).
  *
  * The SQL daemon attaches a Query event to the statement's change of the dictionary, and the
- * controller publishes it when the change becomes visible (meta/stream.c). The event has a text
- * that means the same to MySQL 8.4 and to another Tessera, in a session that has none of ours.
+ * controller publishes it when the change becomes visible (meta/dictionary/stream.c). The event has
+ * a text that means the same to MySQL 8.4 and to another Tessera, in a session that has none of
+ * ours.
  */
 #ifndef SQL_STATEMENT_LOGGED_H
 #define SQL_STATEMENT_LOGGED_H

@@ -1,6 +1,6 @@
 /* storage/state/disks.h: what a store knows about the disks of its node group (D6, R10).
  *
- * storage/disk_watch.c maintains this state. The shards read it to refuse writes and to choose
+ * storage/node/disk_watch.c maintains this state. The shards read it to refuse writes and to choose
  * their replicas.
  */
 #ifndef STORAGE_STATE_DISKS_H

@@ -8,7 +8,7 @@
  *                  +--- confirmed ----+      in log order (state/log.h)
  *
  * Only the primary creates log records. A backup appends the records that its primary sends.
- * storage/shard_role.c has the transitions between the roles.
+ * storage/shard/shard_role.c has the transitions between the roles.
  *
  *   (STORAGE-STATE-1) A replica serves requests in the role SHARD_PRIMARY. During the stages of a
  *       failover that precede it, requests wait (X6).
@@ -66,7 +66,7 @@ enum shard_role {
     SHARD_PRIMARY,
 };
 
-/* A shard's place in the schedule of its store (storage/schedule.h). */
+/* A shard's place in the schedule of its store (storage/node/schedule.h). */
 struct shard_schedule {
     struct list_link active, entered;
     struct deadline deadline; /* the result of shard_deadline after the shard's last step */

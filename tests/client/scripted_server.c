@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "client/transport.h"
-#include "protocol/lenenc.h"
+#include "protocol/mysql/lenenc.h"
 #include "protocol/protocol.h"
 #include "row/mysql_error.h"
 

@@ -4,7 +4,7 @@
  * The first byte of the input gives the size of the reads. If it is odd, the client must send AUTH
  * first. The table test.t serves keys such as sql:test.t:1.
  */
-#include "protocol/resp.h"
+#include "protocol/redis/resp.h"
 #include "sql/session/session.h"
 #include "tests/base/chunks.h"
 #include "tests/sql/session_world.h"

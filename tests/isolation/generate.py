@@ -2,8 +2,8 @@
 
 Every schema has a parent table `t`, a child table `c`, and a table `log` that statements and triggers only append
 to. Keys, foreign key actions, triggers, partitions and AUTO_INCREMENT vary. Consecutive seeds share a schema,
-because creating tables costs more than playing a case. Tables also draw from sim/table_variants.def, and
-connections from sim/session_settings.def.
+because creating tables costs more than playing a case. Tables also draw from sim/workload/table_variants.def, and
+connections from sim/workload/session_settings.def.
 
 Each case uses only a few kinds of statements, and aims most of them at two hot rows. This is swarm testing (Groce et
 al., ISSTA 2012). It makes combinations such as three upserts of one key common, which would be rare in a uniform

@@ -12,7 +12,7 @@ endforeach
 
 # This linter reads the static libraries, which are built with the programs.
 test('symbols', python, args: [files('symbols.py'), meson.project_build_root()],
-    depends: server_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
+    depends: installed_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
 
 test('clang-tidy', python, args: [files('clang_tidy.py'), meson.project_build_root()],
-    depends: server_executables, suite: ['lint', 'full'], priority: 100, workdir: source_root, timeout: 600)
+    depends: installed_executables, suite: ['lint', 'full'], priority: 100, workdir: source_root, timeout: 600)

@@ -10,7 +10,7 @@ import sys
 
 from prose import ROOT
 
-PAGES = pathlib.Path(ROOT, "server", "console", "pages")
+PAGES = pathlib.Path(ROOT, "tool", "console", "pages")
 COLUMNS_MAX = 100
 UNSAFE = re.compile(r"\b(?:(?:inner|outer|insertAdjacent|set)HTML\w*|srcdoc|DOMParser|createContextualFragment|document\.write|eval"
                     r"|new Function)\b|https?://(?!www\.w3\.org/2000/svg)")

@@ -9,16 +9,19 @@ its outermost braces. That is enough because clang-format fixes the layout. The 
 .def files. prose.py has the rules for words, titles and links. Each finding names its rule, and RULES lists them.
 """
 import concurrent.futures
+import fnmatch
+import functools
 import os
 import re
 import subprocess
 import sys
-from collections import namedtuple
+from collections import Counter, namedtuple
 
 import prose
 from prose import COMMENT_OR_STRING, ROOT
 
 MODULES = "docs/internals/modules.md"
+FOLDER_FILES_MAX = 80
 FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
@@ -26,10 +29,10 @@ PARAMETERS_MAX = 5
 
 RULES = {
     "arrow": "an include against the table in docs/internals/modules.md",
-    "private": "from another directory only dir/dir.h may be included (base/, row/, wire/ and binlog/ are open), from "
-               "another module of the same one no private.h",
+    "private": "a header that docs/internals/modules.md does not make public, or the private.h of another module",
     "library": "a header of a library or of the system that the table does not give this directory",
     "root": "includes are written from the root of the tree",
+    "folder-size": f"a source folder with more than {FOLDER_FILES_MAX} files; group them by subject",
     "file-size": f"more than {FILE_LINES_MAX} lines",
     "columns": f"a line above {COLUMNS_MAX} columns",
     "essay": "outside tests/: the file does not open with a comment that says what it is",
@@ -37,12 +40,12 @@ RULES = {
     "parameters": f"more than {PARAMETERS_MAX} parameters (say 'shape fixed by <library>' above a callback)",
     "bool": "a bare bool parameter",
     "must-use": "a function that returns enum status and is declared without MUST_USE",
-    "malloc": "malloc and its kin outside io/, server/, sim/ and tests/",
+    "malloc": "malloc and its kin outside io/, server/, tool/, sim/ and tests/",
     "charged": "a session allocates from its server's source, which no account is charged for: use session_source",
     "conversion": "a conversion or a warning that bypasses strict mode: use sql/expr/operand.h or expr_warn_or_fail",
-    "threads": "atomics or threads outside io/ and server/",
-    "world": "a clock, socket, file, sleep or random call outside io/, server/, sim/ and tests/",
-    "errno": "errno outside io/, server/, sim/ and tests/",
+    "threads": "atomics or threads outside io/, server/ and tool/",
+    "world": "a clock, socket, file, sleep or random call outside io/, server/, tool/, sim/ and tests/",
+    "errno": "errno outside io/, server/, tool/, sim/ and tests/",
     "sleep": "a test that sleeps outside tests/live",
     "if": "#if in a function body",
     "typedef": "a typedef that defines a struct, union or enum",
@@ -54,15 +57,9 @@ RULES = {
     **prose.RULES,
 }
 
-WORLD = {"io", "client", "server", "sim", "tests", "bench"}
-OPEN_HEADERS = {"base", "row", "wire", "binlog"}
+WORLD = {"io", "client", "server", "tool", "sim", "tests", "bench"}
 # The SQL layer uses MySQL's binlog format, and must not reach the storage nodes' code through it.
 NARROWED = {"sql/": re.compile(r"binlog/(?!format/)"), "binlog/format/": re.compile(r"(storage|wire)/")}
-EXTRA_HEADERS = {
-    ("sim", "storage/inspect.h"),  # how the simulator's checkers look in
-    ("server", "client/tessera.h"),  # The header of libtessera has the name that it is installed under.
-    ("client", "protocol/lenenc.h"),  # It has only inline functions, so libtessera links nothing of the server.
-}
 
 C_HEADERS = {
     "assert.h", "ctype.h", "endian.h", "float.h", "inttypes.h", "limits.h", "math.h", "setjmp.h",
@@ -117,7 +114,7 @@ LENIENT_WARNING = re.compile(r"\bdiagnostics_warn\w*\([^;]*\bER_(TRUNCATED_WRONG
 
 # All of storage/ reads these fields, but only the named file may write them.
 PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=(?!=)|\+\+|--)"),
-         "storage/shard_service.c": re.compile(r"\bshard->horizon\w*(?:\.\w+)?\s*(?:[-+|&]?=(?!=)|\+\+|--)")}
+         "storage/shard/shard_service.c": re.compile(r"\bshard->horizon\w*(?:\.\w+)?\s*(?:[-+|&]?=(?!=)|\+\+|--)")}
 
 # A rule of one file: " *   (REDO-1) Lsns grow by one." in an essay, REDO-1 wherever it is cited.
 LABEL = re.compile(r"(?<![\w-])([A-Z][A-Z0-9]*(?:-[A-Z][A-Z0-9]*)*)-(\d+)(?![\w-])")
@@ -265,6 +262,16 @@ def read_table(text):
     return table
 
 
+@functools.cache
+def public_headers(directory):
+    """Returns the patterns of the headers that MODULES offers to the directory."""
+    if directory in {"tests", "bench"}:
+        return ["*"]
+    rows = re.findall(r"^\| (`[^|]+) \| ([^|]+?) \|", load(MODULES), re.MULTILINE)
+    return [pattern for headers, users in rows if users == "all" or directory in users.split(", ")
+            for pattern in re.findall(r"`([^`]+)`", headers)]
+
+
 # --------------------------------------------------------------------------------------------------
 # The rules of one file
 
@@ -305,8 +312,7 @@ def check_arrow(source, header, table):
         yield "arrow", f"{source.directory}/ may not include {target}/"
     elif any(source.path.startswith(own) and barred.match(header) for own, barred in NARROWED.items()):
         yield "arrow", f'"{header}"'
-    elif (target not in OPEN_HEADERS and source.directory not in {"tests", "bench"}
-          and header != f"{target}/{target}.h" and (source.directory, header) not in EXTRA_HEADERS):
+    elif header != f"{target}/{target}.h" and not any(fnmatch.fnmatch(header, public) for public in public_headers(source.directory)):
         yield "private", f'"{header}"'
 
 
@@ -368,7 +374,7 @@ def check_words(source):
         yield from found(source, "malloc", MALLOC_CALL, source.bare)
         yield from found(source, "world", WORLD_CALL, source.bare)
         yield from found(source, "errno", ERRNO, source.bare)
-    if directory not in {"io", "server", "tests", "bench"}:
+    if directory not in {"io", "server", "tool", "tests", "bench"}:
         yield from found(source, "threads", THREADS, source.code)
         yield from found(source, "threads", THREAD_HEADER, source.text)
     if directory == "tests" and not live:
@@ -429,7 +435,8 @@ def check_labels(texts):
                 yield Finding(path, line_of(text, match.start()), "label", f"{match.group(2)} says no file")
         for match in LABEL_DEFINED.finditer(text):
             label, line = match.group(1), line_of(text, match.start())
-            if not f"-{name}".endswith("-" + label.rpartition("-")[0]):
+            stem = label.rpartition("-")[0].removeprefix(name.partition("-")[0] + "-")
+            if not f"-{name}".endswith("-" + stem):
                 yield Finding(path, line, "label", f"{label} is named after another file")
             if label in defined:
                 yield Finding(path, line, "label", f"{label} is defined in {defined[label]}, too")
@@ -442,6 +449,14 @@ def check_labels(texts):
         if label not in defined:
             line = line_of(texts[path], texts[path].index(label))
             yield Finding(path, line, "label", f"{label} is defined nowhere")
+
+
+def check_folders(paths):
+    """Checks the number of files in each folder that has C files."""
+    counts = Counter(map(os.path.dirname, paths))
+    for folder in sorted({os.path.dirname(path) for path in paths if path.endswith((".c", ".h"))}):
+        if counts[folder] > FOLDER_FILES_MAX:
+            yield Finding(folder, 1, "folder-size", f"{counts[folder]} files")
 
 
 def check_cited(texts):
@@ -463,7 +478,8 @@ def check_cited(texts):
 
 
 def label_name(path):
-    """Returns STORAGE-LOG-REDO-START for storage/log/redo_start.c. A label uses a suffix of this name."""
+    """Returns STORAGE-LOG-REDO-START for storage/log/redo_start.c. A label uses a suffix of this name,
+    which the directory's name may precede."""
     parts = re.sub(r"[/_]private$", "", os.path.splitext(path)[0]).upper().replace("_", "-").split("/")
     return "-".join(part for at, part in enumerate(parts) if at == 0 or part != parts[at - 1])
 
@@ -536,6 +552,7 @@ def check_tree(directories):
         documents = {path: load(path) for path in checker.paths if path.endswith(".md") and prose.has_prose(path)}
         findings += check_labels({source.path: source.text for source in sources} | grammars | documents)
         findings += check_cited(documents)
+        findings += check_folders(checker.paths)
     for finding in sorted(findings):
         print(f"{finding.path}:{finding.line}: {finding.rule}: {finding.text}")
     used = {finding.rule for finding in findings}
@@ -575,15 +592,16 @@ def self_test():
             continue
         failed += 1
         print(f"tests/lint/fixtures/{name}: expected {expected}, found {sorted(findings)}")
-    for rule in sorted(set(RULES) - covered - {"file-size"}):
+    for rule in sorted(set(RULES) - covered - {"file-size", "folder-size"}):
         failed += 1
         print(f"no fixture breaks {rule}")
     long_file = Source("row/long.c", "/* long */\n" + "\n" * FILE_LINES_MAX)
-    if [f.rule for f in check_source(long_file, table)] == ["file-size"]:
+    full_folder = [f"row/{number}.h" for number in range(FOLDER_FILES_MAX + 1)]
+    if [f.rule for f in (*check_source(long_file, table), *check_folders(full_folder))] == ["file-size", "folder-size"]:
         passed += 1
     else:
         failed += 1
-        print("a long file is not found")
+        print("a long file or a full folder is not found")
     print(f"{passed} passed, {failed} failed")
     return failed == 0
 

@@ -156,7 +156,7 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [server_executables, client_shared, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
+        depends: [installed_executables, client_shared, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach
@@ -164,6 +164,6 @@ endforeach
 # Each folder of the SQL suite is one test for meson, so that the folders run in parallel.
 foreach folder : ['queries', 'tables', 'changes', 'functions', 'sessions', 'programs', 'accounts']
     test('suite/' + folder, python, args: [pytest, files('sql/test_suite.py'), '--matching', '[' + folder + '/'],
-        depends: server_executables, env: live_env, workdir: source_root,
+        depends: installed_executables, env: live_env, workdir: source_root,
         suite: 'sql-suite', priority: 60, timeout: 600)
 endforeach

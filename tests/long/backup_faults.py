@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import bank  # noqa: E402
 from live import BUILD, Cases, Cluster, cpu_seconds, expect, output_of, wait_until  # noqa: E402
 
-TESSERA = os.path.join(BUILD, "server", "tessera")
+TESSERA = os.path.join(BUILD, "bin", "tessera")
 ARCHIVE_ROWS = 8 * bank.ACCOUNT_COUNT
 SOURCE = "--storage", "2", "--shards", "4", "--sql", "2", "--memory", "2G"
 TARGET = "--storage", "3", "--replicas", "3", "--shards", "3", "--sql", "2", "--memory", "2G"

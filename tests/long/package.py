@@ -165,7 +165,7 @@ def documents_and_completes_every_command(system):
                               COMP_WORDS=(tessera {" ".join(words)}) COMP_CWORD={len(words)}
                               _tessera tessera {words[-1]} {("tessera", *words)[-2]}; echo ${{COMPREPLY[*]}}""").split()
 
-    with open(f"{ROOT}/server/tessera.c", encoding="utf8") as source:
+    with open(f"{ROOT}/tool/tessera.c", encoding="utf8") as source:
         commands = re.findall(r'\{"([a-z-]+)", \w+\}', source.read())
     expect(sorted(completions("''")) == sorted(commands), "the completion lacks a command")
     for command in commands:

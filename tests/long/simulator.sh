@@ -6,7 +6,7 @@
 # time runs next, because some worlds take a hundred times as long for a seed as others.
 set -u
 seconds=${1:-1200} jobs=${2:-$(nproc)}
-sim=${BUILD:-build}/sim/tessera-sim
+sim=${BUILD:-build}/bin/tessera-sim
 seed_seconds_max=900
 worlds=$("$sim" --worlds) || exit 1
 results=$(mktemp)

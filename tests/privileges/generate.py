@@ -28,7 +28,7 @@ PASSWORDS = ("", "", "", "", "other", "x" * 300)
 COLUMNS = "(id INT PRIMARY KEY, col_a INT, col_b INT)"
 # The statements put strings in double quotes, events need the real time, and MySQL fails to read APPLICABLE_ROLES with little memory.
 UNFIT_SETTINGS = re.compile("ANSI_QUOTES|timestamp|tmp_table_size")
-VARIANT_SHARE = 0.3  # The share of the tables that get a line of sim/table_variants.def.
+VARIANT_SHARE = 0.3  # The share of the tables that get a line of sim/workload/table_variants.def.
 
 
 class Name(NamedTuple):

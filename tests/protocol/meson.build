@@ -1,21 +1,21 @@
 # Each entry stands for test_<name>.c, which tests protocol/<name>.c.
 protocol_tests = [
-    'connection',
-    'conversation',
-    'http',
-    'login',
-    'packet',
-    'parameter',
-    'replica_client',
-    'reply',
-    'reply_row',
-    'scramble',
-    'compression',
+    'http/http',
+    'mysql/compression',
+    'mysql/connection',
+    'mysql/conversation',
+    'mysql/login',
+    'mysql/packet',
+    'mysql/parameter',
+    'mysql/replica_client',
+    'mysql/reply',
+    'mysql/reply_row',
+    'mysql/scramble',
 ]
 
 foreach name : protocol_tests
     test(name,
-        executable('test_' + name, 'test_' + name + '.c',
+        executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
             dependencies: [protocol_dep, criterion_dep]),
         suite: ['unit', 'protocol'], timeout: 120)
 endforeach

@@ -1,11 +1,8 @@
 # The file <module>/test_<name>.c tests server/<module>/<name>.c.
 server_tests = {
-    'archive': ['archive'],
-    'console': ['history', 'logins'],
     'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
-    'tool': ['backup_format', 'etcd_admission', 'etcd_turnover', 'redact'],
 }
 
 # server/ is tested without the state machines that it runs.
@@ -17,7 +14,7 @@ foreach module, names : server_tests
     foreach name : names
         test(module + '/' + name,
             executable('test_' + module + '_' + name, module / 'test_' + name + '.c', server_fakes.get(name, []),
-                link_with: module == 'console' ? [console_lib, server_lib] : server_lib, dependencies: server_test_below),
+                link_with: server_lib, dependencies: server_test_below),
             suite: ['unit', 'server'], timeout: 120)
     endforeach
 endforeach

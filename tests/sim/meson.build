@@ -1,12 +1,12 @@
 # Each entry stands for test_<name>.c, which tests sim/<name>.c.
 sim_tests = [
-    'feature',
-    'sim',
+    'core/feature',
+    'core/sim',
 ]
 
 foreach name : sim_tests
     test(name,
-        executable('test_' + name, 'test_' + name + '.c',
+        executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
             dependencies: [sim_dep, criterion_dep]),
         suite: ['unit', 'sim'], timeout: 120)
 endforeach

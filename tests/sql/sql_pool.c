@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "meta/meta.h"
-#include "sim/sim.h"
+#include "sim/core/sim.h"
 #include "storage/storage.h"
 #include "tests/base/chunks.h"
 #include "tests/base/row_memory.h"

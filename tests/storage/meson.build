@@ -34,10 +34,10 @@ endforeach
 shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: storage_dep)
 shard_tests = {
     'feed/feed': 'feed/test_feed.c',
-    'hand_over': 'test_hand_over.c',
-    'restart': 'test_restart.c',
+    'shard/hand_over': 'shard/test_hand_over.c',
+    'node/restart': 'node/test_restart.c',
     'move/retirement': 'move/test_retirement.c',
-    'shard': 'test_shard.c',
+    'shard/shard': 'shard/test_shard.c',
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',
     'replica/replica': 'replica/test_replica.c',

@@ -7,7 +7,7 @@
 #ifndef TESTS_STORAGE_SHARD_WORLD_H
 #define TESTS_STORAGE_SHARD_WORLD_H
 
-#include "storage/store_private.h"
+#include "storage/node/store_private.h"
 #include "storage/txn/participant.h"
 #include "tests/storage/fake_disk.h"
 #include "wire/meta.h"

@@ -1,4 +1,4 @@
-/* test_constraint.c: adding a foreign key to a table that has rows (meta/constraint.c).
+/* test_constraint.c: adding a foreign key to a table that has rows (meta/job/constraint.c).
  *
  * The tests check when the controller asks the requester to validate the rows, which transactions
  * it waits for first, and what remains if the validation fails or never ends. The foreign key is t

@@ -1,4 +1,5 @@
-/* test_exchange.c: EXCHANGE PARTITION with crashes and with older statements (meta/exchange.c). */
+/* test_exchange.c: EXCHANGE PARTITION with crashes and with older statements
+ * (meta/job/exchange.c). */
 #include <criterion/criterion.h>
 
 #include "tests/cluster/fixture_tables.h"

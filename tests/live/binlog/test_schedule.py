@@ -28,7 +28,7 @@ def restore(cluster, store, *options):
 
 
 def verify(store):
-    return subprocess.run([os.path.join(BUILD, "server", "tessera"), "backup", "verify", store], stdout=subprocess.PIPE,
+    return subprocess.run([os.path.join(BUILD, "bin", "tessera"), "backup", "verify", store], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=120, check=False).stdout
 
 

@@ -40,7 +40,7 @@ def load(cluster):
     queries = os.path.join(cluster.directory, "queries")
     with open(queries, "w") as file:
         print(COUNT, file=file)
-    command = [os.path.join(BUILD, "bench", "bench_replay"), f"127.0.0.1:{cluster.port}", "24", "1", "600", queries]
+    command = [os.path.join(BUILD, "bin", "bench_replay"), f"127.0.0.1:{cluster.port}", "24", "1", "600", queries]
     with subprocess.Popen(command) as process:
         yield process
         process.kill()

@@ -35,7 +35,7 @@ def test_up_and_status_print_the_address(cluster):
 
 
 def test_every_file_of_the_pages_is_served(console):
-    folder = os.path.join(ROOT, "server/console/pages")
+    folder = os.path.join(ROOT, "tool/console/pages")
     assert "<script" in console.ok("/")
     for name in os.listdir(folder):
         if name.endswith((".js", ".css")):

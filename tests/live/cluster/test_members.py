@@ -55,7 +55,7 @@ def load(cluster, check):
 def newcomer(cluster, number, host, memory):
     """Runs a further storage daemon by hand."""
     directory = os.path.join(cluster.directory, f"store{number}")
-    daemon = subprocess.Popen([f"{BUILD}/server/tessera-stored", "--data", directory, "--node", str(10 + number),
+    daemon = subprocess.Popen([f"{BUILD}/bin/tessera-stored", "--data", directory, "--node", str(10 + number),
                                "--name", f"store{number}", "--host", host, "--memory", memory,
                                "--meta", f"unix:{cluster.data}/meta1/peer.sock", "--secret-file", f"{cluster.data}/secret"])
     try:

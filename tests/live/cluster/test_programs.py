@@ -14,8 +14,8 @@ from live import BUILD, ROOT, TOOL, Cluster, wait_until
 
 VERSION = re.search(r'TESSERA_VERSION "(.*)"', pathlib.Path(ROOT, "base/version.h").read_text())[1]
 INSTALLED = ["tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd"]
-PROGRAMS = [*(f"{BUILD}/server/{name}" for name in INSTALLED), f"{BUILD}/sim/tessera-sim",
-            f"{BUILD}/bench/bench_canned", f"{BUILD}/bench/bench_replay",
+PROGRAMS = [*(f"{BUILD}/bin/{name}" for name in INSTALLED), f"{BUILD}/bin/tessera-sim",
+            f"{BUILD}/bin/bench_canned", f"{BUILD}/bin/bench_replay",
             *(f"{ROOT}/{name}" for name in ("quickstart", "bench/chart", "bench/compare", "bench/scaling", "bench/sysbench"))]
 LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (INFO|WARNING|ERROR|FATAL) ([\w-]+): (.+)")
 
@@ -123,7 +123,7 @@ def test_each_option_of_the_example_configuration_is_accepted(daemon, tmp_path):
 
 def test_memory_that_a_storage_daemon_cannot_address_is_reported(tmp_path):
     """The daemon only reserves address space, so the machine does not need that much memory."""
-    command = [f"{BUILD}/server/tessera-sqld", "--embedded", "--data", tmp_path, "--memory", "70G", "--port", "0"]
+    command = [f"{BUILD}/bin/tessera-sqld", "--embedded", "--data", tmp_path, "--memory", "70G", "--port", "0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as daemon:
         first = next((line for line in daemon.stdout if "stays unused" in line or "ready to serve" in line), "")
         daemon.kill()

@@ -11,7 +11,7 @@ NEW_TABLE = "CREATE TABLE d.g (id INT PRIMARY KEY) SHARD_RUN_LENGTH = 16"
 
 
 def programs(cluster):
-    return os.path.join(cluster.directory, "server")
+    return os.path.join(cluster.directory, "bin")
 
 
 def with_release(cluster, release):
@@ -86,9 +86,9 @@ def test_an_upgrade_to_another_directory_includes_the_console():
     with with_release(Cluster("--memory", "512M"), OLD) as cluster:
         cluster.build = os.path.join(cluster.directory, "new")
         os.mkdir(cluster.build)
-        install(NEW, os.path.join(cluster.build, "server"))
+        install(NEW, os.path.join(cluster.build, "bin"))
         cluster.tool("upgrade", timeout=300)
-        assert os.path.samefile(f"/proc/{cluster.pid('console')}/exe", os.path.join(cluster.build, "server", "tessera"))
+        assert os.path.samefile(f"/proc/{cluster.pid('console')}/exe", os.path.join(cluster.build, "bin", "tessera"))
 
 
 def test_old_programs_refuse_an_embedded_server_unless_it_began_lower():

@@ -95,7 +95,7 @@ class Reader:
             wrapper = home / "bin" / name
             wrapper.write_text(f'#!/bin/sh\nexec {shutil.which(program)} {" ".join(live.CLIENT_OPTIONS)} "$@"\n')
             wrapper.chmod(0o700)
-        self.environment = dict(os.environ, PATH=f"{home}/bin:{live.BUILD}/server:{os.environ['PATH']}")
+        self.environment = dict(os.environ, PATH=f"{home}/bin:{live.BUILD}/bin:{os.environ['PATH']}")
         self.shell(f"mysql -h127.0.0.1 -P3306 -uroot --default-character-set=utf8mb4 "
                    f"< {shlex.quote(str(ROOT / 'etc/sample.sql'))}", check=True)
 

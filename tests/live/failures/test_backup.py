@@ -14,7 +14,7 @@ import pytest
 from database_contents import Server, expect_same
 from live import BUILD, EMBEDDED, Cluster, wait_until
 
-TESSERA = os.path.join(BUILD, "server", "tessera")
+TESSERA = os.path.join(BUILD, "bin", "tessera")
 SHOP = r"""
 CREATE DATABASE shop CHARACTER SET latin1; USE shop; SET NAMES utf8mb4, sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';
 CREATE TABLE kinds (id INT AUTO_INCREMENT PRIMARY KEY, u BIGINT UNSIGNED, d DECIMAL(40, 5), f FLOAT, g DOUBLE, b BIT(9),

@@ -1,4 +1,4 @@
-"""A differential test of a table with random variants (sim/table_variants.def) against a plain one.
+"""A differential test of a table with random variants (sim/workload/table_variants.def) against a plain one.
 
 Several connections, each with its own settings and on alternating SQL daemons, take these steps:
 

@@ -115,7 +115,7 @@ class WatchedCluster:
         self.layout, self.build, self.cluster, self.ends = layout, build, None, 0
 
     def __enter__(self):
-        if not os.path.exists(os.path.join(self.build, "server", "tessera")):
+        if not os.path.exists(os.path.join(self.build, "bin", "tessera")):
             raise RuntimeError(f"{self.build} has no daemons. `./runtests --all` builds them.")
         os.environ.update(ENVIRONMENT)
         self.start()

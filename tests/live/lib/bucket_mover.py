@@ -15,7 +15,7 @@ BUCKET_COUNT, HEADER_BYTES, NONCE_BYTES, BINDING_BYTES = 3840, 64, 32, 32
 
 
 class Controller:
-    """An authenticated connection to the controller, as in server/tool/daemon_link.c."""
+    """An authenticated connection to the controller, as in tool/link/daemon_link.c."""
 
     def __init__(self, cluster):
         self.socket = socket.socket(socket.AF_UNIX)

@@ -92,7 +92,7 @@ class Directories(Cluster):
     @contextlib.contextmanager
     def starting(self, node):
         """Starts a node without waiting until it serves."""
-        command = [os.path.join(self.build, "server", "tessera"), "start", node, "--data", self.data]
+        command = [os.path.join(self.build, "bin", "tessera"), "start", node, "--data", self.data]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as start:
             try:
                 yield

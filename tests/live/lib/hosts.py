@@ -147,7 +147,7 @@ class Host:
         program, first_node, first_port = DAEMONS[kind]
         index = int(name[len(kind):]) - 1
         os.makedirs(os.path.join(self.directory, name), mode=0o700, exist_ok=True)
-        command = [os.path.join(BUILD, "server", program), "--data", f"{DISK}/{name}", "--name", name, "--host", self.name,
+        command = [os.path.join(BUILD, "bin", program), "--data", f"{DISK}/{name}", "--name", name, "--host", self.name,
                    "--node", str(first_node + index), "--listen", f"{self.address}:{first_port + index}",
                    "--secret-file", f"{DISK}/secret"]
         if kind != "meta":

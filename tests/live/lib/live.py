@@ -23,7 +23,7 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 BUILD = os.path.join(ROOT, os.environ.get("BUILD", "build"))
 PROGRAMS = os.path.join(ROOT, "tests", "live", "programs")
-TOOL = os.path.join(BUILD, "server", "tessera")
+TOOL = os.path.join(BUILD, "bin", "tessera")
 
 # The exit statuses of `tessera status` for a healthy, a degraded and an unavailable cluster.
 HEALTHY, DEGRADED, UNAVAILABLE = VERDICTS = (0, 5, 6)
@@ -93,7 +93,7 @@ class Cluster:
 
     def tool(self, *arguments, check=True, timeout=120):
         """Runs a `tessera` command on this cluster and returns its output. No verdict of `status` is a failure."""
-        command = [os.path.join(self.build, "server", "tessera"), *arguments, "--data", self.data]
+        command = [os.path.join(self.build, "bin", "tessera"), *arguments, "--data", self.data]
         run = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                              timeout=timeout, stdin=subprocess.DEVNULL)
         if check and not (arguments[0] == "status" and run.returncode in VERDICTS):

@@ -4,7 +4,7 @@ import shutil
 
 from live import BUILD
 
-OLD, NEW = os.path.join(BUILD, "tests", "older"), os.path.join(BUILD, "server")
+OLD, NEW = os.path.join(BUILD, "tests", "older"), os.path.join(BUILD, "bin")
 NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
 
 

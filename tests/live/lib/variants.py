@@ -1,6 +1,6 @@
 """Draws table variants and session settings for generated tests.
 
-The two lists are sim/table_variants.def and sim/session_settings.def, which also explain their
+The two lists are sim/workload/table_variants.def and sim/workload/session_settings.def, which also explain their
 fields. This module needs no database driver.
 """
 import os
@@ -34,7 +34,7 @@ class Entry(NamedTuple):
 
 
 def read_list(file_name, macro):
-    with open(os.path.join(ROOT, "sim", file_name), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "sim", "workload", file_name), encoding="utf-8") as file:
         lines = [line.strip() for line in file if line.startswith(macro)]
     return [Entry(*re.fullmatch(rf'{macro}\((\w+), (\w+), "(.*)"\)', line).groups()) for line in lines]
 

@@ -91,7 +91,7 @@ def test_a_cluster_that_is_down_or_hangs_gives_a_bounded_archive(tmp_path):
             (folder / "mysql.sock").unlink()
             silent.bind(str(folder / "mysql.sock"))
             silent.listen()
-            done = subprocess.run([os.path.join(cluster.build, "server", "tessera"), "diagnose", "--data", cluster.data, "--output", "-",
+            done = subprocess.run([os.path.join(cluster.build, "bin", "tessera"), "diagnose", "--data", cluster.data, "--output", "-",
                                    "--timeout", "1"], capture_output=True, check=True, timeout=60)
         with tarfile.open(fileobj=io.BytesIO(done.stdout), mode="r:gz") as archive:
             assert "variables.tsv is incomplete, because it took too long" in files_of(archive)["README.txt"]

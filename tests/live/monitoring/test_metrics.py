@@ -12,7 +12,7 @@ from queries import error_of, run
 
 pytestmark = pytest.mark.usefixtures("tessera_only")
 DEFINITIONS = re.findall(r'^METRIC\("(\w+)", (\w+), \w+, "[^"]+", (?:NULL|"(\w+)"), "(.+)"\)$',
-                         pathlib.Path(ROOT, "server/tool/metrics/metrics.def").read_text(), re.M)
+                         pathlib.Path(ROOT, "tool/status/metrics/metrics.def").read_text(), re.M)
 # These need a binlog, a backup schedule, a replication channel or etcd. test_prometheus.py has them.
 OPTIONAL = ("binlog_", "backup_", "replication_", "controller_etcd_")
 

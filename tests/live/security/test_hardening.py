@@ -28,7 +28,7 @@ def largest_stack_step(path):
 
 @pytest.fixture(scope="module", params=PROGRAMS)
 def path(request):
-    return os.path.join(BUILD, "server", request.param)
+    return os.path.join(BUILD, "bin", request.param)
 
 
 @pytest.fixture(scope="module")

@@ -33,7 +33,7 @@ class Machine:
         self.directory, self.clusters = directory, []
         os.chmod(directory, 0o755)
         for name in ("tessera", *DAEMONS):
-            shutil.copy(os.path.join(BUILD, "server", name), directory)
+            shutil.copy(os.path.join(BUILD, "bin", name), directory)
             os.chmod(self.path(name), 0o755)
         self.victim = self.path("victim")
         with open(self.victim, "w", encoding="utf8") as victim:
@@ -336,11 +336,11 @@ def quickstart_directory(machine, name, parent=(0o755, -1), tree=(0o755, -1)):
     """Makes a source tree in a parent directory, each with a mode and an owner. Returns the directory that
     ./quickstart chooses there, after a cluster has started in it."""
     path, home = machine.path(name, "tree"), machine.path("home")
-    os.makedirs(f"{path}/build/server")
+    os.makedirs(f"{path}/build/bin")
     os.makedirs(home, 0o700, exist_ok=True)
     for program in ("tessera", *DAEMONS):
-        os.link(machine.path(program), f"{path}/build/server/{program}")
-    for directory, (bits, owner) in ((machine.path(name), parent), (path, tree), (f"{path}/build", (0o755, -1)), (f"{path}/build/server", (0o755, -1))):
+        os.link(machine.path(program), f"{path}/build/bin/{program}")
+    for directory, (bits, owner) in ((machine.path(name), parent), (path, tree), (f"{path}/build", (0o755, -1)), (f"{path}/build/bin", (0o755, -1))):
         os.chmod(directory, bits)
         os.chown(directory, owner, owner)
 
@@ -348,7 +348,7 @@ def quickstart_directory(machine, name, parent=(0o755, -1), tree=(0o755, -1)):
         return subprocess.check_output(["bash", "-euc", f'. "$0"; {function}', f"{ROOT}/etc/data_directory.sh"], cwd=path, text=True,
                                        env={"PATH": os.environ["PATH"], "HOME": home}).strip()
 
-    chosen = call("data_directory_choose build/server/tessera")
+    chosen = call("data_directory_choose build/bin/tessera")
     data = machine.data(os.path.join(path, chosen))
     machine.tool(data, *UP_EMBEDDED)
     machine.tool(data, "down")

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/driver/etcd_store.h"
+#include "server/etcd/etcd_store.h"
 
 struct world {
     char directory[64];

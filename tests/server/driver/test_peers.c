@@ -10,7 +10,7 @@
 #include "server/driver/link_stream.h"
 #include "server/driver/peer_keys.h"
 #include "server/driver/peers.h"
-#include "server/tool/daemon_link.h"
+#include "tool/link/daemon_link.h"
 #include "wire/admin_command.h"
 #include "wire/link_plan.h"
 

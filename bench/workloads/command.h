@@ -1,0 +1,22 @@
+/* bench/workloads/command.h: the command `tessera bench`, and what its options ask for. */
+#ifndef BENCH_WORKLOADS_COMMAND_H
+#define BENCH_WORKLOADS_COMMAND_H
+
+#include "bench/workloads/run.h"
+
+/* Returns the exit status of the program. */
+int tool_bench(int argument_count, char **arguments);
+
+struct bench_plan {
+    bool loads, runs, checks, keeps_data, prints_json;
+    bool has_scale; /* bench->scale comes from an option. */
+    uint64_t warmup_us;
+    struct run_limits limits;
+    const char *api_name;
+    struct server_cpu cpu;
+};
+
+/* Carries the plan out and prints its report. Returns whether everything has succeeded. */
+bool bench_stages_run(struct bench *bench, struct bench_plan *plan);
+
+#endif

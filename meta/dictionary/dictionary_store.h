@@ -1,0 +1,77 @@
+/* meta/dictionary/dictionary_store.h: the controller's reads and writes of the data dictionary in
+ * the system shard (V7). dictionary_store.c has the state machine. */
+#ifndef META_DICTIONARY_DICTIONARY_STORE_H
+#define META_DICTIONARY_DICTIONARY_STORE_H
+
+#include "base/machine.h"
+#include "meta/state.h"
+
+struct controller;
+
+/* A place in the pairs of a write, at which a message begins. */
+struct write_cursor {
+    uint32_t part, pair, piece;
+};
+
+/* One transaction of the system shard. The controller repeats it until its outcome is known. */
+struct store_write {
+    uint64_t revision; /* The revision that the dictionary has after the write. */
+    const struct config_store_pair *pairs;
+    uint32_t pair_count;
+    struct slice history;
+    bool is_growth;
+    /* The beginning of the part that was last sent, and of the part after it. */
+    struct write_cursor sent, next;
+};
+
+/* The progress of loading the dictionary. A value may span several replies. */
+struct store_read {
+    struct buffer resume, name, value;
+    bool is_complete; /* The pair `dictionary` was found, which a conversion writes last. */
+};
+
+struct dictionary_store {
+    struct machine machine;
+    uint32_t epoch;
+    /* The revision of the last write that is known to have committed, and of the last one begun. */
+    uint64_t revision, revision_last;
+    struct arena decision_arena; /* The memory of `decision`, or of `read`. */
+    struct decision decision;
+    bool is_decision_due;
+    struct store_write write;
+    struct store_read read;
+    enum status refusal; /* The reason why the shard has refused the decision. */
+    uint64_t request_id; /* The request in flight, or 0. */
+    uint32_t term;       /* The system shard's term when the request was last sent. */
+    /* When to send the request again. Without a request, when the next decision may be made. */
+    uint64_t again_us;
+    uint64_t stalled_at_us; /* When to stop the waits of DDL requests, unless the shard answers. */
+    bool is_full;           /* The log says that the shard has no memory for the dictionary. */
+    /* The dictionary of an old configuration store, until the system shard has it. */
+    struct arena old_arena;
+    struct config_store_pair *old_pairs;
+    uint32_t old_count, copied_count;
+    struct config_store_pair old_counters; /* The pair `dictionary`, which is copied last. */
+};
+
+void dictionary_store_open(struct controller *controller);
+void dictionary_store_close(struct controller *controller);
+/* Starts the time for which DDL requests wait for the dictionary to be loaded. */
+void dictionary_store_on_claim(struct controller *controller);
+/* Keeps the dictionary pairs among the results of a read of the configuration store. */
+void dictionary_store_keep_old(struct controller *controller, const struct config_store_done *done);
+/* Adds to a placement decision what the dictionary needs in the configuration store: its id, and
+ * later the mark that the system shard has it, together with the removal of the old pairs. */
+void dictionary_store_decide_placement(struct controller *controller, struct decision *decision);
+/* Sends the request that is due, or makes the next dictionary decision. */
+void dictionary_store_work(struct controller *controller);
+/* Handles a DONE or DICTIONARY_ROWS. Returns false if it does not answer the request in flight. */
+bool dictionary_store_on_reply(struct controller *controller, const struct message *message);
+void dictionary_store_on_peer(struct controller *controller, const struct peer *peer);
+uint64_t dictionary_store_deadline(const struct controller *controller);
+/* Returns whether the controller's memory holds the whole dictionary. */
+bool dictionary_store_is_loaded(const struct controller *controller);
+/* Returns whether it is certain that a replica of `shard` without a log has lost nothing. */
+bool dictionary_store_knows_empty(const struct controller *controller, uint16_t shard);
+
+#endif

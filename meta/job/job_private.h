@@ -1,0 +1,363 @@
+/* meta/job/job_private.h: schema change jobs, which change a table in several steps (job.c). */
+#ifndef META_JOB_JOB_PRIVATE_H
+#define META_JOB_JOB_PRIVATE_H
+
+#include "meta/controller_private.h"
+
+enum job_phase {
+    /* The table definition of the schema change's current step is being sent to every shard. */
+    JOB_SHARDS = 1,
+    /* The table definition of the current step is in the dictionary. The schema change waits until
+     * no statement uses the table's previous definition, and until new indexes are filled. */
+    JOB_DRAIN = 2,
+};
+/* The named steps of a schema change job. A step goes through the phases of enum job_phase. */
+enum job_step {
+    /* An ALTER TABLE is being rolled back, so the shards return to the table definition that the
+     * dictionary has (JOB-4). */
+    ALTER_BACK = 4,
+    ALTER_COMMIT = 8, /* The step that makes all changes of an ALTER TABLE visible (JOB-ALTER-1). */
+    REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
+    /* An online rebuild creates the new table, in which writers begin to delete images. */
+    REBUILD_DELETE_ONLY = 16,
+    /* The rows are copied to the new table. The old table either has no writers left, or all of
+     * them maintain the new table. */
+    REBUILD_COPY = 2,
+    REBUILD_THAW = 3, /* The copy has failed, and the old table becomes writable again. */
+    /* EXCHANGE PARTITION has swapped the table and the partition. Both stay read-only until the
+     * statements from before the swap have ended (EXCHANGE-2). */
+    EXCHANGE_SETTLE = 5,
+};
+/* A schema change in progress. It is stored under the key of its slot (meta/state.h), so it
+ * survives a restart of the controller. */
+struct job {
+    uint16_t slot; /* The slot is part of the key, and not of the stored value. */
+    uint8_t kind;  /* An enum ddl_kind, or 0 if the slot is free. */
+    uint8_t phase;
+    uint8_t step;   /* An enum job_step, or 0 for a step that has no name. */
+    uint8_t status; /* The status that the requester gets when the job ends. */
+    uint64_t nonce;
+    uint16_t node; /* The SQL daemon that requested the change. */
+    uint32_t incarnation;
+    /* For TRUNCATE and a rebuild, old_table_id is the table that is replaced. */
+    uint32_t table_id, old_table_id;
+    uint32_t version; /* The dictionary version of the current step. */
+    uint32_t next_index_id;
+    uint32_t first_index_id; /* The indexes that an ALTER adds have this id or a higher one. */
+    struct slice current;    /* The encoded definition of the current step. */
+    struct slice target;     /* The encoded definition that the table has when the job succeeds. */
+    /* For EXCHANGE PARTITION, the target definition of the partitioned table and the index of the
+     * partition. The definition is empty for all other jobs. */
+    struct slice partitioned;
+    uint16_t partition;
+    /* The session that requested the change holds a table lock, and the step that is being sent to
+     * the shards relies on that lock to keep transactions away. */
+    uint8_t holds_lock;
+    uint8_t confirms;     /* The job commits only after the requester's DDL_FILLED (wire/meta.h). */
+    uint8_t is_committed; /* The step ALTER_COMMIT is published, so the job cannot fail any more. */
+    struct slice rename;  /* The struct pack_rename of RENAME TO until the commit, or empty. */
+    uint64_t owner_hash;  /* Identifies the requesting account, or is 0 if that is not known. */
+};
+
+/* A job and the controller's volatile knowledge of its progress. */
+struct running_job {
+    struct arena phase_arena; /* Holds the bytes of `job`, and is reset when a new phase begins. */
+    struct job job;
+    /* The header of the DDL request that gets the job's reply. Its request_id is
+     * 0 if no SQL daemon is waiting for one. */
+    struct message_header request;
+    /* In the phase JOB_DRAIN, only the requester's part of the step is left. */
+    bool is_ready;
+    /* The job cannot commit without the SQL daemon that requested it. */
+    bool needs_requester;
+    bool is_online_rebuild; /* The job rebuilds a table while others write to it. */
+    /* The SQL daemon that requested the change has been told to backfill unique indexes, copy rows
+     * or validate constraints. */
+    bool is_fill_requested;
+    /* The result that the requesting SQL daemon has reported for its backfill, copy or validation.
+     * It is DDL_FILLED for success, DDL_UNFILLABLE for failure, or 0 for none yet. */
+    uint8_t fill_answer;
+    enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
+    enum status refusal;  /* Why the system shard could not store the next step, or OK (JOB-5). */
+    uint64_t since_us;    /* When the current phase of the job began. */
+    /* How long the requester has waited for other sessions since its last reply (wait_list.c). */
+    uint64_t blocked_us;
+    /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
+    uint32_t wait_s;
+    struct claims claims;
+    /* The tables whose outdated definitions must not be in use when the next step begins. */
+    uint32_t *drained_ids;
+    uint32_t drained_count;
+    /* The key of the job's table and the quota that its final definition needs (OWNER-4). */
+    struct slice reserved_key;
+    uint64_t reserved_bytes;
+    struct schema_run run; /* The SCHEMA messages of the current phase. */
+};
+
+/* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
+ * memory, because a decision holds several copies of them. */
+#define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
+
+/* ---- which requests may run beside the jobs (claim.c) ---- */
+
+struct claims claims_of_request(const struct controller *controller, const struct ddl *ddl,
+                                struct arena *arena);
+struct claims claims_of_job(const struct controller *controller, const struct job *job,
+                            struct arena *arena);
+/* Returns a claim of `wanted` that conflicts with one of `held`, or NULL. */
+const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held);
+/* Adds the claims of `from` that have CLAIM_WIDE to `to`. */
+void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena);
+/* Records that the dictionary version `version` changes the exclusively claimed names. */
+void claims_note_change(struct controller *controller, const struct claims *claims,
+                        uint32_t version);
+/* Assumes that `version` has changed every name, because earlier changes are not known. */
+void claims_forget_changes(struct changes *changes, uint32_t version);
+/* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
+bool claims_have_changed(const struct changes *changes, const struct claims *claims,
+                         uint32_t since_version);
+
+/* ---- the first state of a new binlog (stream.c) ---- */
+
+void stream_work(struct controller *controller);
+/* Adds the next table definitions to the decision. Returns false if none are due. */
+bool stream_decide(struct controller *controller, struct decision *decision);
+
+/* ---- the steps of an online rebuild (rebuild_online.c) ---- */
+
+/* Adds the first step to the decision. job->target must be set. */
+void rebuild_online_begin(struct decision *decision, struct job *job,
+                          const struct table_definition *old, struct slice conversion);
+bool rebuild_online_decide(struct controller *controller, struct running_job *running,
+                           struct decision *decision);
+/* Replaces the old table with the new one and finishes the job, all in one decision (REBUILD-2). */
+void rebuild_switch(struct controller *controller, struct running_job *running,
+                    struct decision *decision);
+/* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
+void rebuild_drop_copy(struct controller *controller, struct decision *decision,
+                       const struct job *job);
+
+/* ---- schema change jobs (job_begin.c, job.c) ---- */
+
+/* Validates a CREATE, ALTER or TRUNCATE TABLE request, and adds the first step of its job to the
+ * decision. */
+MUST_USE enum status job_begin(struct decision *decision, const struct message *request);
+/* Advances the running schema change if its current phase is complete. Returns whether it added
+ * anything to the decision, which is the next write of the dictionary. */
+bool job_decide(struct controller *controller, struct running_job *running,
+                struct decision *decision);
+/* Reloads the running schema change from the stored state, and starts its new phase
+ * if that has changed. */
+void job_on_decided(struct controller *controller, struct running_job *running);
+void job_work(struct controller *controller, struct running_job *running);
+/* Decodes a definition that is part of a job. Decoding cannot fail, because the definition was
+ * validated when its request arrived. */
+struct table_definition *job_definition(struct slice bytes, struct arena *arena);
+struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
+/* Returns the flags of a table after an ALTER TABLE. The statement's `target` decides those that a
+ * user declares, and the controller keeps the others. */
+uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target);
+/* Adds to the decision the new definitions of all other tables that reference a renamed parent or
+ * its renamed columns (foreign_key.c). */
+void foreign_keys_rename(struct decision *decision, const struct table_definition *before,
+                         const struct table_definition *after);
+/* Returns the size in bytes of the definitions that foreign_keys_rename would write. */
+uint64_t foreign_keys_rename_bytes(const struct decision *decision,
+                                   const struct table_definition *before,
+                                   const struct table_definition *after);
+/* Returns whether a table with a foreign key to the DDL request's table has changed since the
+ * dictionary version on which the request is based. */
+bool foreign_keys_are_newer(const struct decision *decision, const struct ddl *ddl);
+/* Returns the number of the map that assigns a table's hash buckets to shards. Tables of the
+ * database `mysql` live in the system shard. */
+uint32_t job_map_of(const struct table_definition *definition);
+/* Returns the shards that have the table's definition. */
+enum run_scope job_scope_of(const struct table_definition *definition);
+/* Returns a new job for the request, in a free slot. */
+struct job job_open(const struct decision *decision, const struct message *request);
+/* Adds the job's new state to the decision. */
+void job_store(struct decision *decision, const struct job *job);
+/* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
+ * `before` is the table's previous definition, whose ids are kept, or NULL. */
+void job_assign_ids(struct decision *decision, struct table_definition *definition,
+                    const struct table_definition *before, uint32_t *next_index_id);
+/* Makes `definition` the table definition of the schema change's current step, and stamps it with
+ * job->version. It then adds the job's new state to the next write of the dictionary. */
+void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
+/* Deletes the job and records its result, so that a repeated request gets the same reply. */
+void job_finish(struct decision *decision, const struct job *job);
+/* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if its
+ * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
+MUST_USE enum status job_given_up(const struct controller *controller,
+                                  const struct running_job *running);
+/* Returns the time at which the job's current phase times out, or UINT64_MAX. */
+uint64_t job_timeout_at(const struct running_job *running);
+/* Returns whether no statement can write any more that uses a definition of the job's tables from
+ * before its current step. */
+bool job_is_drained(struct controller *controller, struct running_job *running);
+/* Returns whether the requester has finished its work on the current step, and the rows that it has
+ * written are on disk. With `replicated` durability, it asks the shards to sync them (V9). */
+bool job_is_filled(struct controller *controller, struct running_job *running);
+/* Returns whether the SQL daemon that requested the schema change is still live, and has not
+ * registered anew since. */
+bool job_requester_is_live(const struct controller *controller, const struct job *job);
+
+/* ---- whether an ALTER TABLE must rewrite rows (alter.c) ---- */
+
+/* Returns STATUS_OK if the stored rows are also valid under `target`. Returns STATUS_UNSUPPORTED if
+ * they would have to be rewritten. */
+MUST_USE enum status alter_check(const struct table_definition *now,
+                                 const struct table_definition *target, struct arena *arena);
+/* Returns an index of `now` with its columns numbered as in `target`, which must have them. */
+struct index_definition alter_index_moved(const struct index_definition *index,
+                                          const struct table_definition *now,
+                                          const struct table_definition *target,
+                                          struct arena *arena);
+
+/* ---- the intermediate definitions of an ALTER TABLE in place (alter_step.c) ---- */
+
+/* Returns whether the new indexes and constraints of `target` can be prepared while the table stays
+ * as it is in `now`. */
+bool alter_may_prepare(const struct table_definition *now, const struct table_definition *target,
+                       struct arena *arena);
+/* Computes the next definition before the commit. Returns false if the commit comes next. */
+bool alter_prepare(const struct table_definition *now, const struct table_definition *target,
+                   struct arena *arena, struct table_definition *next_out);
+/* Returns `target`, followed by the indexes that it drops. */
+struct table_definition alter_commit(const struct table_definition *now,
+                                     const struct table_definition *target, struct arena *arena);
+/* Computes the next definition after the commit or a failure. It removes what clients do not see,
+ * and the indexes whose id is at least `first_gone_id`. Returns false if nothing is left to remove.
+ */
+bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, struct arena *arena,
+                    struct table_definition *next_out);
+/* The shards backfill their own part of a new index, and the requester backfills its index table.
+ */
+enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
+/* Returns whether `now` has a new index that is write-only and still needs a backfill by `filler`.
+ */
+bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
+                        enum index_filler filler);
+/* Returns the secondary index with this id, or NULL. */
+const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
+
+/* ---- the job for an ALTER TABLE in place (job_alter.c) ---- */
+
+/* Returns whether the job's result is decided, so that only its cleanup is left. */
+bool job_alter_is_settled(const struct job *job);
+/* Begins the prepare step or commit step that follows the definition `now`. */
+void job_alter_advance(struct decision *decision, struct job *job,
+                       const struct table_definition *now);
+/* Continues the job after the decision has published the definition of its step. */
+void job_alter_published(struct decision *decision, struct job *job);
+/* Undoes a step that is not published, by sending the dictionary's definition to all shards again.
+ */
+void job_alter_go_back(struct decision *decision, struct job *job, enum status status);
+/* Does the work of job_decide in the phase JOB_DRAIN. */
+bool job_alter_decide(struct controller *controller, struct running_job *running,
+                      struct decision *decision);
+
+/* ---- the job for CREATE TABLE .. SELECT (job_select.c) ---- */
+
+bool job_is_select(const struct job *job);
+/* Does the work of job_decide in the phase JOB_DRAIN. */
+bool job_select_decide(struct controller *controller, struct running_job *running,
+                       struct decision *decision);
+
+/* ---- RENAME TO as a part of ALTER TABLE (ddl.c) ---- */
+
+/* Adds the job's rename, if it has one, to the decision that commits it. Call it after the decision
+ * has got the table's new definition. */
+void rename_with_job(struct decision *decision, struct job *job);
+
+/* ---- adding constraints to a table that has rows (constraint.c) ---- */
+
+/* Returns whether the step from `before` to `after` changes constraints and nothing else. */
+bool constraints_step_alone(const struct table_definition *before,
+                            const struct table_definition *after, struct arena *arena);
+/* Returns whether all transactions have ended that may have written without checking the new
+ * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
+bool constraints_await(struct controller *controller, struct running_job *running,
+                       const struct table_definition *current, struct arena *arena);
+
+/* ---- the physical tables that shards store for a definition (stored.c) ---- */
+
+/* Gives the definition a private copy of its partition array, and returns it for modification. */
+struct partition_definition *stored_own_partitions(struct table_definition *definition,
+                                                   struct arena *arena);
+/* Assigns table ids to those partitions of `definition`, and to those internal tables of its unique
+ * indexes, that the previous definition `before` does not have. `before` may be NULL. */
+void stored_assign_ids(struct decision *decision, struct table_definition *definition,
+                       const struct table_definition *before);
+/* Updates each partition's array of index table ids to match the index list of `definition`. An
+ * index table is the internal table that enforces a unique index. `definition` is an intermediate
+ * step of an ALTER TABLE from `now` to `target`, and each id comes from `target`, or else from
+ * `now`. */
+void stored_follow(struct table_definition *definition, const struct table_definition *target,
+                   const struct table_definition *now, struct arena *arena);
+/* Clears the ids of all partitions and indexes, so that they get new ones. */
+void stored_clear_ids(struct table_definition *definition, struct arena *arena);
+/* Describes the SCHEMA messages that bring the shards from the table definition `before`, which may
+ * be NULL, to `definition`. A partition or other physical table that is new gets the change `make`.
+ * An existing one gets the change `alter`, unless that is 0 or the table is the internal table of a
+ * unique index. */
+struct stored_change {
+    const struct table_definition *definition, *before;
+    uint8_t make, alter; /* enum schema_change */
+};
+void stored_enter(struct controller *controller, struct schema_run *run,
+                  const struct stored_change *change);
+/* Returns the definition as the shards get it. For them, an index that is built is public. */
+struct table_definition stored_for_shards(const struct table_definition *definition,
+                                          struct arena *arena);
+/* Returns the total size of the definitions that one shard would store for this table, which has
+ * one for each partition and unique index. It stops counting once they are too large. */
+uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
+/* Returns false if the definitions that a shard would store for this table's partitions and unique
+ * indexes are too large together. */
+bool stored_fit(const struct table_definition *definition, struct arena *arena);
+/* Returns whether two definitions of a partitioned table differ only in their partitions. */
+bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
+                     struct arena *arena);
+/* Returns whether the change of partitions needs no row to be written. That requires that the rows
+ * of each remaining partition still belong there, and that a partitioned table gets no new unique
+ * index. */
+bool stored_may_change(const struct table_definition *before, const struct table_definition *after);
+/* Returns whether the change drops a partition, and thus its rows. */
+bool stored_drops_partition(const struct table_definition *before,
+                            const struct table_definition *after);
+
+/* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
+
+MUST_USE enum status rebuild_begin(struct decision *decision, const struct message *request);
+void rebuild_begin_shards(struct controller *controller, struct running_job *running);
+bool rebuild_decide(struct controller *controller, struct running_job *running,
+                    struct decision *decision);
+/* Adds the first step of a table copy to the decision, which makes the old table read-only. The job
+ * must already have its table ids and its target definition. */
+void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
+/* Adds the new table of a rebuild to the dictionary, as a hidden table whose name no statement can
+ * refer to. */
+void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
+                          uint32_t next_index_id);
+
+/* ---- the additional work of a rebuild for EXCHANGE PARTITION (exchange.c) ---- */
+
+static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
+MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
+/* Returns whether the job is an EXCHANGE PARTITION that only swaps the ids of the table and the
+ * partition, and so copies no rows. */
+bool exchange_is_swap(const struct job *job, struct arena *arena);
+/* Adds the SCHEMA messages for the exchanged partition to the current step of an EXCHANGE
+ * PARTITION. `alter` is the enum schema_change that the unpartitioned table gets in this step. */
+void exchange_begin_shards(struct controller *controller, struct running_job *running,
+                           uint8_t alter);
+void exchange_publish(struct decision *decision, const struct job *job);
+void exchange_drop_copy(struct decision *decision, const struct job *job);
+void exchange_switch(struct running_job *running, struct decision *decision);
+/* Finishes an EXCHANGE PARTITION that has swapped table ids, once the statements from before the
+ * swap have ended. Returns whether it added anything to the decision. */
+bool exchange_settle(struct controller *controller, struct running_job *running,
+                     struct decision *decision);
+
+#endif

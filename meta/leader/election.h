@@ -1,0 +1,107 @@
+/* meta/leader/election.h: the choice of the leading controller (N3).
+ *
+ *     claiming -> leading          the store has committed this controller's epoch
+ *        ^ |         |
+ *        | v         |             the store has a later epoch, or is out of reach
+ *      standby <-----'
+ *
+ * A controller leads from the compare-and-set that writes its epoch into the placement. The epoch
+ * is the incarnation that it gives itself in that write. Safety rests on this write alone: the next
+ * write of the old leader fails, and the nodes and the dictionary refuse its epoch. The timers and
+ * polls only prevent needless elections, like Raft's pre-vote (Ongaro, "Consensus: Bridging Theory
+ * and Practice", 2014, section 9.6).
+ *
+ *   (ELECTION-1) A standby polls all nodes. It claims the placement when it has missed the leader
+ *       for 300 ms, and so have most nodes that answer and most controllers of the cluster.
+ *   (ELECTION-2) Without most controllers, a standby may be the one that is cut off. It then also
+ *       waits until the stored value has not changed for three seconds. A leader that has lost a
+ *       standby rewrites the value every second.
+ *   (ELECTION-3) A controller that is the leader in the store claims it at once when it starts.
+ *   (ELECTION-4) A leader that becomes a standby forgets everything except its connections. A
+ *       change of leader is thus the same as a restart, for the controller and for the nodes.
+ *   (ELECTION-5) The unanswered polls count as evidence against a node, so that the failure of the
+ *       old leader's host is detected only once. They do not count if the standby has itself been
+ *       cut off lately.
+ *   (ELECTION-6) A controller stops if the store has an earlier epoch than one that it had heard of
+ *       before it began to read, because the store must then be an old copy (R6).
+ *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
+ *       and claim nothing, because no log may grow during its survey (RECOVER-1).
+ *   (ELECTION-8) An own store without the mark of the move may be an old copy. If it lists other
+ *       controllers, it is claimed only after they have all polled, or after two seconds. It is
+ *       given up as soon as another controller leads, or knows of the move.
+ *
+ * takeover.h has the one case in which a standby replaces a leader that it hears.
+ */
+#ifndef META_LEADER_ELECTION_H
+#define META_LEADER_ELECTION_H
+
+#include "base/machine.h"
+#include "meta/leader/abdication.h"
+#include "meta/leader/takeover.h"
+#include "meta/state.h"
+#include "wire/leader.h"
+
+struct controller;
+
+/* This is the latest report of a node about the leader, from a POLL or POLLED message. */
+struct member_vote {
+    uint64_t at_us;    /* 0 if it has said nothing. */
+    uint64_t since_us; /* Since when its votes have arrived without a long gap. */
+    bool misses_leader;
+    struct member_estrangement estrangement;
+};
+
+/* This outlives a change of the controller's role. */
+struct election {
+    struct machine machine;
+    struct leader leader;
+    uint32_t epoch;      /* This controller's epoch while it leads, and otherwise 0. */
+    uint32_t epoch_seen; /* The store has at least this epoch. */
+    uint32_t read_epoch; /* The value of epoch_seen when the last read began. */
+    /* The epoch of a leader that has nominated this standby, until the next read has ended. */
+    uint32_t nominated_epoch;
+    struct abdication abdication;
+    uint64_t missed_since_us;
+    uint64_t tick_us;      /* When to send the next heartbeats or polls. */
+    uint64_t last_read_us; /* When a standby's last read has ended, or 0. */
+    /* The store's revision at that read, and since when each read has found it (ELECTION-2). */
+    uint64_t quiet_revision, quiet_since_us;
+    bool has_stood_by, has_logged_no_store;
+    bool has_heard_of_move; /* The placement is known to be shared (ELECTION-8). */
+    uint64_t asks_until_us; /* Until when the other controllers may still say that. */
+    struct takeover takeover;
+    /* A standby's registration with the leader. */
+    uint64_t nonce, register_at_us;
+    uint32_t incarnation;
+    /* The newest configuration that a standby knows, and its number of controllers. */
+    struct arena configuration_arena;
+    struct configuration configuration;
+    uint32_t controller_count;
+};
+
+/* Chooses the first role, and starts to read the store. */
+void election_open(struct controller *controller);
+void election_close(struct controller *controller);
+bool election_is_standby(const struct controller *controller);
+/* Sees each message first. Returns false if the rest of the controller must not handle it. */
+bool election_on_message(struct controller *controller, const struct message *message);
+void election_on_read_begun(struct controller *controller);
+/* Called when the own store has turned out to hold a placement that is marked as moved. */
+void election_on_mark(struct controller *controller);
+void election_on_read_failed(struct controller *controller);
+/* Called when the placement has been read. Returns whether the controller may decide on it. */
+bool election_on_loaded(struct controller *controller);
+/* Called when a decision has been committed and applied, before any node hears of it. */
+void election_on_committed(struct controller *controller);
+/* Turns the leader into a standby, and asks `nominee` to take over (ABDICATION-3). */
+void election_nominate(struct controller *controller, uint16_t nominee);
+/* Called when the dictionary has a later epoch than this controller. */
+void election_on_fenced(struct controller *controller);
+/* Called when the controller goes on after it has stalled. */
+void election_on_stall(struct controller *controller);
+/* Sends the heartbeats or polls that are due. It may turn the controller into a standby. */
+void election_work(struct controller *controller);
+uint64_t election_deadline(const struct controller *controller);
+void election_describe(const struct controller *controller, struct json_builder *json);
+
+#endif

@@ -1,0 +1,93 @@
+/* meta/leader/placement_store.h: the placement as one value of the configuration store (N1).
+ *
+ * The controller decides in key-value pairs (state.h). This module packs them into the value of the
+ * key `cluster`, so that a decision of any size is one compare-and-set of one key.
+ *
+ *     | u8 PLACEMENT_PACKED | key, value | key, value | ..        each with a varint length
+ *
+ * An older release stored each pair under its own key. Its value of `cluster` begins with a small
+ * format number, so it refuses a packed one. The first write converts such a store.
+ *
+ * The placement moves from the first controller's own store to the shared one in three steps:
+ *
+ *     find the shared store empty -> mark the own value as moved -> copy it if it is absent
+ *
+ *   (PLACEMENT-STORE-1) A marked value in the own store never changes again. A controller that
+ *       reads it turns to the shared store. At most one of the two stores is thus ever written.
+ *   (PLACEMENT-STORE-2) The copy expects the key to be absent, so it can be repeated after any
+ *       crash, and never overwrites a later decision.
+ *   (PLACEMENT-STORE-3) A write with an unknown outcome may commit even after the next read. The
+ *       next decision is therefore written although it may change nothing, which ends that chance.
+ *   (PLACEMENT-STORE-4) The move raises the revision and the incarnations, and with them all later
+ *       epochs, above PLACEMENT_MOVED_FLOOR. A controller that runs on an old copy of the own store
+ *       thus outranks no later one, and its numbers are no evidence against the shared store.
+ */
+#ifndef META_LEADER_PLACEMENT_STORE_H
+#define META_LEADER_PLACEMENT_STORE_H
+
+#include "meta/state.h"
+
+#define PLACEMENT_PACKED      128
+#define PLACEMENT_MOVED_FLOOR 10000
+
+struct controller;
+
+/* This outlives a change of the controller's role. */
+struct placement_store {
+    enum config_store_place place;
+    /* The value as it was last read or written, and that of the write in flight. */
+    struct arena value_arena, next_arena;
+    struct slice value, next_value;
+    uint64_t revision; /* The store's revision of `value`, or 0 if the key is absent. */
+    /* The keys under which an older release has stored the placement, in value_arena. */
+    struct slice *old_keys;
+    uint32_t old_key_count;
+    bool is_copy_due;  /* `value` is marked, and has not been seen in the shared store. */
+    bool is_write_due; /* The next decision is written even if it is empty. */
+    /* Since when the store has failed or not answered, or UINT64_MAX. */
+    uint64_t failing_since_us;
+    uint64_t written_us;
+    uint64_t probe_tag, probe_at_us; /* The read that checks the shared store before a move. */
+    bool is_move_due, has_logged_obstacle;
+};
+
+void placement_store_open(struct controller *controller);
+void placement_store_close(struct controller *controller);
+/* Returns whether other controllers can write the store too. */
+bool placement_store_is_shared(const struct controller *controller);
+/* Returns whether an epoch, incarnation or revision was given out by the own store, although the
+ * placement has moved (PLACEMENT-STORE-4). */
+bool placement_store_predates_move(const struct placement *placement, uint64_t number);
+/* Returns "meta.sqlite" or "the placement in etcd", for messages. */
+const char *placement_store_name(const struct controller *controller);
+/* Returns whether the store has been out of reach for `us`. A full store does not count. */
+bool placement_store_fails_for(const struct controller *controller, uint64_t us);
+
+void placement_store_read(struct controller *controller);
+/* Takes the result of a read. *loaded_out receives the placement's pairs, which are valid until the
+ * next read or write ends. Returns
+ *   OK           the pairs are valid
+ *   BUSY         the placement is being copied, and another completion will follow
+ *   UNAVAILABLE  the store has failed, or has no placement and this controller must not form one
+ *   CORRUPT      the value cannot be decoded */
+MUST_USE enum status placement_store_on_read(struct controller *controller,
+                                             const struct config_store_done *done,
+                                             struct config_store_done *loaded_out);
+/* Starts to write a finished decision. */
+void placement_store_write(struct controller *controller, const struct decision *decision);
+void placement_store_on_written(struct controller *controller,
+                                const struct config_store_done *done);
+/* Turns to the shared store if the placement in memory is marked as moved. Returns whether it did,
+ * in which case the caller must read again. */
+bool placement_store_follow_mark(struct controller *controller);
+
+/* Checks the shared store when the placement is ready to move there. */
+void placement_store_probe(struct controller *controller);
+void placement_store_on_probed(struct controller *controller, const struct config_store_done *done);
+/* Adds the mark of a move, or a write that is due for another reason, to the decision. */
+void placement_store_decide(struct controller *controller, struct decision *decision);
+
+/* Reads the next pair of a packed value, after its first byte. Returns false at the end. */
+bool placement_store_next_pair(struct reader *reader, struct config_store_pair *pair_out);
+
+#endif

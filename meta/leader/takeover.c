@@ -1,0 +1,155 @@
+/* takeover.c: finds the nodes that a standby reaches and the leader does not, and decides whether
+ * the standby should lead instead. The invariants are in takeover.h. */
+#include "meta/leader/takeover.h"
+
+#include "meta/controller_private.h"
+
+/* Polls and reports come every LEADER_BEAT_US, so a series of this length has two at least. */
+#define SERIES_US 90000
+/* A longer pause in a node's votes or in the leader's reports ends a series. */
+#define PAUSE_US  190000
+#define STEADY_US 2000000
+
+static bool is_recent(const struct controller *controller, uint64_t at_us) {
+    return at_us != 0 && controller->now_us <= at_us + PAUSE_US;
+}
+
+static bool hears_leader(const struct controller *controller) {
+    const struct leader *leader = &controller->election.leader;
+    return !leader_is_missed(leader, controller->now_us) && is_recent(controller, leader->heard_us);
+}
+
+/* ---- evidence (TAKEOVER-1) ---- */
+
+static void series_extend(const struct controller *controller, struct report_series *series) {
+    if (!is_recent(controller, series->last_us)) series->first_us = controller->now_us;
+    series->last_us = controller->now_us;
+}
+
+static bool series_is_long(const struct controller *controller,
+                           const struct report_series *series) {
+    return is_recent(controller, series->last_us) &&
+           series->last_us >= series->first_us + SERIES_US;
+}
+
+void takeover_report(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->role != ROLE_STORAGE || !node->is_live) continue;
+        const struct member *member = member_of(controller, node->node);
+        if (member == NULL || controller->now_us < member->heard_us + LEADER_MISSED_US) continue;
+        for (uint16_t standby = NODE_META_FIRST; standby < NODE_STORAGE_FIRST; standby++)
+            if (standby != controller->options.node && placement_node(placement, standby) != NULL)
+                controller_message(controller, MESSAGE_SUSPECT, standby)->suspect =
+                    (struct suspect){node->node, node->incarnation, .proof = 0};
+    }
+}
+
+void takeover_on_report(struct controller *controller, const struct suspect *suspect) {
+    struct member *member = member_of(controller, suspect->node);
+    if (member != NULL) series_extend(controller, &member->vote.estrangement.is_missed);
+}
+
+void takeover_on_vote(struct controller *controller, uint16_t node, const struct polled *polled) {
+    struct member *member = member_of(controller, node);
+    if (member == NULL) return;
+    struct member_estrangement *estrangement = &member->vote.estrangement;
+    /* A stall of the node or of the leader is no partition. */
+    if (!is_recent(controller, member->vote.at_us) || !hears_leader(controller))
+        *estrangement = (struct member_estrangement){0};
+    else if (polled->misses_leader)
+        series_extend(controller, &estrangement->misses_leader);
+    else
+        estrangement->misses_leader = (struct report_series){0};
+}
+
+static bool member_is_estranged(const struct controller *controller, const struct member *member) {
+    const struct member_vote *vote = &member->vote;
+    if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
+        vote->at_us < vote->since_us + STEADY_US) /* TAKEOVER-3 */
+        return false;
+    const struct report_series *is_missed = &vote->estrangement.is_missed;
+    return series_is_long(controller, &vote->estrangement.misses_leader) ||
+           (series_is_long(controller, is_missed) &&
+            vote->at_us >= is_missed->first_us + SERIES_US);
+}
+
+bool takeover_is_wanted(struct controller *controller) {
+    struct election *election = &controller->election;
+    struct takeover *takeover = &election->takeover;
+    if (takeover->epoch != election->epoch_seen)
+        *takeover = (struct takeover){election->epoch_seen, controller->now_us};
+    if (controller->now_us < takeover->epoch_since_us + STEADY_US || !hears_leader(controller) ||
+        controller->options.fault == CONTROLLER_SKIPS_TAKEOVER)
+        return false;
+    for (uint32_t i = 0; i < controller->member_count; i++)
+        if (member_is_estranged(controller, &controller->members[i])) return true;
+    return false;
+}
+
+/* ---- the decision ---- */
+
+/* Returns an estranged node, which must be on `host` unless that is NULL. Returns NULL if there is
+ * none. */
+static const struct meta_node *estranged_find(const struct controller *controller,
+                                              const struct slice *host) {
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        const struct member *member = &controller->members[i];
+        if (!member_is_estranged(controller, member)) continue;
+        const struct meta_node *node = placement_node(&controller->state.placement, member->node);
+        if (node != NULL && node->departure < DEPARTURE_EXITING &&
+            (host == NULL || slice_equal(node->host, *host)))
+            return node;
+    }
+    return NULL;
+}
+
+/* TAKEOVER-2 */
+static bool hears_all_live_nodes(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    if (controller->options.fault == CONTROLLER_TAKES_OVER_BLINDLY) return true;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!node->is_live || node->node == controller->options.node) continue;
+        const struct member *member = member_of(controller, node->node);
+        if (member == NULL || !is_recent(controller, member->vote.at_us)) return false;
+    }
+    return true;
+}
+
+/* TAKEOVER-4 */
+static bool shard_has_neutral_replica(const struct controller *controller,
+                                      const struct configuration_shard *shard,
+                                      struct slice leading_host) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct configuration_replica *replica = &shard->replicas[i];
+        if (!replica_is_live(placement, replica->node, replica->incarnation)) continue;
+        const struct meta_node *node = placement_node(placement, replica->node);
+        if (!slice_equal(node->host, leading_host) &&
+            estranged_find(controller, &node->host) == NULL)
+            return true;
+    }
+    return false;
+}
+
+bool takeover_decide(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct meta_node *leader = placement_node(placement, placement->leader);
+    const struct meta_node *estranged = estranged_find(controller, NULL);
+    if (leader == NULL || estranged == NULL || !takeover_is_wanted(controller) ||
+        !hears_all_live_nodes(controller))
+        return false;
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        if (!shard_has_neutral_replica(controller, &placement->shards[i], leader->host))
+            return false;
+    const char *text = arena_printf(
+        controller->out->arena,
+        "%.*s cannot reach the leading controller %.*s. This one reaches both, and takes over. "
+        "Check the network between their hosts.",
+        (int)estranged->name.size, (const char *)estranged->name.data, (int)leader->name.size,
+        (const char *)leader->name.data);
+    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_WARNING, text);
+    return true;
+}

@@ -1,0 +1,51 @@
+/* meta/leader/takeover.h: a standby replaces a working leader that some nodes cannot reach (N3a).
+ *
+ * The leader declares such nodes dead, so a partition between two hosts would take one of them out
+ * of service, although the third host reaches both. The standby of that host therefore claims the
+ * placement. The partition is then an ordinary one between two followers (reachability.h).
+ *
+ *   (TAKEOVER-1) A storage node or SQL daemon is estranged if it keeps answering the standby's
+ *       polls while it misses the leader, or while the leader reports that it misses the node.
+ *   (TAKEOVER-2) The standby must hear the leader and every node that is live. Each takeover thus
+ *       adds to the nodes that the leader hears, so the takeovers end while the network stays the
+ *       same.
+ *   (TAKEOVER-3) A node that has just connected and a leader that has just been elected get two
+ *       seconds to find each other. That also limits the rate of takeovers.
+ *   (TAKEOVER-4) Every shard needs an in-sync replica outside the hosts of the leader and of the
+ *       estranged nodes. Otherwise one of the two sides cannot serve under any leader, and the
+ *       present one has decided which.
+ */
+#ifndef META_LEADER_TAKEOVER_H
+#define META_LEADER_TAKEOVER_H
+
+#include "wire/message.h"
+
+struct controller;
+
+/* The first and the last of an unbroken series of reports. Both are 0 if there is no series. */
+struct report_series {
+    uint64_t first_us, last_us;
+};
+
+/* The part of struct member_vote that takeover.c owns (TAKEOVER-1). */
+struct member_estrangement {
+    struct report_series misses_leader, is_missed;
+};
+
+struct takeover {
+    uint32_t epoch; /* The newest known epoch, and since when the standby has known it. */
+    uint64_t epoch_since_us;
+};
+
+/* The leader calls this with each of its heartbeats. It tells the standbys which storage nodes have
+ * fallen silent, because a node may still hear a leader that does not hear it. */
+void takeover_report(struct controller *controller);
+void takeover_on_report(struct controller *controller, const struct suspect *suspect);
+/* Call this before the vote is recorded. */
+void takeover_on_vote(struct controller *controller, uint16_t node, const struct polled *polled);
+/* Returns whether a standby should read the placement, because some node is estranged. */
+bool takeover_is_wanted(struct controller *controller);
+/* Returns whether a standby should claim the placement that it has just read, and logs why. */
+bool takeover_decide(struct controller *controller);
+
+#endif

@@ -1,0 +1,586 @@
+/* hosts.c: records the first host of a cluster, issues tokens, and admits further hosts (N4d).
+ *
+ *   (HOSTS-1) A host is identified by its key. A repeated request to join gets the record that the
+ *       first one has created, so `tessera join` can be interrupted and run again.
+ *   (HOSTS-2) The placement holds only the SHA-256 of a token, so reading the configuration store
+ *       admits no host. A request without a valid token learns at most the addresses of the
+ *       controllers.
+ *   (HOSTS-3) A new host gets the lowest controller number that no present host has. Its storage
+ *       and SQL node numbers are above all that the placement knows while such numbers are left, so
+ *       that a name in an old log rarely means two daemons. Then it gets those of removed hosts.
+ *   (HOSTS-4) Removing a host revokes all tokens, because that host may still know one. Its
+ *       commands that are still on their way are refused, or one of them could create another.
+ *   (HOSTS-5) A controller stops when it reads that its own key is removed. Its host may have been
+ *       off at the removal, and etcd still admits it. Its node number proves nothing, because the
+ *       successor has the same one.
+ *   (HOSTS-6) A node that gets a used number continues that number's record. To the cluster it is
+ *       the old node with a new address and an empty directory. So incarnations go on rising, and
+ *       an old directory is recognised as stale (N4a).
+ *   (HOSTS-7) A new record replaces the oldest removed one once there are REMOVED_KEPT of those.
+ *       Daemons admit only recorded keys, so the forgotten host stays locked out.
+ *   (HOSTS-8) A running host without a controller gets a free controller number (N3b). It also gets
+ *       a new serial, because a member of etcd removes only older ones (ETCD-ADMISSION-4).
+ */
+#include "meta/member/hosts.h"
+
+#include "base/codec/digest.h"
+#include "meta/controller_private.h"
+#include "wire/admin_command.h"
+
+enum { REMOVED_KEPT = 32 };
+
+static const char *text_of(struct decision *decision, struct slice text) {
+    return arena_text(decision->arena, text);
+}
+
+static void refuse_malformed(struct pending_request *pending_request) {
+    admin_refuse(pending_request, STATUS_INVALID,
+                 "the controller cannot read the request. Use the tool of the cluster's release.");
+}
+
+static bool host_is_same(const struct host_record *a, const struct host_record *b) {
+    return slice_equal(a->name, b->name) && slice_equal(a->address, b->address) &&
+           a->port == b->port && a->is_witness == b->is_witness;
+}
+
+/* Refuses a request whose key the placement knows, unless it describes the same host. */
+static bool known_host_check(struct decision *decision, struct pending_request *pending_request,
+                             const struct host_record *known, const struct host_record *wanted) {
+    if (known->is_removed)
+        admin_refuse(pending_request, STATUS_DENIED,
+                     "this host was removed from the cluster, so its key is locked out. To add the "
+                     "machine again, run `tessera join` with an empty data directory.");
+    else if (!host_is_same(known, wanted))
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster knows this directory as the %s %s, at the address %s with the "
+                     "cluster port %u. Give these values, or remove the host with `tessera leave` "
+                     "and join with an empty data directory.",
+                     known->is_witness ? "witness" : "host", text_of(decision, known->name),
+                     text_of(decision, known->address), known->port);
+    return pending_request->status == STATUS_OK;
+}
+
+/* ---- the first host ---- */
+
+void hosts_decide_found(struct decision *decision, struct pending_request *pending_request) {
+    const struct placement *proposed = &decision->proposed;
+    struct reader reader = reader_of(pending_request->message->admin.payload);
+    struct host_record wanted;
+    host_read(&reader, &wanted);
+    if (reader.failed || wanted.number != 1 || wanted.serial != 1 || wanted.is_removed ||
+        wanted.zone.size > 0) {
+        refuse_malformed(pending_request);
+        return;
+    }
+    const struct host_record *known =
+        host_of_key(proposed->hosts, proposed->host_count, wanted.key_fingerprint);
+    /* No other host depends on the address or the key of the only host, so both may change. */
+    if (proposed->host_count <= 1) {
+        if (proposed->host_count == 1) wanted.zone = proposed->hosts[0].zone;
+        if (known == NULL || !host_is_same(known, &wanted)) decision_put_host(decision, &wanted);
+    } else if (known == NULL) {
+        admin_refuse(pending_request, STATUS_DENIED,
+                     "the cluster knows another key for this host. Restore the host's "
+                     "certificates, or replace the host with `tessera leave` and `tessera join`.");
+    } else {
+        (void)known_host_check(decision, pending_request, known, &wanted);
+    }
+}
+
+/* ---- tokens ---- */
+
+static const struct join_token *token_find(const struct placement *placement, struct slice hash) {
+    for (uint32_t i = 0; i < placement->token_count; i++)
+        if (digest_equal(slice_of(placement->tokens[i].hash, JOIN_TOKEN_HASH_BYTES), hash))
+            return &placement->tokens[i];
+    return NULL;
+}
+
+/* Expired tokens stay until their place is needed, so that a late host can be told the reason. */
+static void token_add(struct decision *decision, struct slice hash, uint64_t expires_at_s) {
+    struct placement *proposed = &decision->proposed;
+    if (token_find(proposed, hash) != NULL) return;
+    uint32_t place = proposed->token_count;
+    if (place < JOIN_TOKENS_MAX) {
+        proposed->token_count++;
+    } else {
+        place = 0;
+        for (uint32_t i = 1; i < JOIN_TOKENS_MAX; i++)
+            if (proposed->tokens[i].expires_at_s < proposed->tokens[place].expires_at_s) place = i;
+    }
+    memcpy(proposed->tokens[place].hash, hash.data, JOIN_TOKEN_HASH_BYTES);
+    proposed->tokens[place].expires_at_s = expires_at_s;
+    decision_put_tokens(decision);
+}
+
+static void tokens_revoke(struct decision *decision) {
+    if (decision->proposed.token_count == 0) return;
+    decision->proposed.token_count = 0;
+    decision_put_tokens(decision);
+}
+
+void hosts_decide_invite(struct controller *controller, struct decision *decision,
+                         struct pending_request *pending_request) {
+    const struct admin *request = &pending_request->message->admin;
+    const struct host_record *own = host_of_node(
+        decision->proposed.hosts, decision->proposed.host_count, controller->options.node);
+    if (request->payload.size == 0) {
+        tokens_revoke(decision);
+    } else if (request->payload.size != JOIN_TOKEN_HASH_BYTES) {
+        refuse_malformed(pending_request);
+    } else if (own == NULL) {
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "other hosts cannot reach this cluster. Run `tessera up --address` first.");
+    } else {
+        token_add(decision, request->payload, request->number);
+        pending_request->payload = host_encode(own, &pending_request->pending_request_arena);
+    }
+}
+
+/* Returns the token that a host has masked for this session, whose hash it fills in, or NULL. */
+static const struct join_token *token_unmask(const struct placement *placement, struct slice masked,
+                                             struct join_session *session) {
+    uint8_t token[JOIN_TOKEN_BYTES], hash[JOIN_TOKEN_HASH_BYTES];
+    const struct slice candidate = slice_of(token, sizeof token);
+    for (uint32_t i = 0; i < placement->token_count; i++) {
+        memcpy(session->token_hash, placement->tokens[i].hash, sizeof hash);
+        memcpy(token, masked.data, sizeof token);
+        join_token_mask(session, token);
+        digest_sha256(&candidate, 1, hash);
+        if (digest_equal(slice_of(hash, sizeof hash), slice_of(session->token_hash, sizeof hash)))
+            return &placement->tokens[i];
+    }
+    return NULL;
+}
+
+static bool token_check(const struct placement *placement, struct pending_request *pending_request,
+                        struct slice masked, struct join_session *session) {
+    const struct join_token *found = token_unmask(placement, masked, session);
+    if (found != NULL && pending_request->message->admin.number < found->expires_at_s) return true;
+    admin_refuse(pending_request, STATUS_DENIED,
+                 "%s. Run `tessera invite` on a host of the cluster for a new one.",
+                 found != NULL ? "the token has expired"
+                               : "the cluster does not know this token, or has revoked it");
+    return false;
+}
+
+/* ---- joining ---- */
+
+/* Refuses a host whose options --etcd* contradict the cluster's, before it gets a record. */
+static bool etcd_check(const struct join_access *access, struct pending_request *pending_request,
+                       const struct join_request *request) {
+    if (request->has_etcd_options && access->etcd_urls.size == 0)
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster was created without --etcd. Omit the options --etcd*.");
+    else if (request->etcd_prefix.size > 0 &&
+             !slice_equal(request->etcd_prefix, access->etcd_prefix))
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster has another --etcd-prefix. Omit that option.");
+    return pending_request->status == STATUS_OK;
+}
+
+static bool hosts_share_ports(const struct host_record *a, const struct host_record *b) {
+    return slice_equal(a->address, b->address) && b->port < a->port + host_port_count(&a->nodes) &&
+           a->port < b->port + host_port_count(&b->nodes);
+}
+
+/* Refuses a host whose name or ports a present host has. Two hosts may share an address. */
+static bool host_is_distinct(struct decision *decision, struct pending_request *pending_request,
+                             const struct host_record *host) {
+    const struct placement *proposed = &decision->proposed;
+    for (uint32_t i = 0; i < proposed->host_count; i++) {
+        const struct host_record *other = &proposed->hosts[i];
+        bool shares_ports = hosts_share_ports(host, other);
+        if (other->is_removed || (!shares_ports && !slice_equal(other->name, host->name))) continue;
+        const char *name = text_of(decision, other->name);
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the host %s already has this %s. If this machine replaces it, run `tessera "
+                     "leave %s` on a host of the cluster first. Otherwise choose another %s.",
+                     name, shares_ports ? "address and these ports" : "name", name,
+                     shares_ports ? "--address or --cluster-port" : "--name");
+        return false;
+    }
+    return true;
+}
+
+static uint16_t controller_number_free(const struct placement *placement) {
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
+        const struct host_record *host =
+            host_of_node(placement->hosts, placement->host_count, node);
+        if (host == NULL || host->is_removed) return node;
+    }
+    return 0;
+}
+
+static bool node_number_is_free(const struct placement *placement, uint16_t number) {
+    const struct meta_node *node = placement_node(placement, number);
+    const struct host_record *host = host_of_node(placement->hosts, placement->host_count, number);
+    return (node == NULL || node->departure == DEPARTURE_REMOVED) &&
+           (host == NULL || host->is_removed);
+}
+
+/* Chooses `wanted` consecutive node numbers among `all` (HOSTS-3). If there are not so many, it
+ * returns the longest free run. */
+static struct host_run node_numbers_choose(const struct placement *placement, struct host_run all,
+                                           uint16_t wanted) {
+    const uint16_t end = all.first + all.count;
+    uint16_t unused = end;
+    while (unused > all.first && placement_node(placement, unused - 1) == NULL &&
+           host_of_node(placement->hosts, placement->host_count, unused - 1) == NULL)
+        unused--;
+    if (end - unused >= wanted) return (struct host_run){unused, wanted};
+    struct host_run longest = {all.first, 0};
+    for (uint16_t node = all.first, count = 0; node < end && longest.count < wanted; node++) {
+        count = node_number_is_free(placement, node) ? count + 1 : 0;
+        if (count > longest.count) longest = (struct host_run){(uint16_t)(node + 1 - count), count};
+    }
+    return longest;
+}
+
+/* Prefers the low range of numbers, because the high one needs FORMAT_LEVEL_ELASTIC. */
+static struct host_run storage_numbers_choose(const struct placement *placement, uint16_t wanted) {
+    const struct host_run low = node_numbers_choose(
+        placement, (struct host_run){NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT}, wanted);
+    if (low.count == wanted || placement->format_level < FORMAT_LEVEL_ELASTIC) return low;
+    const struct host_run high = node_numbers_choose(
+        placement, (struct host_run){NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT}, wanted);
+    return high.count > low.count ? high : low;
+}
+
+static uint32_t serial_last(const struct placement *placement) {
+    uint32_t last = placement->host_count;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        last = MAX(last, placement->hosts[i].serial);
+    return last;
+}
+
+/* Returns the place for a new record (HOSTS-7). It exceeds HOSTS_MAX if there is none. */
+static uint16_t record_number_choose(const struct placement *placement) {
+    const struct host_record *oldest = NULL;
+    uint32_t removed_count = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *host = &placement->hosts[i];
+        removed_count += host->is_removed;
+        if (host->is_removed && (oldest == NULL || host->serial < oldest->serial)) oldest = host;
+    }
+    bool is_crowded = removed_count >= REMOVED_KEPT || placement->host_count == HOSTS_MAX;
+    return is_crowded && oldest != NULL ? oldest->number : (uint16_t)(placement->host_count + 1);
+}
+
+/* With one storage node for each node group, a host can hold a copy of all rows. Each further host
+ * adds groups, so the number is limited to that of the largest host. */
+static uint16_t storage_count_default(const struct placement *placement) {
+    bool is_used[NODE_GROUPS_MAX + 1] = {false};
+    uint16_t group_count = 0, largest = 1;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        uint16_t group = MIN(placement->shards[i].group, NODE_GROUPS_MAX);
+        group_count += !is_used[group];
+        is_used[group] = true;
+    }
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        if (!placement->hosts[i].is_removed)
+            largest = MAX(largest, placement->hosts[i].nodes.storage_count);
+    return MAX(MIN(group_count, largest), 1);
+}
+
+/* Completes the record of a new host with its numbers. Returns false after a refusal. */
+static bool host_number(const struct placement *placement, struct pending_request *pending_request,
+                        struct host_record *host) {
+    struct host_nodes *nodes = &host->nodes;
+    nodes->storage_unused = nodes->sql_unused = nodes->added_count = 0;
+    host->number = record_number_choose(placement);
+    host->serial = serial_last(placement) + 1;
+    if (nodes->storage_count == 0) nodes->storage_count = storage_count_default(placement);
+    if (host->is_witness) nodes->storage_count = nodes->sql_count = 0;
+    const struct host_run storage = storage_numbers_choose(placement, nodes->storage_count);
+    const struct host_run sql = node_numbers_choose(
+        placement, (struct host_run){NODE_SQL_FIRST, SQL_NODES_MAX}, nodes->sql_count);
+    nodes->controller = controller_number_free(placement);
+    nodes->storage_first = storage.first;
+    nodes->sql_first = sql.first;
+    if (host->number > HOSTS_MAX)
+        admin_refuse(
+            pending_request, STATUS_FULL,
+            "the cluster has %d hosts, which is the limit. Remove one with `tessera leave`.",
+            HOSTS_MAX);
+    else if (storage.count < nodes->storage_count)
+        admin_refuse(
+            pending_request, STATUS_FULL,
+            "the cluster has consecutive numbers left for only %u storage daemons. Ask for "
+            "fewer with --storage, or remove a host first.",
+            storage.count);
+    else if (sql.count < nodes->sql_count)
+        admin_refuse(pending_request, STATUS_FULL,
+                     "the cluster has consecutive numbers left for only %u SQL daemons. Ask for "
+                     "fewer with --sql, or remove a host first.",
+                     sql.count);
+    else if (host->port + host_port_count(nodes) - 1 > UINT16_MAX)
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the host needs %u consecutive ports. Choose a lower --cluster-port.",
+                     host_port_count(nodes));
+    return pending_request->status == STATUS_OK;
+}
+
+/* A witness for which no vote is free may take one from a zone that has two (ZONES-1). Returns
+ * false after a refusal. */
+static bool witness_find_vote(const struct controller *controller, struct decision *decision,
+                              struct pending_request *pending_request, struct host_record *host) {
+    if (!host->is_witness || host->nodes.controller != 0) return true;
+    const struct host_record *voter = zones_voter_for(controller, &decision->proposed, host);
+    if (voter != NULL)
+        host->nodes.controller = hosts_take_vote(decision, voter, host->name);
+    else
+        admin_refuse(pending_request, STATUS_INVALID,
+                     "the cluster has all the hosts that vote, so a witness would add nothing. "
+                     "Omit --witness.%s",
+                     host->zone.size == 0
+                         ? ""
+                         : " A witness in a new zone can take the vote of a standby controller "
+                           "that shares its zone with another, while all members of etcd work.");
+    return voter != NULL;
+}
+
+static struct slice hosts_encode(const struct placement *placement, struct arena *arena) {
+    size_t size = 0;
+    for (uint32_t i = 0; i < placement->host_count; i++)
+        size += host_encoded_size(&placement->hosts[i]);
+    struct writer writer = writer_of(arena_alloc(arena, size), size);
+    for (uint32_t i = 0; i < placement->host_count; i++) host_write(&writer, &placement->hosts[i]);
+    return writer_written(&writer);
+}
+
+static void join_grant(const struct controller *controller, const struct placement *placement,
+                       struct pending_request *pending_request, const struct host_record *host,
+                       const struct join_session *session) {
+    char controllers[HOST_CONTROLLERS_BYTES];
+    uint8_t proof[JOIN_PROOF_BYTES];
+    join_grant_prove(session, proof);
+    const struct join_grant grant = {
+        .host = *host,
+        .durability = placement->durability,
+        .replicas = placement->replicas_wanted,
+        .controllers = host_controllers(placement->hosts, placement->host_count, controllers),
+        .hosts = hosts_encode(placement, &pending_request->pending_request_arena),
+        .access = controller->options.join_access,
+        .proof = slice_of(proof, sizeof proof),
+    };
+    pending_request->payload = join_grant_encode(&grant, &pending_request->pending_request_arena);
+}
+
+void hosts_decide_join(struct controller *controller, struct decision *decision,
+                       struct pending_request *pending_request) {
+    const struct placement *proposed = &decision->proposed;
+    struct join_request request;
+    if (join_request_decode(pending_request->message->admin.payload, &request) != STATUS_OK) {
+        refuse_malformed(pending_request);
+        return;
+    }
+    struct join_session session = {.binding = pending_request->message->admin.origin};
+    if (!token_check(proposed, pending_request, request.masked_token, &session)) return;
+    if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
+    const struct host_record *known =
+        host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
+    if (!zones_check_label(proposed, pending_request, request.host.zone)) return;
+    if (known != NULL && controller->options.fault != CONTROLLER_FORGETS_KEYS) { /* HOSTS-1 */
+        if (!known_host_check(decision, pending_request, known, &request.host)) return;
+        struct host_record host = *known;
+        if (request.host.zone.size > 0 && !slice_equal(host.zone, request.host.zone)) {
+            host.zone = request.host.zone;
+            decision_put_host(decision, &host);
+        }
+        join_grant(controller, proposed, pending_request, &host, &session);
+        return;
+    }
+    if (!host_number(proposed, pending_request, &request.host)) return;
+    while (controller->options.fault == CONTROLLER_SHARES_NUMBERS &&
+           request.host.nodes.storage_first > NODE_STORAGE_FIRST &&
+           placement_node(proposed, request.host.nodes.storage_first - 1) == NULL)
+        request.host.nodes.storage_first--;
+    if (!host_is_distinct(decision, pending_request, &request.host)) return;
+    if (!witness_find_vote(controller, decision, pending_request, &request.host)) return;
+    decision_put_host(decision, &request.host);
+    struct host_record admitted = request.host;
+    if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
+    moves_on_host_admitted(decision, &admitted);
+    join_grant(controller, proposed, pending_request, &request.host, &session);
+}
+
+/* ---- scaling a host (HOST-2) ---- */
+
+/* Makes a host use `wanted` numbers of a role. Returns why that is impossible, or NULL. */
+static const char *nodes_resize(const struct placement *placement, struct host_nodes *nodes,
+                                enum node_role role, uint16_t wanted) {
+    uint16_t *unused = role == ROLE_STORAGE ? &nodes->storage_unused : &nodes->sql_unused;
+    const uint32_t owned = host_nodes_count(nodes, role) + *unused;
+    for (uint32_t i = wanted; i < owned; i++) {
+        const struct meta_node *node = placement_node(placement, host_nodes_at(nodes, role, i));
+        if (node != NULL && node->is_live) return "a daemon that it would give up still runs";
+    }
+    *unused = (uint16_t)(owned - MIN(owned, wanted));
+    if (wanted <= owned) return NULL;
+    const uint16_t missing = (uint16_t)(wanted - owned);
+    const struct host_run run =
+        role == ROLE_STORAGE
+            ? storage_numbers_choose(placement, missing)
+            : node_numbers_choose(placement, (struct host_run){NODE_SQL_FIRST, SQL_NODES_MAX},
+                                  missing);
+    if (run.count < missing) return "the cluster has too few consecutive node numbers left";
+    return host_nodes_add(nodes, run) ? NULL
+                                      : "it has grown in too many steps. Replace it with `tessera "
+                                        "leave` and `tessera join`";
+}
+
+static const char *host_resize(const struct placement *placement, struct host_record *host,
+                               uint16_t storage_count, uint16_t sql_count) {
+    const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
+    if (placement->format_level < FORMAT_LEVEL_ELASTIC) return "the format level is too low";
+    if (host->is_witness) return "it is a witness";
+    if (first != NULL && first->departure != DEPARTURE_NONE) return "it is leaving the cluster";
+    const char *obstacle = nodes_resize(placement, &host->nodes, ROLE_STORAGE, storage_count);
+    if (obstacle == NULL) obstacle = nodes_resize(placement, &host->nodes, ROLE_SQL, sql_count);
+    if (obstacle != NULL) return obstacle;
+    if (host->port + host_port_count(&host->nodes) - 1 > UINT16_MAX)
+        return "its ports would go beyond 65535";
+    for (const struct host_record *other = placement->hosts;
+         other < placement->hosts + placement->host_count; other++)
+        if (other->number != host->number && !other->is_removed && hosts_share_ports(host, other))
+            return "another host with the same address has the next ports";
+    return NULL;
+}
+
+void hosts_decide_size(struct decision *decision, struct pending_request *pending_request) {
+    const struct placement *proposed = &decision->proposed;
+    const struct admin *request = &pending_request->message->admin;
+    struct reader reader = reader_of(request->payload);
+    const uint16_t storage_count = reader_u16(&reader);
+    const uint16_t sql_count = reader_u16(&reader);
+    const struct host_record *known =
+        host_named(proposed->hosts, proposed->host_count, request->name);
+    if (reader.failed || known == NULL || storage_count < 1 ||
+        storage_count > HOST_STORAGE_NODES_MAX || sql_count < 1 || sql_count > SQL_NODES_MAX) {
+        refuse_malformed(pending_request);
+        return;
+    }
+    struct host_record host = *known;
+    const bool grows = storage_count > host_nodes_count(&host.nodes, ROLE_STORAGE) ||
+                       sql_count > host_nodes_count(&host.nodes, ROLE_SQL);
+    const char *obstacle = host_resize(proposed, &host, storage_count, sql_count);
+    if (obstacle != NULL) {
+        admin_refuse(pending_request, STATUS_DENIED, "the host %s cannot be scaled, because %s.",
+                     text_of(decision, host.name), obstacle);
+        return;
+    }
+    decision_put_host(decision, &host);
+    if (grows) moves_on_host_admitted(decision, &host);
+    pending_request->payload = host_encode(&host, &pending_request->pending_request_arena);
+}
+
+/* ---- succeeding a voter (HOSTS-8) ---- */
+
+static bool host_may_succeed(const struct placement *placement, const struct host_record *host) {
+    if (host->is_removed || host->nodes.controller != 0) return false;
+    /* The supervisor of this node starts the controller. */
+    const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
+    return first != NULL && first->is_live && first->departure == DEPARTURE_NONE;
+}
+
+const struct host_record *hosts_next_voter(const struct placement *placement) {
+    const struct host_record *voters[HOST_CONTROLLERS_MAX], *best = NULL;
+    uint32_t best_count = UINT32_MAX;
+    for (uint16_t i = 0; i < HOST_CONTROLLERS_MAX; i++)
+        voters[i] = host_of_node(placement->hosts, placement->host_count, NODE_META_FIRST + i);
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *host = &placement->hosts[i];
+        uint32_t count = 0;
+        for (uint32_t k = 0; k < HOST_CONTROLLERS_MAX; k++)
+            count +=
+                voters[k] != NULL && !voters[k]->is_removed && hosts_share_zone(voters[k], host);
+        if (count >= best_count || !host_may_succeed(placement, host)) continue;
+        best = host;
+        best_count = count;
+    }
+    return best;
+}
+
+uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
+                         struct slice successor) {
+    struct host_record demoted = *voter;
+    struct meta_node *node = proposed_node(decision, voter->nodes.controller);
+    demoted.nodes.controller = 0;
+    decision_put_host(decision, &demoted);
+    node->is_live = false;
+    node->host = arena_copy(decision->arena, successor);
+    node->address = SLICE_EMPTY;
+    decision_put_node(decision, node);
+    return node->node;
+}
+
+void hosts_promote(struct decision *decision, struct host_record *host) {
+    host->serial = serial_last(&decision->proposed) + 1;
+    decision_put_host(decision, host);
+    moves_on_host_admitted(decision, host);
+}
+
+void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
+    uint16_t vacant = controller_number_free(&decision->proposed);
+    if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
+    const struct host_record *next = hosts_next_voter(&decision->proposed);
+    if (next == NULL) return;
+    struct host_record successor = *next;
+    successor.nodes.controller = vacant;
+    hosts_promote(decision, &successor);
+}
+
+bool hosts_own_vote_has_moved(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct host_record *own =
+        host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
+    const struct host_record *owner =
+        host_of_node(placement->hosts, placement->host_count, controller->options.node);
+    return own != NULL && !own->is_removed && owner != NULL && !owner->is_removed && owner != own;
+}
+
+struct slice hosts_list_controllers(struct controller *controller) {
+    struct arena *arena = controller->out->arena;
+    struct cluster_configuration *known = NULL;
+    if (configuration_read(controller->election.configuration.configuration, arena, &known) !=
+        STATUS_OK)
+        return SLICE_EMPTY;
+    return host_controllers(known->hosts, known->host_count,
+                            arena_alloc(arena, HOST_CONTROLLERS_BYTES));
+}
+
+bool hosts_own_is_removed(const struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct host_record *own =
+        host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
+    if (own != NULL) return own->is_removed;
+    /* Only a removed host loses its record (HOSTS-7). */
+    static const uint8_t no_key[HOST_FINGERPRINT_BYTES];
+    return placement->host_count > REMOVED_KEPT && serial_last(placement) > placement->host_count &&
+           memcmp(controller->options.host_key, no_key, sizeof no_key) != 0;
+}
+
+bool hosts_check_origin(const struct placement *placement,
+                        struct pending_request *pending_request) {
+    const struct admin *request = &pending_request->message->admin;
+    if (request->command == ADMIN_DESCRIBE || request->origin.size != HOST_FINGERPRINT_BYTES)
+        return true;
+    const struct host_record *host =
+        host_of_key(placement->hosts, placement->host_count, request->origin.data);
+    if (host == NULL || !host->is_removed) return true;
+    admin_refuse(pending_request, STATUS_DENIED,
+                 "this host has left the cluster. Run the command on another host.");
+    return false;
+}
+
+void hosts_mark_removed(const struct controller *controller, struct decision *decision,
+                        struct slice name) {
+    const struct host_record *host =
+        host_named(decision->proposed.hosts, decision->proposed.host_count, name);
+    if (host == NULL) return;
+    struct host_record removed = *host;
+    removed.is_removed = true;
+    decision_put_host(decision, &removed);
+    if (controller->options.fault != CONTROLLER_KEEPS_TOKENS) tokens_revoke(decision); /* HOSTS-4 */
+}

@@ -1,0 +1,143 @@
+/* reachability.c: collects the nodes' reports of unreachable storage nodes, and ranks the storage
+ * nodes by them. The invariants are in reachability.h. */
+#include "meta/member/reachability.h"
+
+#include "meta/controller_private.h"
+#include "wire/unreached.h"
+
+#define REPORT_LIFE_US (3 * UNREACHED_REPEAT_US)
+/* An idle connection notices a cut up to this much later than a busy one. */
+#define SETTLE_US 300000
+/* A removal cannot be taken back, so it waits this much longer for the last report. */
+#define REMOVAL_SETTLE_US 100000
+#define AVOID_US          30000000
+/* The longest time from the first SUSPECT message about a cut until the first report of it. */
+#define REPORT_DUE_US 1200000
+/* A storage node repeats SUSPECT, and sends heartbeats, more often than this. */
+#define SUSPICION_GAP_US 700000
+#define HEARTBEAT_GAP_US 300000
+
+enum { ISOLATION_FROM_SYSTEM_SHARD = META_NODES_STORED_MAX + 1 };
+
+static const struct meta_node *node_of(const struct controller *controller, uint16_t node) {
+    return placement_node(&controller->state.placement, node);
+}
+
+/* Returns whether a current report of `reporter` lists `node`. */
+static bool node_reports(struct controller *controller, const struct meta_node *reporter,
+                         uint16_t node) {
+    uint32_t index = node_storage_index(node);
+    if (reporter == NULL || !reporter->is_live || index == NODES_MAX) return false;
+    const struct member *member = member_of(controller, reporter->node);
+    return member != NULL && member->reach.report_incarnation == reporter->incarnation &&
+           member->reach.report_until_us > controller->now_us &&
+           (member->reach.unreached[index / 64] & BIT(index % 64)) != 0;
+}
+
+static void reachability_on_news(struct controller *controller, const struct meta_node *reporter,
+                                 const struct meta_node *node) {
+    if (controller->reachability.settled_us <= controller->now_us)
+        controller->reachability.settled_us = controller->now_us + SETTLE_US;
+    controller->reachability.is_decision_due = true;
+    const struct member *member = member_of(controller, node->node);
+    bool is_known = member->reach.avoided_incarnation == node->incarnation &&
+                    member->reach.avoided_until_us > controller->now_us;
+    if (is_known) return; /* One line for each node is enough while a link comes and goes. */
+    const char *text = arena_printf(controller->out->arena,
+                                    "%.*s cannot reach %.*s, although the controller reaches both. "
+                                    "Check the network between them.",
+                                    (int)reporter->name.size, (const char *)reporter->name.data,
+                                    (int)node->name.size, (const char *)node->name.data);
+    event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_WARNING, text);
+}
+
+void reachability_on_report(struct controller *controller, const struct message *message) {
+    const struct meta_node *reporter = node_of(controller, message->header.from_node);
+    struct member *member = member_of(controller, message->header.from_node);
+    if (member == NULL || reporter == NULL || !reporter->is_live ||
+        reporter->incarnation != message->header.from_incarnation ||
+        controller->options.ignores_unreached)
+        return;
+    uint64_t unreached[ARRAY_COUNT(member->reach.unreached)] = {0};
+    struct reader reader = reader_of(message->unreached.nodes);
+    while (reader_left(&reader) >= sizeof(uint16_t)) {
+        const struct meta_node *node = node_of(controller, reader_u16(&reader));
+        if (node == NULL || !node_is_storage(node->node)) continue;
+        struct member *target = member_of(controller, node->node);
+        /* A node that the controller cannot reach either is left to the failure detector. */
+        if (target == NULL || !node->is_live || !target->is_connected || node == reporter) continue;
+        if (!node_reports(controller, reporter, node->node))
+            reachability_on_news(controller, reporter, node);
+        uint32_t index = node_storage_index(node->node);
+        unreached[index / 64] |= BIT(index % 64);
+        target->reach.avoided_incarnation = node->incarnation;
+        target->reach.avoided_until_us = controller->now_us + AVOID_US;
+        controller->reachability.reports_until_us = controller->now_us + REPORT_LIFE_US;
+    }
+    memcpy(member->reach.unreached, unreached, sizeof unreached);
+    member->reach.report_incarnation = reporter->incarnation;
+    member->reach.report_until_us = controller->now_us + REPORT_LIFE_US;
+    controller->is_decision_wanted = true;
+}
+
+void reachability_on_suspect(struct controller *controller, const struct suspect *suspect) {
+    struct member *member = member_of(controller, suspect->node);
+    if (member == NULL) return;
+    struct member_reach *reach = &member->reach;
+    if (reach->last_suspected_us == 0 ||
+        controller->now_us > reach->last_suspected_us + SUSPICION_GAP_US)
+        reach->first_suspected_us = controller->now_us;
+    reach->last_suspected_us = controller->now_us;
+}
+
+bool reachability_is_settled(const struct controller *controller) {
+    return controller->now_us < controller->reachability.reports_until_us &&
+           controller->now_us >= controller->reachability.settled_us;
+}
+
+bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t other) {
+    return node_reports(controller, node_of(controller, one), other) ||
+           node_reports(controller, node_of(controller, other), one);
+}
+
+uint32_t reachability_isolation(struct controller *controller, const struct placement *placement,
+                                uint16_t shard, uint16_t node) {
+    if (controller->now_us >= controller->reachability.reports_until_us) return 0;
+    uint16_t hosts[META_NODES_STORED_MAX]; /* The index of one reporter on each host. */
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *reporter = &placement->nodes[i];
+        if (!node_reports(controller, reporter, node)) continue;
+        uint32_t at = 0;
+        while (at < count && !slice_equal(placement->nodes[hosts[at]].host, reporter->host)) at++;
+        if (at == count) hosts[count++] = (uint16_t)i;
+    }
+    const struct configuration_shard *system = placement_shard(placement, SHARD_SYSTEM);
+    bool lacks_system_shard =
+        shard != SHARD_SYSTEM && reachability_is_cut(controller, node, system->primary);
+    return count + (lacks_system_shard ? ISOLATION_FROM_SYSTEM_SHARD : 0);
+}
+
+bool reachability_avoids(struct controller *controller,
+                         const struct configuration_replica *replica) {
+    const struct member *member = member_of(controller, replica->node);
+    return member != NULL && member->reach.avoided_incarnation == replica->incarnation &&
+           member->reach.avoided_until_us > controller->now_us &&
+           !controller->options.balances_to_unreached;
+}
+
+static bool is_newly_suspected(const struct controller *controller, const struct member *member) {
+    return member->reach.last_suspected_us != 0 &&
+           controller->now_us < member->reach.first_suspected_us + REPORT_DUE_US;
+}
+
+bool reachability_keeps_backup(struct controller *controller, uint16_t primary, uint16_t backup) {
+    const struct member *of_primary = member_of(controller, primary);
+    const struct member *of_backup = member_of(controller, backup);
+    if (of_primary == NULL || of_backup == NULL || !of_backup->is_connected) return false;
+    if (controller->now_us > of_backup->heard_us + HEARTBEAT_GAP_US) return false;
+    if (reachability_is_cut(controller, primary, backup))
+        return !reachability_is_settled(controller) ||
+               controller->now_us < controller->reachability.settled_us + REMOVAL_SETTLE_US;
+    return is_newly_suspected(controller, of_primary) || is_newly_suspected(controller, of_backup);
+}

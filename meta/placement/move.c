@@ -1,0 +1,457 @@
+/* move.c: carries out the planner's steps, and takes leaving hosts through their stages. move.h has
+ * the invariants. */
+#include "meta/controller_private.h"
+#include "meta/member/hosts.h"
+
+#define TICK_US 100000
+/* How long a former primary stays in its group, to hand waiting requests back (E2). */
+#define LINGER_US 2000000
+/* A dead node that has been silent for this long is not just restarting. */
+#define GONE_US 3000000
+
+#define ERASE_REASON   "this daemon has left its node group, and deletes its rows"
+#define REMOVED_REASON "this daemon's host has left the cluster"
+
+/* ---- facts ---- */
+
+static const char *removed_reason(const struct meta_node *node) {
+    return node->leaves_alone ? "this daemon was removed by `tessera scale`" : REMOVED_REASON;
+}
+
+static void node_tell(struct controller *controller, const struct meta_node *node,
+                      enum node_verdict verdict) {
+    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : removed_reason(node);
+    controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
+        (struct registered){.status = STATUS_DENIED,
+                            .nonce = node->nonce,
+                            .node = node->node,
+                            .verdict = (uint8_t)verdict,
+                            .reason = slice_of_text(reason)};
+}
+
+static void led_read(struct controller *controller, struct member_move *known, struct slice bytes) {
+    known->led_count = 0;
+    if (bytes.size == 0) return;
+    if (known->led == NULL)
+        known->led = arena_array(&controller->controller_arena, struct led_shard, SHARDS_MAX);
+    known->led_us = controller->now_us;
+    for (struct reader reader = reader_of(bytes); known->led_count < SHARDS_MAX;) {
+        struct led_shard led = {.shard = reader_u16(&reader)};
+        led.term = reader_u32(&reader);
+        led.version = reader_u32(&reader);
+        led.is_synced = reader_u8(&reader) != 0;
+        if (reader.failed) return;
+        known->led[known->led_count++] = led;
+    }
+}
+
+void moves_on_beat(struct controller *controller, const struct message *message) {
+    const struct beat *beat = &message->beat;
+    const struct meta_node *node =
+        placement_node(&controller->state.placement, message->header.from_node);
+    struct member *member = member_of(controller, message->header.from_node);
+    if (node == NULL || member == NULL || beat->memory_bytes == 0) return;
+    if (node->departure == DEPARTURE_REMOVED) node_tell(controller, node, VERDICT_REMOVED);
+    if (node->incarnation != message->header.from_incarnation) return;
+    struct member_move *known = &member->move;
+    if (known->incarnation != node->incarnation || beat->memory_used < known->copy_first_bytes)
+        known->copy_since_us = known->copy_first_bytes = 0;
+    known->incarnation = node->incarnation;
+    known->memory_bytes = beat->memory_bytes;
+    known->memory_used = beat->memory_used;
+    led_read(controller, known, beat->led_shards);
+}
+
+static bool node_is_gone(struct controller *controller, const struct meta_node *node) {
+    const struct member *member = member_of(controller, node->node);
+    return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
+}
+
+static struct move_node node_facts(struct controller *controller, const struct placement *placement,
+                                   const struct meta_node *node) {
+    struct move_node facts = {.is_becoming_spare = (node->is_displaced || node->left_group != 0) &&
+                                                   node->departure == DEPARTURE_NONE &&
+                                                   !node_is_gone(controller, node)};
+    const struct member *member = member_of(controller, node->node);
+    if (member == NULL || !node->is_live) return facts;
+    facts.is_present = member->is_registered && member->closed_since_us == UINT64_MAX &&
+                       member->suspect_since_us == UINT64_MAX &&
+                       reachability_isolation(controller, placement, SHARD_SYSTEM, node->node) == 0;
+    if (member->move.incarnation != node->incarnation) return facts;
+    facts.has_just_led =
+        member->move.led_us != 0 && controller->now_us < member->move.led_us + LINGER_US;
+    facts.memory_bytes = member->move.memory_bytes;
+    facts.memory_used = member->move.memory_used;
+    return facts;
+}
+
+static struct move_shard shard_facts(struct controller *controller,
+                                     const struct placement *placement,
+                                     const struct configuration_shard *shard) {
+    if (!replica_is_live(placement, shard->primary, shard->primary_incarnation))
+        return (struct move_shard){0};
+    const struct member *member = member_of(controller, shard->primary);
+    for (uint32_t i = 0; member != NULL && i < member->move.led_count; i++) {
+        const struct led_shard *led = &member->move.led[i];
+        if (led->shard == shard->shard && led->term == shard->term)
+            return (struct move_shard){true, led->version == shard->version && led->is_synced};
+    }
+    return (struct move_shard){0};
+}
+
+struct move_facts moves_gather(struct controller *controller, struct decision *decision) {
+    const struct placement *proposed = &decision->proposed;
+    struct move_node *nodes = arena_array(decision->arena, struct move_node, proposed->node_count);
+    struct move_shard *shards =
+        arena_array(decision->arena, struct move_shard, proposed->shard_count);
+    for (uint32_t i = 0; i < proposed->node_count; i++)
+        if (proposed->nodes[i].role == ROLE_STORAGE)
+            nodes[i] = node_facts(controller, proposed, &proposed->nodes[i]);
+    for (uint32_t i = 0; i < proposed->shard_count; i++)
+        shards[i] = shard_facts(controller, proposed, &proposed->shards[i]);
+    for (uint32_t i = 0;
+         i < proposed->node_count && controller->options.fault == CONTROLLER_IGNORES_ZONES; i++)
+        proposed->nodes[i].zone = SLICE_EMPTY;
+    return (struct move_facts){proposed, nodes, shards, controller->options.fault,
+                               shape_may_change(controller, proposed)};
+}
+
+/* ---- the steps of a group ---- */
+
+static void group_release(const struct controller *controller, struct decision *decision,
+                          struct meta_node *node) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        struct configuration_shard *shard = &decision->proposed.shards[i];
+        const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
+        if (replica == NULL) continue;
+        CHECK(shard->primary != node->node); /* MOVE-PLAN-3 */
+        shard->replicas[replica - shard->replicas] = shard->replicas[shard->replica_count - 1];
+        shard->replica_count--;
+        shard->version++;
+        decision_put_shard(decision, shard);
+    }
+    if (controller->options.fault != CONTROLLER_KEEPS_OLD_GROUP) node->left_group = node->group;
+    node->group = 0;
+    node->is_displaced = false;
+    decision_put_node(decision, node);
+}
+
+void moves_add_member(struct decision *decision, uint16_t group, const struct move *move) {
+    struct meta_node *node = proposed_node(decision, move->node);
+    node->group = group;
+    decision_put_node(decision, node);
+    if (move->displaced == 0) return;
+    node = proposed_node(decision, move->displaced);
+    node->is_displaced = true;
+    decision_put_node(decision, node);
+}
+
+static void group_switch_to_sync(struct decision *decision, uint16_t group) {
+    for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
+        struct configuration_shard *shard = &decision->proposed.shards[i];
+        if (shard->group != group || shard->durability == DURABILITY_SYNC) continue;
+        shard->durability = DURABILITY_SYNC;
+        shard->version++;
+        decision_put_shard(decision, shard);
+    }
+}
+
+/* A new member lacks the row versions of older snapshots. If the planner's successor does not take
+ * over, the other staying replicas therefore get turns too. */
+static void group_hand_over(struct controller *controller, struct decision *decision,
+                            const struct move *move) {
+    struct configuration_shard *shard = proposed_shard(decision, move->shard);
+    const struct configuration_replica *successor =
+        configuration_replica_find(shard, move->successor);
+    if (successor == NULL || controller->now_us < controller->moves.tick_us) return;
+    struct move_request *request = &controller->moves.requests[shard->group - 1];
+    if (request->shard != shard->shard || request->term != shard->term)
+        *request = (struct move_request){.shard = shard->shard, .term = shard->term};
+    uint32_t place = (uint32_t)(successor - shard->replicas) + request->count++;
+    const struct configuration_replica *other = &shard->replicas[place % shard->replica_count];
+    const struct meta_node *node = proposed_node(decision, other->node);
+    if (other->node != shard->primary && node != NULL && node->departure == DEPARTURE_NONE)
+        successor = other;
+    hand_over_request(controller, shard, successor);
+}
+
+static void copy_note(struct controller *controller, uint16_t node) {
+    struct member *member = member_of(controller, node);
+    if (member == NULL || member->move.copy_since_us != 0) return;
+    member->move.copy_since_us = controller->now_us;
+    member->move.copy_first_bytes = member->move.memory_used;
+}
+
+static void group_step(struct controller *controller, struct decision *decision, uint16_t group,
+                       const struct move *move) {
+    struct meta_node *node = proposed_node(decision, move->node);
+    switch (move->kind) {
+    case MOVE_ADD: moves_add_member(decision, group, move); return;
+    case MOVE_HAND_OVER: group_hand_over(controller, decision, move); return;
+    case MOVE_SYNC: group_switch_to_sync(decision, group); return;
+    case MOVE_RELEASE: group_release(controller, decision, node); return;
+    case MOVE_AWAIT_COPY: copy_note(controller, move->node); return;
+    case MOVE_NONE:
+    case MOVE_AWAIT_NODE:
+    case MOVE_AWAIT_PRIMARY:
+    case MOVE_AWAIT_SOURCE:
+    case MOVE_AWAIT_EXCHANGE:
+    case MOVE_AWAIT_SPARE: return;
+    }
+}
+
+/* ---- old rows (MOVE-1, MOVE-2) ---- */
+
+/* Returns a shard of the group that has no live primary, or 0. */
+static uint16_t group_unserved_shard(const struct placement *placement, uint16_t group) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (shard->group == group &&
+            !replica_is_live(placement, shard->primary, shard->primary_incarnation))
+            return shard->shard;
+    }
+    return 0;
+}
+
+void moves_on_register(struct controller *controller, struct decision *decision,
+                       const struct register_node *request) {
+    struct meta_node *node = proposed_node(decision, request->node);
+    if (node->group != 0 || meta_node_is_admitted(node) || request->is_damaged) return;
+    if (move_group_count(&decision->proposed) == 0) return;
+    struct reader stores = reader_of(request->stores);
+    struct member_store first;
+    uint16_t left_group = 0;
+    if (registration_next_store(&stores, &first)) {
+        /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
+        const struct configuration_shard *shard = proposed_shard(decision, first.shard);
+        left_group = shard != NULL ? shard->group : 1;
+    }
+    if (node->left_group == left_group) return;
+    node->left_group = left_group;
+    decision_put_node(decision, node);
+    if (left_group == 0) log_floors_forget_node(controller, node->node);
+}
+
+enum node_verdict moves_verdict(struct controller *controller, const struct meta_node *node,
+                                const char **reason_out) {
+    const struct member *member = member_of(controller, node->node);
+    enum directory_state state = verdict_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
+    /* The next registration of an empty node clears its left_group. */
+    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
+    uint16_t shard = group_unserved_shard(&controller->state.placement, node->left_group);
+    if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
+    *reason_out = shard == 0 ? ERASE_REASON
+                             : arena_printf(controller->out->arena,
+                                            "this daemon has left its node group. It keeps its old "
+                                            "rows until another replica serves shard %u.",
+                                            shard);
+    return shard == 0 ? VERDICT_ERASE : VERDICT_WAIT;
+}
+
+/* ---- leaving hosts (MOVE-3) ---- */
+
+bool moves_admit(struct decision *decision, struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
+    const struct meta_node *node = proposed_node(decision, request->node);
+    /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
+     * released otherwise, and all DDL would wait for it (MOVE-5). */
+    bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
+                       node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
+    if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
+        pending_request->verdict = VERDICT_REMOVED;
+        pending_request->reason = removed_reason(node);
+        return false;
+    }
+    bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
+    if (!is_spare || request->stores.size == 0 || request->cluster_id != 0) return true;
+    pending_request->reason = "this directory holds rows of an unknown cluster, but a new storage "
+                              "daemon must start empty. Check --node and --data.";
+    return false;
+}
+
+void moves_on_host_admitted(struct decision *decision, const struct host_record *host) {
+    for (uint32_t i = 0; i < decision->proposed.node_count; i++) {
+        struct meta_node *node = &decision->proposed.nodes[i];
+        if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
+            continue;
+        node->departure = DEPARTURE_NONE; /* HOSTS-6 */
+        node->leaves_alone = false;
+        node->host = arena_copy(decision->arena, host->name);
+        node->address = SLICE_EMPTY;
+        decision_put_node(decision, node);
+    }
+}
+
+void controller_set_failing_members(struct controller *controller, uint32_t mask) {
+    controller->failing_members = mask;
+}
+
+static bool node_has_working_member(const struct controller *controller,
+                                    const struct meta_node *node) {
+    return node->role == ROLE_META && node->node <= HOST_CONTROLLERS_MAX &&
+           node->departure < DEPARTURE_EXITING &&
+           (controller->failing_members >> node->node & 1) == 0;
+}
+
+bool moves_await_etcd(const struct controller *controller, const struct placement *placement,
+                      const struct meta_node *node) {
+    if (!placement->is_shared || controller->options.has_external_store ||
+        node->departure != DEPARTURE_LEAVING || !node_has_working_member(controller, node))
+        return false;
+    uint32_t working_count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        working_count += node_has_working_member(controller, &placement->nodes[i]);
+    return working_count < HOST_CONTROLLERS_MAX &&
+           controller->options.fault != CONTROLLER_IGNORES_QUORUM;
+}
+
+/* Returns the stage that a leaving node may reach, as far as it alone is concerned. */
+static enum departure node_next_stage(struct controller *controller,
+                                      const struct placement *placement,
+                                      const struct meta_node *node) {
+    bool is_gone = node_is_gone(controller, node);
+    if (binlog_member_find(&placement->binlog, node->node) != NULL) /* META-BINLOG-2 */
+        return DEPARTURE_LEAVING;
+    if (node->group != 0 || moves_await_etcd(controller, placement, node)) return DEPARTURE_LEAVING;
+    if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
+        return DEPARTURE_LEAVING;
+    bool may_skip = is_gone || controller->options.fault == CONTROLLER_LOCKS_OUT_EARLY;
+    return may_skip ? DEPARTURE_REMOVED : DEPARTURE_EXITING;
+}
+
+/* Returns the stage that all nodes of a leaving host may reach. */
+static enum departure host_next_stage(struct controller *controller,
+                                      const struct placement *placement, struct slice host) {
+    enum departure next = DEPARTURE_REMOVED;
+    for (uint32_t i = 0; i < placement->node_count && next != DEPARTURE_LEAVING; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->departure == DEPARTURE_REMOVED || !slice_equal(node->host, host)) continue;
+        enum departure own = node_next_stage(controller, placement, node);
+        if (own < next) next = own;
+    }
+    return next;
+}
+
+static void node_advance(struct controller *controller, struct decision *decision,
+                         struct meta_node *node) {
+    enum departure next = node_next_stage(controller, &decision->proposed, node);
+    if (node->departure >= next) return;
+    node->departure = next;
+    decision_put_node(decision, node);
+}
+
+/* This also covers the nodes that have first registered after their host began to leave. */
+static void host_advance(struct controller *controller, struct decision *decision,
+                         struct slice host) {
+    struct placement *proposed = &decision->proposed;
+    enum departure next = host_next_stage(controller, proposed, host);
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (node->departure >= next || !slice_equal(node->host, host)) continue;
+        node->departure = next;
+        decision_put_node(decision, node);
+    }
+    if (next == DEPARTURE_REMOVED) hosts_mark_removed(controller, decision, host);
+}
+
+/* Lets an exiting SQL daemon wait for its open transactions a little longer (MOVE-5). */
+static void sql_node_grant_time(struct controller *controller, uint16_t node) {
+    const struct member *member = member_of(controller, node);
+    if (member != NULL && !member->move.is_forced)
+        controller_message(controller, MESSAGE_RESTART, node)->restart.only_prepares = 1;
+}
+
+/* Tells the nodes what the committed placement requires of them. The controller's own process exits
+ * last, so that it can tell the others. */
+static void nodes_tell(struct controller *controller, struct decision *decision) {
+    const struct placement *placement = &controller->state.placement;
+    bool must_exit = false, are_others_told = true;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!node->is_live) continue;
+        if (node->departure >= DEPARTURE_EXITING && node->node == controller->options.node) {
+            must_exit = true;
+        } else if (node->departure >= DEPARTURE_EXITING) {
+            node_tell(controller, node, VERDICT_REMOVED);
+            if (node->role == ROLE_SQL) sql_node_grant_time(controller, node->node);
+            are_others_told = false;
+        } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
+                   group_unserved_shard(placement, node->left_group) == 0) {
+            node_tell(controller, node, VERDICT_ERASE);
+            if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* MOVE-2 */
+            struct meta_node *trusted = proposed_node(decision, node->node);
+            trusted->left_group = 0;
+            decision_put_node(decision, trusted);
+        }
+    }
+    if (must_exit && are_others_told && !abdication_is_ahead(controller))
+        effects_stop_as(controller->out, STOP_REMOVED, REMOVED_REASON);
+}
+
+/* ---- all changes ---- */
+
+static bool placement_may_change(const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (meta_node_is_departing(node) || node->is_displaced) return true;
+        if (node->role == ROLE_STORAGE && node->group == 0 && node->is_live) return true;
+    }
+    return placement->is_plan_due || !move_groups_are_complete(placement) ||
+           shape_count_loading(placement) > 0;
+}
+
+/* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
+static void moves_review_force(struct controller *controller, const struct placement *placement) {
+    for (uint32_t i = 0; i < controller->moves.count; i++)
+        if (controller->moves.list[i].kind != MOVE_NONE) return;
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        struct member *member = &controller->members[i];
+        if (!member->move.is_forced) continue;
+        const struct meta_node *node = placement_node(placement, member->node);
+        member->move.is_forced = node != NULL && meta_node_is_departing(node);
+    }
+}
+
+void moves_decide(struct controller *controller, struct decision *decision) {
+    struct moves *moves = &controller->moves;
+    struct placement *proposed = &decision->proposed;
+    uint32_t group_count = move_group_count(proposed);
+    moves->count = 0;
+    moves->is_busy =
+        group_count > 0 && (controller->shape.may_grow || placement_may_change(proposed) ||
+                            bucket_orders_lack_memory(controller));
+    if (!moves->is_busy) {
+        moves_review_force(controller, proposed);
+        return;
+    }
+    for (uint32_t i = 0; i < proposed->node_count; i++) {
+        struct meta_node *node = &proposed->nodes[i];
+        if (!meta_node_is_departing(node)) continue;
+        if (node->leaves_alone)
+            node_advance(controller, decision, node);
+        else
+            host_advance(controller, decision, node->host);
+    }
+    const struct move_facts facts = moves_gather(controller, decision);
+    move_plan(&facts, decision->arena, moves->list);
+    moves->count = group_count;
+    moves_review_force(controller, proposed);
+    for (uint32_t i = 0; i < group_count; i++)
+        group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
+    shape_decide(controller, decision, &facts);
+    if (controller->now_us < moves->tick_us) return;
+    moves->tick_us = controller->now_us + TICK_US;
+    nodes_tell(controller, decision);
+}
+
+uint64_t moves_deadline(const struct controller *controller) {
+    return controller->moves.is_busy ? controller->moves.tick_us : UINT64_MAX;
+}
+
+bool moves_avoid(const struct controller *controller, const struct meta_node *node) {
+    if (node->departure != DEPARTURE_NONE) return true;
+    if (node->group == 0 || node->group > controller->moves.count) return false;
+    const struct move *move = &controller->moves.list[node->group - 1];
+    return move->node == node->node && move->kind != MOVE_AWAIT_COPY;
+}

@@ -1,0 +1,488 @@
+/* move_plan.c: chooses the next change of each node group. move_plan.h has the invariants. */
+#include "base/grow.h"
+#include "meta/placement/planner_private.h"
+
+uint32_t move_group_count(const struct placement *placement) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        if (placement->shards[i].term == 0) return 0;
+        count = MAX(count, placement->shards[i].group);
+    }
+    return MIN(count, (uint32_t)NODE_GROUPS_MAX);
+}
+
+static bool replica_is_current(const struct meta_node *node,
+                               const struct configuration_replica *replica) {
+    return node != NULL && replica != NULL && node->is_live &&
+           node->incarnation == replica->incarnation;
+}
+
+bool move_groups_are_complete(const struct placement *placement) {
+    uint8_t member_counts[NODE_GROUPS_MAX + 1] = {0};
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        member_counts[MIN(placement->nodes[i].group, NODE_GROUPS_MAX)]++;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (shard->is_draining || shard->replica_count != placement->replicas_wanted) return false;
+        if (member_counts[MIN(shard->group, NODE_GROUPS_MAX)] != shard->replica_count) return false;
+        for (uint32_t k = 0; k < shard->replica_count; k++) {
+            const struct configuration_replica *replica = &shard->replicas[k];
+            if (!replica_is_current(placement_node(placement, replica->node), replica))
+                return false;
+        }
+    }
+    return true;
+}
+
+/* ---- the present state ---- */
+
+const struct configuration_shard *group_shard(const struct planner *planner,
+                                              const struct group *group, uint32_t index) {
+    return &planner->placement->shards[group->shard_places[index]];
+}
+
+/* A displaced member stays if its successor has to go after all. */
+static void group_survey_displaced(const struct planner *planner, struct group *group) {
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        struct group_member *member = &group->members[i];
+        if (!member->node->is_displaced || member->must_go) continue;
+        member->must_go = group->staying_count > planner->placement->replicas_wanted;
+        group->staying_count -= member->must_go;
+    }
+}
+
+static void group_survey(const struct planner *planner, struct group *group) {
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        struct group_member *member = &group->members[i];
+        for (uint32_t k = 0; k < group->shard_count; k++) {
+            const struct configuration_shard *shard = group_shard(planner, group, k);
+            const struct configuration_replica *replica =
+                configuration_replica_find(shard, member->node->node);
+            member->listed_count += replica != NULL;
+            member->in_sync_count += replica_is_current(member->node, replica);
+            member->primary_count += shard->primary == member->node->node;
+        }
+        if (member->in_sync_count == 0 || member->facts->memory_bytes == 0) continue;
+        group->row_bytes = MAX(group->row_bytes, member->facts->memory_used);
+        if (group->memory_bytes == 0 || member->facts->memory_bytes < group->memory_bytes)
+            group->memory_bytes = member->facts->memory_bytes;
+    }
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        struct group_member *member = &group->members[i];
+        uint64_t bytes = member->facts->memory_bytes;
+        bool is_outgrown = member->listed_count == 0 && bytes != 0 &&
+                           bytes < MIN(group->row_bytes, group->memory_bytes); /* MOVE-PLAN-4 */
+        member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
+        group->staying_count += !member->must_go;
+    }
+    group_survey_displaced(planner, group);
+}
+
+static void groups_list_shards(struct planner *planner, struct arena *arena) {
+    const struct placement *placement = planner->placement;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        uint32_t index = placement->shards[i].group - 1u;
+        if (index >= planner->group_count) continue;
+        struct group *group = &planner->groups[index];
+        group->shard_places = array_grow(arena, group->shard_places, group->shard_count,
+                                         &group->shard_capacity, sizeof *group->shard_places);
+        group->shard_places[group->shard_count++] = (uint16_t)i;
+        group->is_draining |= placement->shards[i].is_draining;
+        planner->expects_spare |= group->is_draining;
+    }
+}
+
+struct planner planner_open(const struct move_facts *facts, struct arena *arena) {
+    const struct placement *placement = facts->placement;
+    struct planner planner = {
+        .facts = facts, .placement = placement, .group_count = move_group_count(placement)};
+    planner.groups = arena_array(arena, struct group, planner.group_count);
+    planner.is_taken = arena_array(arena, bool, placement->node_count);
+    groups_list_shards(&planner, arena);
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        uint32_t index = placement->nodes[i].group - 1u;
+        /* A spare that has just started is usable once it has reported its memory. */
+        planner.expects_spare |=
+            facts->nodes[i].is_becoming_spare ||
+            (node_is_spare(&placement->nodes[i]) && facts->nodes[i].memory_bytes == 0);
+        if (index >= planner.group_count) continue;
+        struct group *group = &planner.groups[index];
+        if (group->member_count < MEMBERS_MAX)
+            group->members[group->member_count++] =
+                (struct group_member){.node = &placement->nodes[i], .facts = &facts->nodes[i]};
+    }
+    for (uint32_t i = 0; i < planner.group_count; i++) group_survey(&planner, &planner.groups[i]);
+    return planner;
+}
+
+/* Returns how much a failure of `a` threatens `b` too. A shared zone outweighs any number of shared
+ * hosts, because a host lies within one zone. */
+static uint32_t nodes_closeness(const struct meta_node *a, const struct meta_node *b) {
+    if (slice_equal(a->host, b->host)) return MEMBERS_MAX + 1;
+    return meta_nodes_share_zone(a, b) ? MEMBERS_MAX : 0;
+}
+
+uint32_t node_crowding(const struct group *group, const struct meta_node *node) {
+    uint32_t crowding = 0;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        if (!member->must_go && member->node != node)
+            crowding += nodes_closeness(member->node, node);
+    }
+    return crowding;
+}
+
+uint32_t group_crowding(const struct group *group) {
+    uint32_t most = 0;
+    for (uint32_t i = 0; i < group->member_count; i++)
+        if (!group->members[i].must_go)
+            most = MAX(most, node_crowding(group, group->members[i].node));
+    return most;
+}
+
+/* Returns the closeness of `node` to `member`, or 0 if that is no member of the group. */
+static uint32_t closeness_within(const struct group *group, const struct meta_node *member,
+                                 const struct meta_node *node) {
+    for (uint32_t i = 0; i < group->member_count; i++)
+        if (group->members[i].node == member) return nodes_closeness(member, node);
+    return 0;
+}
+
+/* Returns whether the spare would be less crowded in the place of some member. Each such exchange
+ * lowers the sum of the closeness over all pairs of members, so the exchanges come to an end. */
+static bool spare_spreads(const struct group *group, const struct meta_node *spare) {
+    uint32_t crowding = node_crowding(group, spare);
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct meta_node *member = group->members[i].node;
+        if (!group->members[i].must_go &&
+            crowding - nodes_closeness(member, spare) < node_crowding(group, member))
+            return true;
+    }
+    return false;
+}
+
+bool member_is_whole(const struct group *group, const struct group_member *member) {
+    return member->in_sync_count == group->shard_count && member->facts->is_present;
+}
+
+bool group_is_settled(const struct planner *planner, const struct group *group) {
+    uint32_t wanted = planner->placement->replicas_wanted;
+    if (!group_is_kept(group) || group->member_count != wanted) return false;
+    for (uint32_t i = 0; i < group->member_count; i++)
+        if (group->members[i].must_go || !member_is_whole(group, &group->members[i])) return false;
+    return true;
+}
+
+/* ---- adding a member (MOVE-PLAN-1) ---- */
+
+bool node_is_spare(const struct meta_node *node) {
+    return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
+           node->departure == DEPARTURE_NONE;
+}
+
+bool spare_is_usable(const struct planner *planner, uint32_t place) {
+    const struct meta_node *node = &planner->placement->nodes[place];
+    const struct move_node *facts = &planner->facts->nodes[place];
+    return node_is_spare(node) && !planner->is_taken[place] && meta_node_is_admitted(node) &&
+           node->left_group == 0 && facts->is_present && facts->memory_bytes != 0;
+}
+
+/* Returns the least memory that a new member must have (MOVE-PLAN-4). */
+static uint64_t group_needs_bytes(const struct group *group) {
+    return MIN(group->memory_bytes, group->row_bytes / 3 * 4);
+}
+
+/* Returns how badly a spare suits the group. Among the least crowded hosts, the one
+ * with the most spares is best, and then the one that is of least use to other groups. */
+static uint64_t spare_cost(const struct planner *planner, const struct group *group,
+                           const struct meta_node *spare) {
+    uint64_t spare_count = 0, member_count = 0;
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        const struct meta_node *node = &planner->placement->nodes[i];
+        if (!slice_equal(node->host, spare->host)) continue;
+        spare_count += node_is_spare(node) && !planner->is_taken[i];
+        member_count += node->group != 0;
+    }
+    return (uint64_t)node_crowding(group, spare) << 32 | (UINT16_MAX - spare_count) << 16 |
+           (UINT16_MAX - member_count);
+}
+
+enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD };
+
+/* Plans to add the best spare that serves the purpose. Returns false if there is none. */
+static bool group_plan_add(struct planner *planner, const struct group *group,
+                           enum add_purpose purpose, struct move *move) {
+    const struct placement *placement = planner->placement;
+    uint32_t best = 0;
+    uint64_t best_cost = UINT64_MAX;
+    if (group->memory_bytes == 0 || group->member_count >= GROUP_NODES_MAX) return false;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!spare_is_usable(planner, i)) continue;
+        if (planner->facts->nodes[i].memory_bytes < group_needs_bytes(group)) continue;
+        if (purpose == ADD_TO_SPREAD && !spare_spreads(group, node)) continue;
+        uint64_t cost = spare_cost(planner, group, node);
+        if (cost >= best_cost) continue;
+        best = i;
+        best_cost = cost;
+    }
+    if (best_cost == UINT64_MAX) return false;
+    planner->is_taken[best] = true;
+    move->kind = MOVE_ADD;
+    move->node = placement->nodes[best].node;
+    return true;
+}
+
+/* ---- exchanging a spare for a member that is better placed (MOVE-PLAN-5) ---- */
+
+struct exchange planner_find_exchange(const struct planner *planner, const struct group *needy,
+                                      const struct meta_node *spare) {
+    const struct move_node *facts = &planner->facts->nodes[spare - planner->placement->nodes];
+    struct exchange best = {0};
+    uint32_t best_crowding = node_crowding(needy, spare);
+    for (uint32_t i = planner->group_count; i-- > 0 && best_crowding > 0;) {
+        struct group *donor = &planner->groups[i];
+        if (donor->is_donor || !group_is_settled(planner, donor)) continue;
+        if (donor->memory_bytes == 0 || facts->memory_bytes < group_needs_bytes(donor)) continue;
+        for (uint32_t k = 0; k < donor->member_count; k++) {
+            const struct group_member *member = &donor->members[k];
+            uint32_t crowding =
+                node_crowding(needy, member->node) - closeness_within(needy, spare, member->node);
+            uint32_t harm = node_crowding(donor, spare) - nodes_closeness(member->node, spare);
+            if (crowding >= best_crowding || harm > node_crowding(donor, member->node)) continue;
+            if (member->facts->memory_bytes < group_needs_bytes(needy)) continue;
+            best = (struct exchange){donor, member->node};
+            best_crowding = crowding;
+        }
+    }
+    return best;
+}
+
+/* Takes a node that is about to become a spare, and would crowd the group less than `crowding`. */
+static bool group_await_better(struct planner *planner, const struct group *group,
+                               uint32_t crowding) {
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        const struct meta_node *node = &planner->placement->nodes[i];
+        if (!planner->facts->nodes[i].is_becoming_spare || planner->is_taken[i]) continue;
+        if (node->group == group - planner->groups + 1) continue;
+        if (node_crowding(group, node) >= crowding) continue;
+        planner->is_taken[i] = true;
+        return true;
+    }
+    return false;
+}
+
+/* Replaces the plan to add a spare that would crowd the group, if a better one can be had. */
+static void group_plan_exchange(struct planner *planner, const struct group *group,
+                                struct move *moves) {
+    struct move *move = &moves[group - planner->groups];
+    const struct meta_node *spare = placement_node(planner->placement, move->node);
+    uint32_t crowding = node_crowding(group, spare);
+    if (crowding == 0) return;
+    if (!group_await_better(planner, group, crowding)) {
+        const struct exchange exchange = planner_find_exchange(planner, group, spare);
+        if (exchange.donor == NULL) return;
+        exchange.donor->is_donor = true;
+        struct move *added = &moves[exchange.donor - planner->groups];
+        added->kind = MOVE_ADD;
+        added->node = spare->node;
+        added->displaced = exchange.member->node;
+    }
+    move->kind = MOVE_AWAIT_EXCHANGE;
+    move->node = 0;
+}
+
+/* ---- releasing a member (MOVE-PLAN-2, MOVE-PLAN-3) ---- */
+
+/* Returns how much the group should prefer to do without the member. */
+static uint32_t member_dispensability(const struct group *group,
+                                      const struct group_member *member) {
+    uint32_t crowding = member->must_go ? 0 : node_crowding(group, member->node);
+    return (uint32_t)member->must_go << 24 | crowding << 16 |
+           (uint32_t)(member->listed_count == 0) << 9 |
+           (uint32_t)(member->in_sync_count < group->shard_count) << 8 |
+           (SHARDS_MAX - MIN(member->primary_count, (uint32_t)SHARDS_MAX));
+}
+
+static const struct group_member *group_surplus(const struct group *group) {
+    const struct group_member *surplus = &group->members[0];
+    for (uint32_t i = 1; i < group->member_count; i++)
+        if (member_dispensability(group, &group->members[i]) >=
+            member_dispensability(group, surplus))
+            surplus = &group->members[i];
+    return surplus;
+}
+
+static bool group_can_spare(const struct planner *planner, const struct group *group,
+                            const struct group_member *surplus) {
+    uint32_t whole_count = 0;
+    for (uint32_t i = 0; i < group->member_count; i++)
+        whole_count += &group->members[i] != surplus && member_is_whole(group, &group->members[i]);
+    if (planner->facts->fault == CONTROLLER_REMOVES_FIRST && whole_count > 0) return true;
+    return whole_count >= planner->placement->replicas_wanted;
+}
+
+/* Returns the in-sync member that should take over a shard of `surplus`. */
+static uint16_t group_successor(const struct group *group, const struct group_member *surplus) {
+    uint16_t best = 0;
+    uint32_t best_cost = UINT32_MAX;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        uint32_t cost = (uint32_t)member->must_go << 16 | member->primary_count;
+        if (member == surplus || !member_is_whole(group, member) || cost >= best_cost) continue;
+        best = member->node->node;
+        best_cost = cost;
+    }
+    return best;
+}
+
+/* Plans the next step by which a member that the group can spare leaves it. */
+static void group_plan_release(const struct planner *planner, const struct group *group,
+                               const struct group_member *surplus, struct move *move) {
+    move->node = surplus->node->node;
+    move->kind = surplus->facts->has_just_led ? MOVE_AWAIT_PRIMARY : MOVE_RELEASE;
+    bool needs_sync = false;
+    for (uint32_t i = 0; i < group->shard_count; i++) {
+        const struct configuration_shard *shard = group_shard(planner, group, i);
+        const struct move_shard *facts = &planner->facts->shards[group->shard_places[i]];
+        if (shard->primary == move->node && facts->is_served) {
+            move->kind = MOVE_HAND_OVER;
+            move->shard = shard->shard;
+            move->successor = group_successor(group, surplus);
+            return;
+        }
+        bool is_last_backup =
+            shard->replica_count == 2 && configuration_replica_find(shard, move->node) != NULL;
+        needs_sync |= is_last_backup && shard->durability != DURABILITY_SYNC;
+        if (facts->is_served && (!is_last_backup || facts->is_synced)) continue;
+        move->kind = MOVE_AWAIT_PRIMARY;
+        move->shard = shard->shard;
+    }
+    if (planner->facts->fault == CONTROLLER_SKIPS_SWITCH) return;
+    if (needs_sync && surplus->primary_count == 0) move->kind = MOVE_SYNC;
+}
+
+/* ---- the plan ---- */
+
+/* Names the staying member that the group is waiting for, if there is one. */
+static void group_plan_wait(const struct group *group, struct move *move) {
+    for (uint32_t i = 0; i < group->member_count && move->kind != MOVE_AWAIT_COPY; i++) {
+        const struct group_member *member = &group->members[i];
+        if (member->must_go || member_is_whole(group, member)) continue;
+        move->kind = member->facts->is_present ? MOVE_AWAIT_COPY : MOVE_AWAIT_NODE;
+        move->node = member->node->node;
+    }
+}
+
+static void group_plan(struct planner *planner, const struct group *group, struct move *move) {
+    uint32_t wanted = planner->placement->replicas_wanted;
+    bool is_short = group->staying_count < wanted;
+    *move = (struct move){.row_bytes = group->row_bytes};
+    if (!group_is_kept(group)) return;
+    if (is_short && group_plan_add(planner, group, ADD_TO_FILL, move)) return;
+    if (group->member_count > wanted) {
+        const struct group_member *surplus = group_surplus(group);
+        bool is_in_the_way = is_short && group->member_count >= GROUP_NODES_MAX &&
+                             surplus->listed_count == 0 && !surplus->facts->has_just_led;
+        if (is_in_the_way || group_can_spare(planner, group, surplus)) {
+            group_plan_release(planner, group, surplus, move);
+            return;
+        }
+    }
+    group_plan_wait(group, move);
+    if (is_short && move->kind != MOVE_AWAIT_COPY && group->member_count < GROUP_NODES_MAX)
+        move->kind = group->memory_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
+    if (move->kind == MOVE_AWAIT_SPARE && planner->expects_spare) move->kind = MOVE_AWAIT_EXCHANGE;
+}
+
+/* Adds spares to the groups that have no other step, in descending order of their crowding. */
+static void plan_spreading(struct planner *planner, struct move *moves) {
+    for (uint32_t level = UINT32_MAX, next; level > 0; level = next) {
+        next = 0;
+        for (uint32_t i = 0; i < planner->group_count; i++) {
+            const struct group *group = &planner->groups[i];
+            bool is_idle = moves[i].kind == MOVE_NONE && group_is_kept(group);
+            uint32_t crowding = is_idle ? group_crowding(group) : 0;
+            if (crowding == level) (void)group_plan_add(planner, group, ADD_TO_SPREAD, &moves[i]);
+            if (crowding < level) next = MAX(next, crowding);
+        }
+    }
+}
+
+void move_plan(const struct move_facts *facts, struct arena *arena, struct move *moves_out) {
+    struct planner planner = planner_open(facts, arena);
+    bool is_any_added = false;
+    for (uint32_t i = 0; i < planner.group_count; i++) {
+        group_plan(&planner, &planner.groups[i], &moves_out[i]);
+        is_any_added |= moves_out[i].kind == MOVE_ADD;
+    }
+    for (uint32_t i = 0; i < planner.group_count && facts->may_reshape; i++)
+        if (moves_out[i].kind == MOVE_ADD && !planner.groups[i].is_donor)
+            group_plan_exchange(&planner, &planner.groups[i], moves_out);
+    /* Groups that lack members get the spares first, and then the most crowded groups. */
+    if (!is_any_added) plan_spreading(&planner, moves_out);
+}
+
+/* ---- whether the wanted state can be reached ---- */
+
+/* Takes the smallest spare that has enough memory for the group. */
+static bool shortage_take(struct planner *planner, const struct group *group,
+                          struct move_shortage *shortage) {
+    const struct move_node *facts = planner->facts->nodes;
+    uint32_t best = UINT32_MAX, small = UINT32_MAX;
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        if (!node_is_spare(&planner->placement->nodes[i]) || planner->is_taken[i]) continue;
+        if (facts[i].memory_bytes < group_needs_bytes(group))
+            small = i;
+        else if (best == UINT32_MAX || facts[i].memory_bytes < facts[best].memory_bytes)
+            best = i;
+    }
+    if (best != UINT32_MAX) {
+        planner->is_taken[best] = true;
+    } else if (small != UINT32_MAX) {
+        shortage->small_node = planner->placement->nodes[small].node;
+        shortage->small_bytes = group_needs_bytes(group);
+    }
+    return best != UINT32_MAX;
+}
+
+/* Returns how many members the group can give to others. */
+static uint32_t group_count_surplus(const struct group *group, uint32_t wanted) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct group_member *member = &group->members[i];
+        if (member->node->departure != DEPARTURE_NONE) continue;
+        if (group_is_kept(group))
+            count += !member->must_go || member->node->is_displaced;
+        else
+            count += member->node->is_live;
+    }
+    return group_is_kept(group) ? count - MIN(count, wanted) : count;
+}
+
+struct move_shortage planner_find_shortage(struct planner *planner) {
+    struct move_shortage shortage = {0};
+    uint32_t wanted = planner->placement->replicas_wanted, surplus_count = 0;
+    memset(planner->is_taken, 0, planner->placement->node_count * sizeof *planner->is_taken);
+    for (uint32_t i = 0; i < planner->group_count; i++) {
+        const struct group *group = &planner->groups[i];
+        surplus_count += group_count_surplus(group, wanted);
+        if (!group_is_kept(group)) continue;
+        shortage.needed_count += wanted;
+        for (uint32_t count = group->staying_count; count < wanted; count++)
+            shortage.node_count += !shortage_take(planner, group, &shortage);
+    }
+    /* A spare is down for a moment when it has erased its files. */
+    for (uint32_t i = 0; i < planner->placement->node_count; i++) {
+        const struct meta_node *node = &planner->placement->nodes[i];
+        surplus_count += node->group == 0 && !node->is_live && node->departure == DEPARTURE_NONE &&
+                         planner->facts->nodes[i].is_becoming_spare;
+    }
+    shortage.node_count -= MIN(shortage.node_count, surplus_count);
+    return shortage;
+}
+
+struct move_shortage move_find_shortage(const struct move_facts *facts, struct arena *arena) {
+    struct planner planner = planner_open(facts, arena);
+    return planner_find_shortage(&planner);
+}

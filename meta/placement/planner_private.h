@@ -1,0 +1,80 @@
+/* meta/placement/planner_private.h: the survey of the node groups, on which the planners of members
+ * (move_plan.c), of groups (shape_plan.c) and of buckets (bucket_plan.c) work. */
+#ifndef META_PLACEMENT_PLANNER_PRIVATE_H
+#define META_PLACEMENT_PLANNER_PRIVATE_H
+
+#include "meta/placement/shape_plan.h"
+
+/* `tessera recover` can add a member beyond GROUP_NODES_MAX, which the planner then releases. */
+enum { MEMBERS_MAX = 2 * GROUP_NODES_MAX };
+
+struct group_member {
+    const struct meta_node *node;
+    const struct move_node *facts;
+    uint32_t listed_count;  /* The in-sync sets that name any incarnation of the node. */
+    uint32_t in_sync_count; /* Those that name the present one. */
+    uint32_t primary_count;
+    bool must_go; /* It is leaving or displaced, or the rows do not fit into its memory. */
+};
+
+/* A group number that is not in use has no shards. */
+struct group {
+    struct group_member members[MEMBERS_MAX];
+    uint32_t member_count, staying_count;
+    uint16_t *shard_places; /* The indexes of its shards in the placement. */
+    uint32_t shard_count, shard_capacity;
+    /* The most memory that an in-sync member uses, and the least that one has. */
+    uint64_t row_bytes, memory_bytes;
+    bool is_draining;
+    bool is_donor; /* This plan displaces one of its members. */
+};
+
+struct planner {
+    const struct move_facts *facts;
+    const struct placement *placement;
+    struct group *groups; /* groups[i] has the number i + 1. */
+    uint32_t group_count;
+    bool *is_taken;     /* For each node, whether this plan has given it to a group. */
+    bool expects_spare; /* Some node is going to become a usable spare. */
+};
+
+struct planner planner_open(const struct move_facts *facts, struct arena *arena);
+/* Works like move_find_shortage, but takes the groups as the planner has changed them. */
+struct move_shortage planner_find_shortage(struct planner *planner);
+
+/* A group that can take a spare, and the member that it would release in return. */
+struct exchange {
+    struct group *donor; /* NULL if there is none. */
+    const struct meta_node *member;
+};
+/* Finds the member of another group that would crowd `needy` least in the place of `spare`
+ * (MOVE-PLAN-5). The spare may already be among the members of `needy`. */
+struct exchange planner_find_exchange(const struct planner *planner, const struct group *needy,
+                                      const struct meta_node *spare);
+
+static inline bool group_is_kept(const struct group *group) {
+    return group->shard_count > 0 && !group->is_draining;
+}
+/* Returns whether the group is kept, and has just the wanted members, all in sync and present. */
+bool group_is_settled(const struct planner *planner, const struct group *group);
+const struct configuration_shard *group_shard(const struct planner *planner,
+                                              const struct group *group, uint32_t index);
+/* Returns the highest crowding of a staying member. */
+uint32_t group_crowding(const struct group *group);
+/* Returns the closeness of the node to all other members that will stay in the group. */
+uint32_t node_crowding(const struct group *group, const struct meta_node *node);
+bool member_is_whole(const struct group *group, const struct group_member *member);
+bool node_is_spare(const struct meta_node *node);
+/* Returns whether the node at this index of the placement could join a group now. */
+bool spare_is_usable(const struct planner *planner, uint32_t place);
+
+/* Returns the bytes of rows that a kept group may be given (bucket_plan.c). `newcomer_bytes` is the
+ * memory of a member that it still has to get. */
+uint64_t group_room_bytes(const struct planner *planner, const struct group *group,
+                          uint64_t newcomer_bytes);
+/* Returns how many members of the group should be primaries of shards with buckets. */
+uint32_t group_weight(const struct planner *planner, const struct group *group,
+                      uint32_t kept_count);
+uint32_t planner_count_kept(const struct planner *planner);
+
+#endif

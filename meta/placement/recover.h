@@ -1,0 +1,56 @@
+/* meta/placement/recover.h: the state of a controller that was started to rebuild the placement
+ * (R9).
+ *
+ *     recover.c        collects the registrations of the storage nodes, and writes the placement
+ *     recover_plan.c   chooses a replica for each shard, and says what may be lost
+ */
+#ifndef META_PLACEMENT_RECOVER_H
+#define META_PLACEMENT_RECOVER_H
+
+#include "meta/state.h"
+
+struct controller;
+struct pending_request;
+
+/* A storage node, as the plan sees it. */
+struct survey_node {
+    /* Its registration, or NULL if there is none with a directory of this cluster. */
+    const struct register_node *report;
+    /* A phrase that says why the directory may lack commits, or NULL if there is no such sign. */
+    const char *flaw;
+};
+
+/* What the directories and the configuration store say, and what follows from it. */
+struct survey {
+    uint64_t cluster_id;
+    bool is_placement_current; /* No directory is ahead of the configuration store. */
+    /* The newest known configuration, which gives the node groups and the bucket maps. */
+    const struct cluster_configuration *shape;
+    struct survey_node nodes[NODES_MAX]; /* by node_storage_index */
+    uint16_t *chosen; /* For each shard of `shape`, the node to continue from, or 0. */
+    /* The highest numbers that were found anywhere. */
+    uint64_t revision_max, timestamp_max;
+    uint32_t term_max, incarnation_max, table_id_max;
+};
+
+struct recover {
+    bool is_active; /* The controller decides nothing else, and admits no node. */
+    struct pending_request *reports[NODES_MAX]; /* by node_storage_index */
+    struct recover_plan plan;
+    struct arena plan_arena; /* Holds the text of the plan. */
+};
+
+void recover_open(struct controller *controller);
+void recover_close(struct controller *controller);
+void recover_on_register(struct controller *controller, const struct message *message);
+/* Called after the configuration store was loaded. Ends the recovery if it has been written. */
+void recover_on_load(struct controller *controller);
+/* Updates the plan. If the operator has confirmed that plan, it adds it to the decision. */
+void recover_decide(struct controller *controller, struct decision *decision);
+void recover_describe(const struct controller *controller, struct json_builder *json);
+
+/* Makes a plan from the reports so far. Both results are in `arena`. */
+void recover_plan_make(struct controller *controller, struct arena *arena,
+                       struct survey *survey_out, struct recover_plan *plan_out);
+
+#endif

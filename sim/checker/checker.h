@@ -1,0 +1,107 @@
+/* sim/checker/checker.h: invariants that are checked after every step of a storage node.
+ *
+ * These checks find a broken rule even if no client notices it.
+ *
+ *   (CHECKER-1) Once a node has used a term of a shard, it serves no message of an earlier term
+ *       (R2).
+ *   (CHECKER-2) In each term, a shard has at most one primary, with one incarnation.
+ *   (CHECKER-3) A storage node or the controller stops by itself only if the simulator has
+ *       corrupted or exchanged its files. A false alarm about a directory is thus a violation.
+ *   (CHECKER-4) No step is long. A step touches at most as many allocations of row memory as
+ *       STEP_ROWS_MAX rows can have.
+ *   (CHECKER-5) No message and no disk write is larger than one batch plus one log record.
+ *   (CHECKER-6) Superseded row versions never fill half of a node's memory for long, even if
+ *       clients are idle or never read (V1). They may do so briefly, after an UPDATE of all rows or
+ *       while a new primary of the system shard has not heard from all SQL daemons. The check is
+ *       suspended while a network fault keeps the node from learning which snapshots are in use.
+ *   (CHECKER-7) The background comparison of the replicas reports no difference (R11).
+ *   (CHECKER-8) A replica discards confirmed records only after a power failure that may have cost
+ *       its shard those records (D5).
+ *
+ * CHECKER-4 and CHECKER-6 read counters inside the node. The other checks see only the effects of a
+ * step, so they do not depend on how the node implements a rule.
+ */
+#ifndef SIM_CHECKER_CHECKER_H
+#define SIM_CHECKER_CHECKER_H
+
+#include "meta/meta.h"
+#include "sim/checker/history.h"
+#include "sim/core/sim.h"
+#include "storage/inspect.h"
+
+#define CHECKER_NODES_MAX  SIM_NODES_MAX
+#define CHECKER_SHARDS_MAX SIM_SHARDS_MAX
+#define CHECKER_TERMS_MAX  256
+/* The largest batch that storage/ builds, plus space for headers. */
+#define CHECKER_BATCH_BYTES (MIB + 4 * KIB)
+
+struct checker {
+    struct history *history;
+    struct {
+        uint16_t node;
+        uint32_t incarnation;
+        /* For each shard, the highest term in the node's messages (CHECKER-1). */
+        uint32_t terms[CHECKER_SHARDS_MAX];
+    } nodes[CHECKER_NODES_MAX];
+    uint32_t node_count;
+    struct {
+        uint16_t node;
+        uint32_t incarnation; /* 0 if no primary has been seen in this term */
+    } leaders[CHECKER_SHARDS_MAX][CHECKER_TERMS_MAX];
+    struct checker_store {
+        uint64_t touched, backup_reads, pieces_read, commits_held;
+        /* The time since which old versions have exceeded their limit, or 0 if they do not exceed
+         * it (CHECKER-6). */
+        uint64_t garbage_since_us;
+        bool serves;
+    } stores[CHECKER_NODES_MAX];
+    /* The latest known primary of the system shard, or 0 if none has been seen. */
+    uint16_t system_node;
+    uint32_t system_term; /* The term in which `system_node` is the primary. */
+    uint64_t touched_max; /* The most allocations of row memory that one step has touched. */
+    size_t size_max;      /* The size limit for a message or a disk write (CHECKER-5). */
+    /* For each storage node, whether the simulator has corrupted its disk. The node is then allowed
+     * to stop by itself (CHECKER-3). */
+    bool is_corrupted[CHECKER_NODES_MAX];
+    bool may_stop[SIM_PROCESSES_MAX]; /* The process has the wrong files, and may stop once. */
+    uint64_t failovers;   /* The number of terms after the first in which a shard had a primary. */
+    uint64_t prepared;    /* The number of successful PREPARED replies. */
+    uint16_t prepared_to; /* The SQL daemon to which the latest PREPARED reply was sent. */
+    /* The number of DECIDE messages that asked a primary to commit an XA branch after a failover.
+     */
+    uint64_t xa_commits;
+    /* The SQL daemon that sent the latest DECIDE message that xa_commits has counted. */
+    uint16_t xa_commit_from;
+    uint64_t copies, copy_parts; /* The number of shard copies started, and of parts sent. */
+    uint64_t backup_reads;       /* The number of reads that backups have served (T11). */
+    uint64_t pieces_read; /* The number of reads from the redo log on disk for replicas that lag. */
+    /* The number of commits that were throttled so that a lagging replica can catch up. */
+    uint64_t commits_held;
+    uint64_t ranges_compared; /* The ranges of rows that a backup has found equal (R11). */
+    uint64_t lost_tails;      /* The replicas that have discarded confirmed records (D5). */
+    uint64_t disk_refusals;   /* The requests that were refused for a full disk (D6). */
+    /* The proposals to remove a replica from the in-sync set, or to replace a stalled primary. */
+    uint64_t removals_proposed;
+};
+
+/* Checks the effects of one step and updates the counters. This is a sim_observer whose context is
+ * a struct checker. */
+void checker_observe(void *context, uint16_t node, const struct message *message,
+                     const struct effects *effects);
+
+/* Restarts the timer that limits how long a node may keep many old row versions (CHECKER-6). It is
+ * called for a node that cannot learn which snapshots are in use, and therefore cannot collect
+ * garbage. */
+void checker_reset_garbage_timer(struct checker *checker, uint16_t node);
+/* Checks that a storage node's last step did a bounded amount of work (CHECKER-4), and that old row
+ * versions do not pile up (CHECKER-6). `store` holds the node's counters, or is NULL while the node
+ * does not serve yet. */
+void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
+                     const struct inspect_store *store);
+/* Checks one replica of an idle cluster for leftover transactions, locks and garbage. `seen` holds
+ * the first complete replica of the same shard. If both have applied the log up to the same
+ * position, their contents must be equal. */
+void checker_check_idle(struct checker *checker, const struct inspect_shard *replica,
+                        struct inspect_shard *seen);
+
+#endif

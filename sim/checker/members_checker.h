@@ -1,0 +1,46 @@
+/* sim/checker/members_checker.h: watches the configurations for changes of the groups' members
+ * (E1).
+ *
+ *   (MEMBERS-CHECKER-1) A live in-sync member leaves its group only if the wanted number of
+ *       replicas stays in sync. A shard with one replica is in `sync` mode (R7).
+ *   (MEMBERS-CHECKER-2) A storage node erases its files or exits for good only while it is in no
+ *       group.
+ */
+#ifndef SIM_CHECKER_MEMBERS_CHECKER_H
+#define SIM_CHECKER_MEMBERS_CHECKER_H
+
+#include "sim/checker/history.h"
+#include "wire/configuration.h"
+#include "wire/step.h"
+
+#define MEMBERS_STORES_MAX 16
+#define MEMBERS_SHARDS_MAX 32
+
+struct members_checker {
+    /* The newest configuration that a controller has sent. */
+    uint64_t revision;
+    uint32_t replicas_wanted, shard_count;
+    struct members_store {
+        bool is_listed, is_live;
+        uint16_t group;
+    } stores[MEMBERS_STORES_MAX];
+    uint64_t ever_listed; /* A bit for each storage node that some configuration has had. */
+    /* The storage nodes that have ended although that configuration has them in a group. The next
+     * one must not, because a controller may have died before it could send the release. */
+    uint64_t ended_early;
+    uint64_t
+        erased; /* The storage nodes that have erased their files since they were in a group. */
+    struct configuration_shard shards[MEMBERS_SHARDS_MAX];
+    /* The last final answer to a command of the operator. */
+    uint64_t reply_nonce;
+    enum status reply_status;
+    uint64_t added_count, released_count, erased_count;
+};
+
+void members_checker_on_configuration(struct members_checker *checker, struct history *history,
+                                      const struct cluster_configuration *configuration);
+/* Notes the effects of one step of any node. */
+void members_checker_observe(struct members_checker *checker, uint16_t node,
+                             const struct effects *effects);
+
+#endif

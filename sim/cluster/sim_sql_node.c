@@ -1,0 +1,558 @@
+/* sim_sql_node.c: runs a SQL daemon and its clients in the simulator.
+ *
+ * A simulated SQL daemon consists of a cluster handle (cluster/cluster.h) and its clients, each of
+ * which is a fiber. After every step of the handle, the ready fibers run, and their requests are
+ * added to the effects of that step.
+ *
+ *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
+ *       Their unfinished commits stay HISTORY_PENDING in the history.
+ */
+#include "sim/cluster/sim_cluster_private.h"
+#include "sim/operator/upgrade.h"
+#include "sim/workload/applier_client.h"
+#include "sim/workload/atomicity_client.h"
+#include "sim/workload/cache_client.h"
+#include "sim/workload/expiry_client.h"
+#include "sim/workload/lookup_client.h"
+#include "sim/workload/monitor_client.h"
+#include "sim/workload/replicated_client.h"
+
+#define SQL_CLIENTS_MAX 128 /* Enough for all workloads at once. */
+
+struct sql_node_machine {
+    struct sim_cluster_node *node;
+    struct cluster *cluster;
+    struct wait_queue queue;
+    struct workload_client clients[SIM_CLUSTER_CLIENTS_MAX];
+    uint32_t client_count;
+    struct sql_server *server;     /* NULL if the seed has no SQL clients. */
+    struct sql_client peer_server; /* Serves the peer queries of the other SQL daemons. */
+    struct ddl_client ddl_clients[DDL_ROLE_COUNT];
+    struct cycle_client cycle_clients[CYCLE_CLIENT_COUNT];
+    struct sql_client atomicity_client, upgrade_client;
+    struct oltp_client oltp_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct bulk_client bulk_clients[SIM_CLUSTER_CLIENTS_MAX];
+    struct xa_client xa_clients[XA_ROLE_COUNT];
+    struct lock_client lock_clients[LOCK_CLIENT_COUNT];
+    struct order_client order_clients[ORDER_CLIENT_COUNT];
+    struct column_client column_clients[COLUMN_CLIENT_COUNT];
+    struct migration_client migration_clients[MIGRATION_CLIENTS];
+    struct rebuild_client rebuild_clients[REBUILD_CLIENT_COUNT];
+    struct backup_client backup_clients[BACKUP_ROLE_COUNT];
+    struct sql_client cache_clients[CACHE_CLIENT_COUNT];
+    struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
+    struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
+    struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
+    struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
+    struct sql_client purger;
+    struct key_client key_clients[KEY_CLIENT_COUNT];
+    struct redis_workload redis_clients[REDIS_WORKLOAD_COUNT];
+    struct nearest_client nearest_clients[NEAREST_CLIENT_COUNT];
+    struct bucket_client bucket_clients[BUCKET_ROLE_COUNT];
+    struct applier_client applier_client;
+    struct shop_client shop_clients[SHOP_ROLE_COUNT];
+    struct variant_client variant_client;
+    /* Points to the SQL clients of all workloads above. */
+    struct sql_client *sql_clients[SQL_CLIENTS_MAX];
+    uint32_t sql_client_count;
+    bool is_open; /* True once the accounts are loaded, so that sessions can start. */
+};
+
+static struct sql_client_options sql_client_options(struct sql_node_machine *sql_node,
+                                                    const struct workload_options *common,
+                                                    uint32_t place) {
+    /* As in a real daemon, a connection id is unique in the cluster. */
+    uint64_t first_id = (uint64_t)sql_node->node->index << CONNECTION_SERIAL_BITS | 1;
+    struct sql_client_options options = {.common = *common,
+                                         .server = sql_node->server,
+                                         .is_open = &sql_node->is_open,
+                                         .connection_id = first_id + sql_node->sql_client_count};
+    CHECK(sql_node->sql_client_count < SQL_CLIENTS_MAX);
+    const bool *has = sql_node->node->sim_cluster->options.has;
+    options.workload_count = features_count_sql(has);
+    options.draws_settings = has[FEATURE_SETTINGS];
+    options.common.seed = common->seed * 37 + sql_node->sql_client_count;
+    options.common.makes_tables = sql_node->node->index == 0 && place == 0;
+    options.common.audits = sql_node->node->index == 0 && place == 0;
+    return options;
+}
+
+static void sql_node_open_ddl(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    for (uint32_t i = 0; options->has[FEATURE_DDL] && i < DDL_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        ddl_client_open(&sql_node->ddl_clients[i], &sql_client, &sim_cluster->ddl_history,
+                        (enum ddl_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->ddl_clients[i].sql_client;
+    }
+    if (options->has[FEATURE_DDL]) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
+        atomicity_client_open(&sql_node->atomicity_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->atomicity_client;
+    }
+    if (options->has[FEATURE_UPGRADES]) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, 0);
+        upgrade_client_open(&sql_node->upgrade_client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->upgrade_client;
+    }
+    for (uint32_t i = 0; options->has[FEATURE_CYCLES] && i < CYCLE_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct cycle_client *client = &sql_node->cycle_clients[i];
+        cycle_client_open(client, &sql_client, &sim_cluster->cycle_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_migrations(struct sql_node_machine *sql_node,
+                                     const struct workload_options *common) {
+    for (uint32_t i = 0; i < MIGRATION_CLIENTS; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct migration_client *client = &sql_node->migration_clients[i];
+        client->history = &sql_node->node->sim_cluster->migration_history;
+        client->sql_node = sql_node->node->index;
+        client->place = i;
+        migration_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    for (uint32_t i = 0; i < REBUILD_CLIENT_COUNT; i++) {
+        struct rebuild_client *client = &sql_node->rebuild_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        rebuild_client_open(client, &sql_client, &sql_node->node->sim_cluster->rebuild_history,
+                            sql_node->node->index * REBUILD_CLIENT_COUNT + i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_cache_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common) {
+    for (uint32_t i = 0; i < CACHE_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        cache_client_open(&sql_node->cache_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->cache_clients[i];
+    }
+}
+
+static void sql_node_open_monitor_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    for (uint32_t i = 0; i < MONITOR_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        monitor_client_open(&sql_node->monitor_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->monitor_clients[i];
+    }
+}
+
+static void sql_node_open_lookup_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < LOOKUP_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        lookup_client_open(&sql_node->lookup_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lookup_clients[i];
+    }
+}
+
+static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
+                                             const struct workload_options *common) {
+    for (uint32_t i = 0; i < REPLICATED_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        replicated_client_open(&sql_node->replicated_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->replicated_clients[i];
+    }
+}
+
+static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
+                                      const struct workload_options *common) {
+    for (uint32_t i = 0; i < KEY_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct key_client *client = &sql_node->key_clients[i];
+        client->history = &sql_node->node->sim_cluster->key_history;
+        key_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common) {
+    static const enum redis_fault faults[FAULT_COUNT] = {[FAULT_UNLOCKED_REDIS] = REDIS_SKIPS_LOCKS,
+                                                         [FAULT_EARLY_REDIS_REPLY] =
+                                                             REDIS_ANSWERS_EARLY};
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    for (uint32_t i = 0; i < REDIS_WORKLOAD_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct redis_workload *client = &sql_node->redis_clients[i];
+        client->history = &sim_cluster->redis_history;
+        client->fault = faults[sim_cluster->options.fault];
+        client->first_id = sql_client.connection_id - i;
+        redis_workload_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_backup_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < BACKUP_ROLE_COUNT; i++) {
+        struct backup_client *client = &sql_node->backup_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        backup_client_open(client, &sql_client, &sql_node->node->sim_cluster->backup_history,
+                           (enum backup_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_nearest_clients(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    for (uint32_t i = 0; i < NEAREST_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct nearest_client *client = &sql_node->nearest_clients[i];
+        *client = (struct nearest_client){.history = &sim_cluster->nearest_history,
+                                          .sql_node = sql_node->node->index,
+                                          .writer_count = sim_cluster->options.sql_node_count,
+                                          .writes = i == 0};
+        nearest_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_bucket_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < BUCKET_ROLE_COUNT; i++) {
+        struct bucket_client *client = &sql_node->bucket_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        bucket_client_open(client, &sql_client, &sql_node->node->sim_cluster->bucket_history,
+                           (enum bucket_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_applier_client(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    const struct sql_client_options options = sql_client_options(sql_node, common, 0);
+    applier_client_open(&sql_node->applier_client, &options,
+                        &sql_node->sql_clients[sql_node->sql_client_count]);
+    sql_node->sql_client_count += APPLIER_TASK_COUNT;
+}
+
+/* The first SQL daemon has all roles, and any other has one writer. */
+static void sql_node_open_shop_clients(struct sql_node_machine *sql_node,
+                                       const struct workload_options *common) {
+    for (uint32_t i = 0; i < (sql_node->node->index == 0 ? SHOP_ROLE_COUNT : 1); i++) {
+        struct shop_client *client = &sql_node->shop_clients[i];
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        shop_client_open(client, &sql_client, &sql_node->node->sim_cluster->binlog_history,
+                         (enum shop_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+}
+
+static void sql_node_open_variant_client(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    struct variant_client *client = &sql_node->variant_client;
+    if (sql_node->node->index != 0) return;
+    const struct sql_client_options options = sql_client_options(sql_node, common, 0);
+    *client = (struct variant_client){.history = &sim_cluster->variant_history,
+                                      .seed = sim_cluster->options.seed,
+                                      .has = sim_cluster->options.has};
+    variant_client_open(client, &options);
+    sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+}
+
+/* Returns the daemon's wall clock less the simulator's time. */
+static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node, uint64_t now_us) {
+    const bool is_wrong = node->sim_cluster->options.has[FEATURE_EXPIRY] && node->index == 1;
+    return SIM_EPOCH_US + (is_wrong ? expiry_client_skew_us(now_us) : 0);
+}
+
+static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
+                                         const struct workload_options *common) {
+    for (uint32_t i = 0; i < EXPIRY_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct expiry_client *client = &sql_node->expiry_clients[i];
+        client->cluster = sql_node->cluster;
+        client->is_audited = &sql_node->node->sim_cluster->is_expiry_audited;
+        expiry_client_open(client, &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    const struct sql_client_options purger = sql_client_options(sql_node, common, 0);
+    expiry_client_open_purger(&sql_node->purger, &purger);
+    sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->purger;
+}
+
+static enum expiry_fault expiry_fault_of(enum planted_fault fault) {
+    static const enum expiry_fault faults[FAULT_COUNT] = {
+        [FAULT_FOLLOW_CLOCK] = EXPIRY_FOLLOWS_CLOCK,
+        [FAULT_TIME_AFTER_SNAPSHOT] = EXPIRY_TIMES_LATE,
+        [FAULT_RENEW_LATE] = EXPIRY_RENEWS_LATE,
+        [FAULT_PURGE_BY_OWN_CLOCK] = EXPIRY_TRUSTS_HOST,
+        [FAULT_KEEP_EXPIRED_KEYS] = EXPIRY_KEEPS_KEYS};
+    return faults[fault];
+}
+
+static enum row_cache_fault row_cache_fault_of(enum planted_fault fault) {
+    static const enum row_cache_fault faults[FAULT_COUNT] = {
+        [FAULT_CACHE_UNDONE] = ROW_CACHE_SURVIVES_UNDO,
+        [FAULT_CACHE_OVER_SNAPSHOT] = ROW_CACHE_IGNORES_SNAPSHOT,
+        [FAULT_DEFER_ENTRIES] = ROW_CACHE_DEFERS_ENTRIES};
+    return faults[fault];
+}
+
+static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
+    static const enum nearest_fault faults[FAULT_COUNT] = {
+        [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
+        [FAULT_HIDE_NEAREST] = NEAREST_IS_UNREPORTED,
+        [FAULT_KEEP_NEAREST] = NEAREST_NEVER_EXPIRES};
+    return faults[fault];
+}
+
+static enum kept_fault kept_fault_of(enum planted_fault fault) {
+    if (fault == FAULT_TRUST_OWN_DICTIONARY) return KEPT_TRUSTS_OWN_DICTIONARY;
+    return fault == FAULT_HIDE_KEPT ? KEPT_IS_UNREPORTED : KEPT_SOUND;
+}
+
+static void plant_sql_fault(const struct sim_cluster_options *options,
+                            struct sql_server_options *server) {
+    server->skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
+    server->splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
+    server->ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
+    server->skips_reservations = options->fault == FAULT_SKIP_RESERVATION;
+    server->omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
+    server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
+    server->splits_key_reads = options->fault == FAULT_SPLIT_KEY_READS;
+    server->splits_read_groups = options->fault == FAULT_SPLIT_READ_GROUP;
+    server->drops_statement_pages = options->fault == FAULT_DROP_STATEMENT_PAGES;
+}
+
+static void sql_node_open_server(struct sql_node_machine *sql_node,
+                                 const struct workload_options *common) {
+    const struct sim_cluster_options *options = &sql_node->node->sim_cluster->options;
+    const struct slice name = SLICE_LITERAL("tessera_expiry_allowance_ms");
+    const struct slice value = SLICE_LITERAL(EXPIRY_ALLOWANCE_MS);
+    struct sql_server_options server = {.cluster = sql_node->cluster,
+                                        .source = common->source,
+                                        .node = sql_node->node->node,
+                                        .version_comment = SLICE_LITERAL("sim"),
+                                        .seed = common->seed,
+                                        .variable_names = &name,
+                                        .variable_values = &value,
+                                        .variable_count = options->has[FEATURE_EXPIRY]};
+    plant_sql_fault(options, &server);
+    sql_node->server = sql_server_open(&server);
+}
+
+/* Opens a daemon's SQL server and its SQL clients, if the seed has any. */
+static void sql_node_open_sql(struct sql_node_machine *sql_node,
+                              const struct workload_options *common) {
+    struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
+    const struct sim_cluster_options *options = &sim_cluster->options;
+    if (features_count_sql(options->has) == 0) return;
+    sql_node_open_server(sql_node, common);
+    sql_client_open_peer_server(
+        &sql_node->peer_server,
+        &(struct sql_client_options){.common = *common, .server = sql_node->server});
+    sql_node_open_ddl(sql_node, common);
+    for (uint32_t i = 0; i < options->oltp_client_count; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        oltp_client_open(&sql_node->oltp_clients[i], &sql_client, &sim_cluster->oltp_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->oltp_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; i < options->bulk_client_count; i++) {
+        struct bulk_options bulk = {.sql_client = sql_client_options(sql_node, common, i),
+                                    .history = &sim_cluster->bulk_history,
+                                    .value_bytes_max = options->value_bytes_max,
+                                    .crowd_rows = options->crowd_rows,
+                                    .only_writes = options->only_writes};
+        bulk_client_open(&sql_node->bulk_clients[i], &bulk);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->bulk_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has[FEATURE_XA] && i < XA_ROLE_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        xa_client_open(&sql_node->xa_clients[i], &sql_client, &sim_cluster->xa_history,
+                       (enum xa_role)i);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->xa_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has[FEATURE_NAMED_LOCKS] && i < LOCK_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        lock_client_open(&sql_node->lock_clients[i], &sql_client, &sim_cluster->lock_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lock_clients[i].sql_client;
+    }
+    for (uint32_t i = 0; options->has[FEATURE_COLUMNS] && i < COLUMN_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        struct column_client *client = &sql_node->column_clients[i];
+        column_client_open(client, &sql_client, &sim_cluster->column_history);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+    }
+    for (uint32_t i = 0; options->has[FEATURE_LOCK_ORDER] && i < ORDER_CLIENT_COUNT; i++) {
+        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
+        sql_node->order_clients[i] = (struct order_client){.history = &sim_cluster->order_history,
+                                                           .sql_node = sql_node->node->index,
+                                                           .run_length = options->order_run_length,
+                                                           .is_scanner = i == 0};
+        order_client_open(&sql_node->order_clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] =
+            &sql_node->order_clients[i].sql_client;
+    }
+    if (options->has[FEATURE_MIGRATIONS]) sql_node_open_migrations(sql_node, common);
+    if (options->has[FEATURE_NEAREST]) sql_node_open_nearest_clients(sql_node, common);
+    if (options->has[FEATURE_CACHED]) sql_node_open_cache_clients(sql_node, common);
+    if (options->has[FEATURE_MONITOR]) sql_node_open_monitor_clients(sql_node, common);
+    if (options->has[FEATURE_LOOKUPS]) sql_node_open_lookup_clients(sql_node, common);
+    if (options->has[FEATURE_REPLICATED]) sql_node_open_replicated_clients(sql_node, common);
+    if (options->has[FEATURE_EXPIRY]) sql_node_open_expiry_clients(sql_node, common);
+    if (options->has[FEATURE_KEYS]) sql_node_open_key_clients(sql_node, common);
+    if (options->has[FEATURE_KEYS]) sql_node_open_redis_clients(sql_node, common);
+    if (options->has[FEATURE_BACKUPS]) sql_node_open_backup_clients(sql_node, common);
+    if (options->has[FEATURE_BUCKET_CLIENTS]) sql_node_open_bucket_clients(sql_node, common);
+    if (options->has[FEATURE_REBUILD]) sql_node_open_rebuild_clients(sql_node, common);
+    if (options->has[FEATURE_APPLIER]) sql_node_open_applier_client(sql_node, common);
+    if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
+    if (options->has[FEATURE_VARIANTS]) sql_node_open_variant_client(sql_node, common);
+}
+
+static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,
+                           struct effects *out) {
+    struct sim_cluster_node *node = context;
+    struct sql_node_machine *sql_node = source->take(source, sizeof *sql_node);
+    *sql_node = (struct sql_node_machine){.node = node};
+    uint64_t seed = sim_cluster_start_seed(node);
+    struct cluster_options options = {.node = node->node,
+                                      .node_name = slice_of_text(node->name),
+                                      .node_address = slice_of_text(node->name),
+                                      .node_host = slice_of_text(node->host),
+                                      .registration_nonce = seed,
+                                      .source = source,
+                                      .seed = seed,
+                                      .row_bytes_max = node->sim_cluster->options.row_bytes_max,
+                                      .batch_rows = node->sim_cluster->options.step_rows,
+                                      .part_bytes = node->sim_cluster->options.value_part_bytes};
+    options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
+    options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
+    options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
+    options.forgets_buckets = node->sim_cluster->options.fault == FAULT_FORGET_BUCKETS;
+    options.ignores_silent_shards = node->sim_cluster->options.fault == FAULT_IGNORE_SILENT_SHARD;
+    options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
+    options.prunes_last_key = node->sim_cluster->options.fault == FAULT_PRUNE_LAST_KEY;
+    options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
+    options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
+    options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;
+    options.omits_own_shards = node->sim_cluster->options.fault == FAULT_OMIT_OWN_SHARDS;
+    options.trusts_old_snapshots = node->sim_cluster->options.fault == FAULT_TRUST_OLD_SNAPSHOT;
+    options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
+    options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
+    options.row_cache_fault = row_cache_fault_of(node->sim_cluster->options.fault);
+    options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
+    options.expiry_fault = expiry_fault_of(node->sim_cluster->options.fault);
+    options.kept_fault = kept_fault_of(node->sim_cluster->options.fault);
+    options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
+    sql_node->cluster = cluster_open(&options, now_us, out);
+    wait_queue_open(&sql_node->queue);
+    sql_node->client_count = node->sim_cluster->options.client_count;
+    struct workload_options client = {.cluster = sql_node->cluster,
+                                      .queue = &sql_node->queue,
+                                      .source = source,
+                                      .history = &node->sim_cluster->history,
+                                      .phase = &node->sim_cluster->phases[node->index],
+                                      .is_audited = &node->sim_cluster->is_audited,
+                                      .first_rows = node->sim_cluster->options.first_rows};
+    for (uint32_t i = 0; i < sql_node->client_count; i++) {
+        client.seed = seed * 31 + i;
+        client.makes_tables = node->index == 0 && i == 0;
+        client.audits = i == 0;
+        workload_open(&sql_node->clients[i], &client);
+    }
+    sql_node_open_sql(sql_node, &client);
+    return sql_node;
+}
+
+static void sql_node_step(void *machine, const struct event *event, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    struct event told = *event;
+    told.wall_offset_us = (int64_t)sql_node_epoch_us(sql_node->node, event->now_us);
+    cluster_step(sql_node->cluster, &told, out);
+}
+
+/* Returns the waiter of client number `place`. The key-value clients come before the SQL clients.
+ */
+static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_t place) {
+    if (place < sql_node->client_count) return &sql_node->clients[place].waiter;
+    return &sql_node->sql_clients[place - sql_node->client_count]->waiter;
+}
+
+/* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
+ * loop, because one fiber can wake another. */
+static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    cluster_bind(sql_node->cluster, out, now_us);
+    if (sql_node->server != NULL)
+        sql_server_set_clock(sql_node->server, sql_node_epoch_us(sql_node->node, now_us) + now_us);
+    if (sql_node->node->sim_cluster->options.has[FEATURE_APPLIER])
+        applier_client_follow_phase(&sql_node->applier_client);
+    uint32_t count = sql_node->client_count + sql_node->sql_client_count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct waiter *waiter = sql_node_waiter(sql_node, i);
+        if (waiter_wake_at_us(waiter) > now_us) continue;
+        waiter->deadline_us = UINT64_MAX;
+        waiter_wake(waiter);
+    }
+    while (wait_queue_run(&sql_node->queue, now_us) > 0) {}
+    for (uint32_t i = 0; i < count; i++)
+        effects_deadline(out, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
+}
+
+/* Abandons the fibers of a SQL daemon that has crashed (SIM-SQL-NODE-1). */
+static void sql_node_forget(void *machine) {
+    struct sql_node_machine *sql_node = machine;
+    for (uint32_t i = 0; i < sql_node->client_count; i++) workload_forget(&sql_node->clients[i]);
+    for (uint32_t i = 0; i < sql_node->sql_client_count; i++)
+        sql_client_forget(sql_node->sql_clients[i]);
+    if (sql_node->server != NULL) sql_client_forget(&sql_node->peer_server);
+}
+
+const struct sim_machine sim_sql_node_machine = {.open = sql_node_open,
+                                                 .step = sql_node_step,
+                                                 .after = sql_node_after,
+                                                 .forget = sql_node_forget};
+
+const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster,
+                                          uint32_t sql_node) {
+    const struct sql_node_machine *machine =
+        sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[sql_node].node);
+    return machine == NULL ? NULL : machine->cluster;
+}
+
+static bool sql_node_is_idle(const struct sql_node_machine *sql_node) {
+    for (uint32_t k = 0; k < sql_node->client_count; k++)
+        if (sql_node->clients[k].is_busy) return false;
+    for (uint32_t k = 0; k < sql_node->sql_client_count; k++)
+        if (sql_node->sql_clients[k]->is_busy) return false;
+    return true;
+}
+
+bool sim_cluster_is_idle(const struct sim_cluster *sim_cluster) {
+    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++) {
+        const struct sql_node_machine *sql_node =
+            sim_machine_of(sim_cluster->sim, sim_cluster->sql_nodes[i].node);
+        if (sql_node != NULL && !sql_node_is_idle(sql_node)) return false;
+    }
+    return true;
+}
+
+static void sql_node_act_exit(void *machine, uint64_t now_us, struct effects *out) {
+    struct sql_node_machine *sql_node = machine;
+    cluster_bind(sql_node->cluster, out, now_us);
+    cluster_announce_exit(sql_node->cluster);
+}
+
+bool sim_cluster_drain_sql_node(struct sim_cluster *sim_cluster, uint32_t sql_node) {
+    uint16_t node = sim_cluster->sql_nodes[sql_node].node;
+    const struct sql_node_machine *machine = sim_machine_of(sim_cluster->sim, node);
+    sim_cluster->phases[sql_node] = WORKLOAD_QUIET;
+    if (!sql_node_is_idle(machine) || !cluster_is_settled(machine->cluster)) return false;
+    sim_act(sim_cluster->sim, node, sql_node_act_exit);
+    return true;
+}

@@ -1,0 +1,23 @@
+/* sim/fault/partition.h: scripted faults in which a host falls silent, and the checks of rule N5.
+ *
+ *   (PARTITION-1) A host loses its links to all processes but the controller. Within two seconds
+ *       all primaries are on one side, which is the side with more hosts. Clients on that side
+ *       commit again.
+ *   (PARTITION-2) No primary moves again while that partition lasts.
+ *   (PARTITION-3) A host loses power, so its connections stay half-open. Unless it has the
+ *       controller, every shard has a primary again within a second and a half.
+ */
+#ifndef SIM_FAULT_PARTITION_H
+#define SIM_FAULT_PARTITION_H
+
+#include "sim/cluster/sim_cluster.h"
+
+struct partition_counts {
+    uint64_t partial, silent_hosts;
+};
+
+/* Runs one of the two faults if the cluster has several hosts and all replicas get in sync. All
+ * processes run and all links work afterwards, but the clients may have stopped. */
+void partition_run(struct sim_cluster *sim_cluster, struct partition_counts *counts);
+
+#endif

@@ -1,0 +1,45 @@
+/* sim/workload/backup_client.h: clients that read kept snapshots like a backup, beside writes and
+ * DDL (B1).
+ *
+ * One client adds and drops columns of the table `accounts`, rebuilds it, and truncates, drops and
+ * recreates the table `scratch`. Others transfer amounts between the accounts. On each SQL daemon,
+ * one client takes a snapshot or joins the other daemon's, waits, and reads both tables in pieces.
+ *
+ *   (BACKUP-CLIENT-1) The dictionary version that a snapshot was taken for is the one at the
+ *       snapshot, so it has the same definitions as the dictionary's table there.
+ *   (BACKUP-CLIENT-2) The pieces together have every account once, and the balances add up to 0.
+ *       The added column and `scratch` show all or nothing of the statement that fills them.
+ *   (BACKUP-CLIENT-3) A daemon that stays alive can read the tables of its snapshot while the lease
+ *       lasts, whatever DDL has run since.
+ *   (BACKUP-CLIENT-4) A snapshot that is abandoned ends by itself, and the dropped columns are then
+ *       freed. sim_cluster_check_idle checks this.
+ */
+#ifndef SIM_WORKLOAD_BACKUP_CLIENT_H
+#define SIM_WORKLOAD_BACKUP_CLIENT_H
+
+#include "sim/workload/sql_client.h"
+
+enum backup_role { BACKUP_CHANGER, BACKUP_WRITER, BACKUP_READER, BACKUP_ROLE_COUNT };
+enum backup_table { BACKUP_ACCOUNTS, BACKUP_SCRATCH, BACKUP_TABLE_COUNT };
+
+struct backup_snapshot {
+    struct kept_name name;
+    /* The tables in the dictionary version of the snapshot. A missing one has the id 0. */
+    uint32_t table_ids[BACKUP_TABLE_COUNT];
+    uint64_t schema_versions[BACKUP_TABLE_COUNT];
+};
+struct backup_history {
+    struct backup_snapshot last; /* The newest snapshot that any client has taken. */
+    bool has_accounts;
+};
+
+struct backup_client {
+    struct sql_client sql_client;
+    struct backup_history *history;
+    enum backup_role role;
+};
+
+void backup_client_open(struct backup_client *client, const struct sql_client_options *options,
+                        struct backup_history *history, enum backup_role role);
+
+#endif

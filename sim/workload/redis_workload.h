@@ -1,0 +1,33 @@
+/* sim/workload/redis_workload.h: clients that send pipelines and transactions of Redis commands.
+ *
+ * They run beside the clients of sim/workload/key_client.h, and check the retries and the replies
+ * of sql/redis/ under faults. All clients count with one key, and sometimes send KILL QUERY.
+ *
+ *   (REDIS-WORKLOAD-1) Transfers between keys are atomic, so MGET always finds the sum 0.
+ *   (REDIS-WORKLOAD-2) An INCR returns more than every INCR that was acknowledged before it.
+ *   (REDIS-WORKLOAD-3) An INCR takes effect at most once, and never if its reply is an error.
+ *   (REDIS-WORKLOAD-4) A GET sees every INCR that was acknowledged before it.
+ */
+#ifndef SIM_WORKLOAD_REDIS_WORKLOAD_H
+#define SIM_WORKLOAD_REDIS_WORKLOAD_H
+
+#include "sim/workload/sql_client.h"
+
+#define REDIS_WORKLOAD_COUNT 4 /* The clients in each SQL daemon, which share commits. */
+
+struct redis_history {
+    int64_t possible;     /* The INCRs that were sent, and have not been refused. */
+    int64_t acknowledged; /* The highest reply to an INCR. */
+};
+
+struct redis_workload {
+    struct sql_client sql_client;
+    struct redis_history *history;
+    enum redis_fault fault;
+    uint64_t first_id; /* The daemon's clients have consecutive connection ids from this one. */
+};
+
+/* Starts a client, whose other fields the caller has set. */
+void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options);
+
+#endif

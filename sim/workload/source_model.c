@@ -1,0 +1,164 @@
+/* source_model.c: writes the events of the modelled source, and serves them as a link. */
+#include "sim/workload/source_model.h"
+
+#include "binlog/format/rows.h"
+
+#define SOURCE_ID     7
+#define COUNTER_COUNT 8
+#define DDL_PERIOD    30
+#define XA_PERIOD     7
+#define PAUSE_US_MAX  12000
+
+static const char *const first_statements[] = {
+    "CREATE DATABASE followed", "CREATE TABLE counters (id INT PRIMARY KEY, n INT, UNIQUE (n))",
+    "CREATE TABLE journal (n INT)"};
+static const char *const later_statements[] = {
+    "ALTER TABLE journal ADD INDEX by_n (n)", "CREATE TABLE made (id INT PRIMARY KEY)",
+    "RENAME TABLE made TO renamed", "ALTER TABLE journal DROP INDEX by_n", "DROP TABLE renamed"};
+enum { FILLING = ARRAY_COUNT(first_statements) + 1 }; /* This one inserts the counters. */
+
+bool source_model_has_rows(uint64_t number) { return number > FILLING && number % DDL_PERIOD != 0; }
+
+static struct gtid_source source_of_model(void) {
+    struct gtid_source source = {0};
+    memset(source.uuid, 0x11, sizeof source.uuid);
+    return source;
+}
+
+/* ---- events ---- */
+
+static void put_statement(struct binlog_writer *writer, const char *text) {
+    binlog_put_query(writer, &(struct binlog_query){.text = slice_of_text(text),
+                                                    .database = SLICE_LITERAL("followed")});
+}
+
+/* Appends a statement that changes one row of `counters`, or of `journal` if it has one value. An
+ * update has a minimal before-image. */
+static void put_row(struct source_model *model, struct binlog_writer *writer, uint8_t type,
+                    const struct value *values, uint32_t count) {
+    struct binlog_column columns[] = {{.type = MYSQL_TYPE_LONG, .is_nullable = count == 1},
+                                      {.type = MYSQL_TYPE_LONG, .is_nullable = true}};
+    const struct binlog_table table = {.id = count,
+                                       .database = SLICE_LITERAL("followed"),
+                                       .name = count == 1 ? SLICE_LITERAL("journal")
+                                                          : SLICE_LITERAL("counters"),
+                                       .column_count = count,
+                                       .columns = columns};
+    const struct slice first = SLICE_LITERAL("\1"), all = count == 1 ? first : SLICE_LITERAL("\3");
+    const struct binlog_rows rows = {
+        .type = type,
+        .table_id = table.id,
+        .flags = BINLOG_ROWS_STATEMENT_END,
+        .column_count = count,
+        .before_columns = type == BINLOG_WRITE_ROWS ? SLICE_EMPTY : first,
+        .after_columns = type == BINLOG_DELETE_ROWS ? SLICE_EMPTY : all};
+    binlog_put_table_map(writer, &table);
+    size_t start = binlog_rows_begin(writer, &rows);
+    const struct slice images[] = {rows.before_columns, rows.after_columns};
+    for (size_t i = 0; i < ARRAY_COUNT(images); i++) {
+        if (images[i].size == 0) continue;
+        enum status status =
+            binlog_image_encode(&table, images[i], values, &model->link_arena, writer->out);
+        CHECK(status == STATUS_OK);
+    }
+    binlog_event_end(writer, start);
+}
+
+static void put_changes(struct source_model *model, struct binlog_writer *writer) {
+    const int64_t number = (int64_t)model->number;
+    for (int64_t id = 0; number == FILLING && id < COUNTER_COUNT; id++)
+        put_row(model, writer, BINLOG_WRITE_ROWS, (struct value[]){value_of_int(id), value_null()},
+                2);
+    if (number == FILLING) return;
+    const struct value counter[] = {value_of_int(number % COUNTER_COUNT), value_of_int(number)};
+    const struct value old = value_of_int(number - SOURCE_MODEL_WINDOW);
+    put_row(model, writer, BINLOG_UPDATE_ROWS, counter, 2);
+    put_row(model, writer, BINLOG_WRITE_ROWS, &counter[1], 1);
+    if (old.i > 0 && source_model_has_rows(old.u))
+        put_row(model, writer, BINLOG_DELETE_ROWS, &old, 1);
+}
+
+static struct slice transaction_events(struct source_model *model) {
+    const uint64_t number = model->number;
+    struct buffer out = buffer_of(&model->arena);
+    struct binlog_writer writer = {.out = &out, .server_id = SOURCE_ID, .time_s = 1700000000};
+    binlog_put_gtid(&writer, &(struct binlog_gtid){.gtid = {source_of_model(), number}}, 0);
+    if (number < FILLING) {
+        put_statement(&writer, first_statements[number - 1]);
+    } else if (number % DDL_PERIOD == 0) {
+        put_statement(&writer,
+                      later_statements[(number / DDL_PERIOD - 1) % ARRAY_COUNT(later_statements)]);
+    } else if (number % XA_PERIOD == 0) {
+        put_statement(&writer, "XA START X'78',X'',1");
+        put_changes(model, &writer);
+        put_statement(&writer, "XA END X'78',X'',1");
+        binlog_put_xa_prepare(
+            &writer, &(struct binlog_xa_prepare){true, 1, SLICE_LITERAL("x"), SLICE_EMPTY});
+    } else {
+        put_statement(&writer, "BEGIN");
+        put_changes(model, &writer);
+        binlog_put_xid(&writer, number);
+    }
+    return buffer_slice(&out);
+}
+
+/* ---- the link ---- */
+
+static enum status link_open(struct source_link *link, struct waiter *waiter,
+                             const struct source_request *request) {
+    struct source_model *model = CONTAINER_OF(link, struct source_model, link);
+    enum status status = gtid_set_decode(request->gtids, &model->link_arena, &model->excluded);
+    CHECK(status == STATUS_OK);
+    /* The progress may advance after it was read, so the applier must bear repetitions. */
+    if (random_chance(&model->random, 0.2)) model->excluded.count = 0;
+    model->number = 0;
+    model->ready_us = waiter->now_us;
+    return STATUS_OK;
+}
+
+static enum status link_next(struct source_link *link, struct waiter *waiter, uint64_t until_us,
+                             struct slice *event_out) {
+    struct source_model *model = CONTAINER_OF(link, struct source_model, link);
+    const struct gtid_source source = source_of_model();
+    model->is_applying_ddl = false;
+    if (waiter_must_stop(waiter)) return STATUS_CANCELLED;
+    if (waiter->now_us < MIN(model->ready_us, until_us)) {
+        waiter->deadline_us = MIN(model->ready_us, until_us);
+        enum wait_result result = waiter_wait(waiter, WAIT_CLIENT);
+        waiter->deadline_us = UINT64_MAX;
+        if (result == WAIT_CANCELLED) return STATUS_CANCELLED;
+    }
+    if (waiter->now_us < model->ready_us) return STATUS_BUSY;
+    if (random_chance(&model->random, 0.001)) return STATUS_UNAVAILABLE;
+    if (model->events.size == 0) {
+        arena_reset(&model->arena);
+        model->number = gtid_set_next_missing(&model->excluded, &source, model->number + 1);
+        model->events = transaction_events(model);
+    }
+    enum status status = binlog_next_event(&model->events, event_out);
+    CHECK(status == STATUS_OK);
+    model->is_applying_ddl = !source_model_has_rows(model->number);
+    if (random_chance(&model->random, model->events.size == 0 ? 0.3 : 0.01))
+        model->ready_us = waiter->now_us + random_below(&model->random, PAUSE_US_MAX);
+    return STATUS_OK;
+}
+
+static void link_close(struct source_link *link) {
+    struct source_model *model = CONTAINER_OF(link, struct source_model, link);
+    arena_reset(&model->link_arena);
+    model->events = SLICE_EMPTY;
+    model->is_applying_ddl = false;
+}
+
+void source_model_open(struct source_model *model, struct chunk_source *source, uint64_t seed) {
+    *model = (struct source_model){.link = {.open = link_open,
+                                            .next = link_next,
+                                            .close = link_close,
+                                            .server_id = SOURCE_ID,
+                                            .has_checksums = true,
+                                            .error_number = 2013,
+                                            .error = "Lost connection to the source"}};
+    random_open(&model->random, seed);
+    arena_open(&model->link_arena, source, 0);
+    arena_open(&model->arena, source, 0);
+}

@@ -1,0 +1,204 @@
+/* disk_watch.c: reports on full and stalled disks, and the detection of a stall (D6, R10).
+ *
+ * A long wait for a disk proves little, because on a busy machine all disks are slow. Replacing a
+ * replica helps only if another disk works at the same time. So a store reports its long waits, and
+ * the other stores of its group answer by probing their own disks with a synced write in each
+ * heartbeat. This is differential observation (Huang et al., "Gray Failure: The Achilles' Heel of
+ * Cloud-Scale Systems", HotOS 2017).
+ *
+ *   (DISK-WATCH-1) A store regards another disk as stalled if one operation there has lasted for
+ *       STALL_BEATS, while PROBES_NEEDED of its own probes have completed one after the other. Both
+ *       numbers are SHARED_FACTOR times as large if the two stores use the same file system.
+ *   (DISK-WATCH-2) All durations count the heartbeats that a store has really sent. Time in which
+ *       it did not run is therefore no evidence.
+ *   (DISK-WATCH-3) A disk that has stalled counts as recovered only after PROBES_NEEDED probes of
+ *       its own, so that a disk which completes an operation now and then does not rejoin.
+ *   (DISK-WATCH-4) Only a store whose own disk works acts on a stall. The last working replica of a
+ *       shard is therefore never given up.
+ */
+#include "storage/node/disk_watch.h"
+
+#include <stdio.h>
+
+#include "row/json/json_build.h"
+#include "storage/node/store_private.h"
+#include "storage/replica/replica.h"
+
+#define SLOW_BEATS    2 /* a wait of this length is reported */
+#define STALL_BEATS   10
+#define PROBES_NEEDED 5
+#define SHARED_FACTOR 10
+#define FORGET_BEATS  10 /* a report that is not repeated for this long is forgotten */
+
+static void disk_log(const struct group_disk *disk, enum log_level level, const char *text,
+                     struct effects *out) {
+    effects_log(
+        out, level,
+        slice_of_text(arena_printf(out->arena, "the disk of %s %s", disk->description, text)));
+}
+
+void disk_watch_open(struct store *store) {
+    const struct store_options *options = &store->common.options;
+    struct group_disk *own = &store->common.disks.own;
+    bool has_host = options->node_host.size > 0;
+    own->node = options->node;
+    snprintf(own->description, sizeof own->description, "%.*s (%.*s%s%.*s)",
+             (int)options->node_name.size, (const char *)options->node_name.data,
+             (int)options->node_host.size, has_host ? (const char *)options->node_host.data : "",
+             has_host ? ":" : "", (int)options->directory.size,
+             options->directory.size > 0 ? (const char *)options->directory.data : "");
+}
+
+static void disks_sum_up(struct group_disks *disks) {
+    disks->is_any_full = disks->own.level != DISK_AMPLE;
+    for (uint32_t i = 0; i < disks->other_count; i++)
+        disks->is_any_full |= disks->others[i].level != DISK_AMPLE;
+}
+
+/* ---- the store's own disk ---- */
+
+static void report_send(struct store *store, struct effects *out) {
+    const struct group_disk *own = &store->common.disks.own;
+    struct disk_watch *watch = &store->disk_watch;
+    bool is_troubled =
+        own->level != DISK_AMPLE || own->waited_beats >= SLOW_BEATS || watch->recovery_probes > 0;
+    if (!is_troubled && !watch->was_troubled) return;
+    watch->was_troubled = is_troubled;
+    for (uint32_t i = 0; i < store->agent.peer_count; i++)
+        agent_message(store, MESSAGE_DISK_REPORT, store->agent.peers[i].node, out)->disk_report =
+            (struct disk_report){.level = (uint8_t)own->level,
+                                 .waited_beats = own->waited_beats,
+                                 .wait_number = own->wait_number,
+                                 .has_stalled = watch->recovery_probes > 0,
+                                 .disk_id = store->common.options.disk_id,
+                                 .description = slice_of_text(own->description)};
+}
+
+void disk_watch_set_level(struct store *store, enum disk_level level, struct effects *out) {
+    static const char *const texts[] = {
+        [DISK_AMPLE] = "has space again, so writes resume",
+        [DISK_SHORT] = "is full, so inserts and updates are refused. Free space on it, or "
+                       "delete rows or drop tables.",
+        [DISK_SCARCE] = "is too full for a checkpoint, so large deletes are refused too. Free "
+                        "space on it, or drop tables.",
+        [DISK_EXHAUSTED] = "is full and its reserve is used up, so deletes are refused too. Free "
+                           "space on it, or drop tables."};
+    struct group_disks *disks = &store->common.disks;
+    if (disks->own.level == level) return;
+    disks->own.level = level;
+    disks_sum_up(disks);
+    disk_log(&disks->own, level == DISK_AMPLE ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR, texts[level],
+             out);
+    report_send(store, out);
+}
+
+/* Counts this heartbeat for the store's own wait. Returns whether the log was synced since the
+ * previous one, which counts as a successful probe. */
+static bool own_on_beat(struct store *store, struct effects *out) {
+    struct group_disk *own = &store->common.disks.own;
+    struct disk_watch *watch = &store->disk_watch;
+    const struct redo_progress progress = redo_progress(store->common.redo);
+    bool has_synced = progress.sync_count > watch->sync_count;
+    bool still_waits = progress.is_waiting && progress.done_count == own->wait_number;
+    own->waited_beats = still_waits ? own->waited_beats + 1 : 0;
+    own->wait_number = progress.done_count;
+    watch->sync_count = progress.sync_count;
+    if (own->waited_beats == STALL_BEATS) {
+        if (watch->recovery_probes == 0)
+            disk_log(own, LOG_LEVEL_WARNING,
+                     "has not completed a write of the redo log for a second. Check the disk.",
+                     out);
+        watch->recovery_probes = PROBES_NEEDED;
+    } else if (has_synced && watch->recovery_probes > 0 && --watch->recovery_probes == 0) {
+        disk_log(own, LOG_LEVEL_INFO, "works again", out);
+    }
+    return has_synced;
+}
+
+/* ---- the disks of the other nodes ---- */
+
+/* Returns whether the store must probe its own disk to judge this one (DISK-WATCH-1). */
+static bool other_needs_probes(const struct group_disk *disk) {
+    uint32_t factor = disk->probe_count_needed / PROBES_NEEDED;
+    return !disk->is_stalled && disk->waited_beats >= SLOW_BEATS * factor &&
+           disk->probe_count < disk->probe_count_needed;
+}
+
+static void other_forget(struct group_disks *disks, struct group_disk *disk) {
+    *disk = disks->others[--disks->other_count];
+    disks_sum_up(disks);
+}
+
+/* Replaces the replicas whose disks have stalled. It is repeated in each heartbeat, because a
+ * proposal to the controller may be lost or refused. */
+static void shards_avoid_stalled(struct store *store, struct effects *out) {
+    const struct group_disks *disks = &store->common.disks;
+    if (disks->other_count == 0) return;
+    bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0;
+    if (is_slow && !store_has_fault(&store->common, FAULT_SKIP_PROBES)) return; /* DISK-WATCH-4 */
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++) replica_on_disks(store->shards[i], out);
+}
+
+void disk_watch_on_beat(struct store *store, struct effects *out) {
+    struct group_disks *disks = &store->common.disks;
+    bool has_synced = own_on_beat(store, out);
+    bool probes = store->disk_watch.recovery_probes > 0;
+    for (uint32_t i = disks->other_count; i > 0; i--) {
+        struct group_disk *disk = &disks->others[i - 1];
+        disk->probe_count += has_synced && other_needs_probes(disk);
+        probes |= other_needs_probes(disk);
+        if (++disk->silent_beats == FORGET_BEATS) other_forget(disks, disk);
+    }
+    if (probes) redo_want_probe(store->common.redo);
+    report_send(store, out);
+    shards_avoid_stalled(store, out);
+}
+
+/* Returns the entry of the report's sender, and adds one if necessary. Returns NULL if the sender
+ * is no current member of the node group. */
+static struct group_disk *other_take(struct store *store, const struct message_header *header) {
+    struct group_disks *disks = &store->common.disks;
+    const struct agent_peer *peer = agent_peer_find(&store->agent, header->from_node);
+    if (peer == NULL || peer->incarnation != header->from_incarnation) return NULL;
+    uint32_t at = 0;
+    while (at < disks->other_count && disks->others[at].node != peer->node) at++;
+    if (at == ARRAY_COUNT(disks->others)) return NULL;
+    struct group_disk *disk = &disks->others[at];
+    if (at == disks->other_count || disk->incarnation != peer->incarnation)
+        *disk = (struct group_disk){.node = peer->node, .incarnation = peer->incarnation};
+    disks->other_count = MAX(disks->other_count, at + 1);
+    return disk;
+}
+
+void disk_watch_on_report(struct store *store, const struct message *message, struct effects *out) {
+    const struct disk_report *report = &message->disk_report;
+    struct group_disks *disks = &store->common.disks;
+    struct group_disk *disk = other_take(store, &message->header);
+    if (disk == NULL) return;
+    bool is_shared = report->disk_id != 0 && report->disk_id == store->common.options.disk_id;
+    uint32_t factor = is_shared ? SHARED_FACTOR : 1;
+    size_t size = MIN(report->description.size, (size_t)DISK_DESCRIPTION_BYTES_MAX);
+    if (size > 0) memcpy(disk->description, report->description.data, size);
+    disk->description[size] = '\0';
+    disk->level = MIN(report->level, DISK_EXHAUSTED);
+    if (disk->wait_number != report->wait_number) disk->probe_count = 0;
+    disk->wait_number = report->wait_number;
+    disk->waited_beats = report->waited_beats;
+    disk->probe_count_needed = PROBES_NEEDED * factor;
+    disk->silent_beats = 0;
+    disk->is_stalled &= report->has_stalled != 0;
+    disks_sum_up(disks);
+    bool is_outrun = disk->probe_count >= disk->probe_count_needed ||
+                     store_has_fault(&store->common, FAULT_SKIP_PROBES);
+    if (disk->is_stalled || !is_outrun || disk->waited_beats < STALL_BEATS * factor) return;
+    disk->is_stalled = true;
+    disk_log(disk, LOG_LEVEL_WARNING,
+             "has stalled, so its replicas leave the in-sync sets until it works again", out);
+    shards_avoid_stalled(store, out);
+}
+
+void disk_watch_describe(const struct store *store, struct json_builder *json) {
+    json_add_text(json, "disk", store->common.disks.own.description);
+    json_add_bool(json, "disk_stalled", store->disk_watch.recovery_probes > 0);
+}

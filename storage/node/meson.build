@@ -1,0 +1,8 @@
+sources = files(
+    'agent.c',
+    'directory.c',
+    'disk_watch.c',
+    'drain.c',
+    'schedule.c',
+    'store.c',
+)

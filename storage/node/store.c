@@ -1,0 +1,736 @@
+/* store.c: the state machine of a storage daemon, which drives its shards, redo log, checkpoints
+ * and agent.
+ *
+ *     event -> agent | one shard | redo, checkpoint, recovery -> disk progress to shards -> effects
+ *
+ *   (STORE-1) While the messages of a turn arrive, log records are only collected. At the end of
+ *       the turn, the shards send their batches and the log is flushed once. This is group commit
+ *       without a timer (D2).
+ *   (STORE-2) Shards are notified of the disk only when the log's written or synced LSN has
+ *       advanced.
+ *   (STORE-3) The store refuses a request that no shard can take, because it is recovering, the
+ *       request names another incarnation, or the shard is unknown. Without a refusal, the sender
+ *       would wait forever on an open connection.
+ *
+ * Code that finds a fatal error sets stop_reason, and the step then ends with a STOP effect.
+ */
+#include "storage/node/store_private.h"
+#include "storage/report/table_sizes.h"
+
+#include "row/json/json_build.h"
+#include "row/table/dictionary_table.h"
+#include "storage/feed/feed.h"
+#include "storage/log/recovery.h"
+#include "storage/log/space.h"
+#include "storage/move/move.h"
+#include "storage/move/retirement.h"
+#include "storage/replica/backup.h"
+#include "storage/replica/replica.h"
+#include "storage/report/compare.h"
+#include "storage/shard/hand_over.h"
+#include "storage/state/refusal.h"
+#include "storage/txn/backup_read.h"
+#include "storage/txn/orphan_resolver.h"
+#include "storage/txn/participant.h"
+#include "wire/pack.h"
+
+#define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
+#define WALL_OFFSET_US      1000000 /* how often the driver reads the wall clock for the store */
+
+struct checkpoint_scan {
+    struct store *store;
+    struct arena scan_arena;
+    struct shard_items *items; /* the scan of the current shard */
+    uint32_t shard_index;
+    bool is_head_done; /* the store's own items are written */
+    bool is_open;
+};
+
+static struct recovery_sink store_recovery_sink(struct store *store);
+
+size_t store_spare_bytes(size_t memory_bytes) {
+    return memory_bytes / 2 + (size_t)MEMORY_CLASS_MAX * MEMORY_PAGE_BYTES;
+}
+
+struct store *store_open(const struct store_options *options, uint64_t now_us,
+                         struct effects *out) {
+    struct arena arena;
+    arena_open(&arena, options->source, 0);
+    struct store *store = arena_new(&arena, struct store);
+    store->common.options = *options;
+    if (options->step_work == 0) store->common.options.step_work = STEP_WORK_MAX;
+    if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;
+    store->common.store_arena = arena;
+    store->common.now_us = now_us;
+    store->common.step_rows = store->common.options.step_rows;
+    store->common.options.node_name = arena_copy(&store->common.store_arena, options->node_name);
+    store->common.options.node_address =
+        arena_copy(&store->common.store_arena, options->node_address);
+    store->common.options.node_host = arena_copy(&store->common.store_arena, options->node_host);
+    store->common.options.directory = arena_copy(&store->common.store_arena, options->directory);
+    disk_watch_open(store);
+    uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
+    if (region_bytes > MEMORY_REGION_BYTES_MAX)
+        effects_log(out, LOG_LEVEL_WARNING,
+                    SLICE_LITERAL("a storage daemon can use only about 42 GiB of --memory, and the "
+                                  "rest stays unused. Run more storage daemons on this host."));
+    uint64_t rows_percent = options->memory_bytes * MEMORY_ROWS_PERCENT / MAX(region_bytes, 1u);
+    if (memory_open(&store->common.memory, options->memory, region_bytes,
+                    100 - (uint32_t)rows_percent) != STATUS_OK) {
+        store->common.stop_reason =
+            "there is too little memory for rows. Start this node with a larger --memory.";
+        effects_stop(out, store->common.stop_reason);
+        return store;
+    }
+    struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
+                                .held_bytes = options->log_held_bytes,
+                                .source = options->source,
+                                .skip_sync = store_has_fault(&store->common, FAULT_SKIP_SYNC),
+                                .skip_dictionary_sync =
+                                    store_has_fault(&store->common, FAULT_UNSYNCED_DICTIONARY)};
+    store->common.redo = redo_open(&store->common.store_arena, &redo);
+    struct checkpoint_options checkpoint = {store->common.redo, options->source,
+                                            options->part_bytes, options->checkpoint_log_bytes};
+    store->common.checkpoint = checkpoint_open(&store->common.store_arena, &checkpoint);
+    store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
+    struct space_options space = {store->common.redo, store->common.checkpoint,
+                                  options->disk_reserve_bytes};
+    store->space = space_open(&store->common.store_arena, &space);
+    agent_open(&store->agent, store);
+    schedule_open(&store->schedule, options->source);
+    directory_open(&store->directory, options->source);
+    if (redo_shard_add(store->common.redo, 0) != STATUS_OK) UNREACHABLE();
+    struct recovery_options recovery = {store->common.redo, store->common.checkpoint,
+                                        options->source, store_recovery_sink(store)};
+    store->recovery = recovery_open(&store->common.store_arena, &recovery, out);
+    return store;
+}
+
+static void checkpoint_scan_close(struct store *store) {
+    if (!store->checkpoint_scan->is_open) return;
+    arena_close(&store->checkpoint_scan->scan_arena);
+    store->checkpoint_scan->is_open = false;
+}
+
+void store_close(struct store *store) {
+    CHECK(store != NULL);
+    struct arena arena = store->common.store_arena;
+    if (store->common.redo != NULL) {
+        checkpoint_scan_close(store);
+        for (uint32_t i = 0; i < store->shard_count; i++) shard_close(store->shards[i]);
+        if (store->recovery != NULL) recovery_close(store->recovery);
+        checkpoint_close(store->common.checkpoint);
+        redo_close(store->common.redo);
+        schedule_close(&store->schedule);
+        agent_close(&store->agent);
+        directory_close(&store->directory);
+        memory_close(&store->common.memory);
+    }
+    arena_close(&arena); /* the store itself lives in this arena */
+}
+
+bool store_wants_wall_offset(const struct store *store, uint64_t now_us) {
+    return now_us >= store->common.wall_offset_due_us;
+}
+
+void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us) {
+    store->common.wall_offset_us = offset_us;
+    store->common.wall_offset_due_us = now_us + WALL_OFFSET_US;
+}
+
+/* ---- shards ---- */
+
+struct shard *store_shard(const struct store *store, uint16_t id) {
+    uint32_t low = 0, high = store->shard_count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        if (store->shards[middle]->id == id) return store->shards[middle];
+        if (store->shards[middle]->id < id)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
+}
+
+struct shard *store_shard_take(struct store *store, uint16_t id) {
+    CHECK(store->common.redo != NULL);
+    struct shard *shard = store_shard(store, id);
+    if (shard != NULL) return shard;
+    if (id == 0 || store->shard_count == SHARDS_MAX) return NULL;
+    if (redo_shard_add(store->common.redo, id) != STATUS_OK) return NULL;
+    shard = shard_open(&store->common, id);
+    uint32_t at = store->shard_count++;
+    for (; at > 0 && store->shards[at - 1]->id > id; at--)
+        store->shards[at] = store->shards[at - 1];
+    store->shards[at] = shard;
+    store->common.even_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
+    schedule_enter(store, shard);
+    return shard;
+}
+
+bool store_make_room(struct shard *shard) {
+    if (shard_make_room(shard)) return true;
+    struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *other = store->shards[i];
+        /* A shard that is receiving a full copy from its primary is skipped, because it must keep
+         * its tombstones until the copy is complete. */
+        bool may_collect = !store->common.is_recovered || backup_follows_log(other);
+        if (other != shard && may_collect && shard_make_room(other)) return true;
+    }
+    return false;
+}
+
+/* Counts the other nodes of the group. Each may lead some shards and accept rows that this node
+ * must also store, so the memory reserve depends on their number (ROWS-MEMORY-6). */
+static void store_count_peers(struct store *store, uint16_t group) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    uint32_t peer_count = 0;
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        const struct configuration_node *node = &configuration->nodes[i];
+        peer_count += node->role == ROLE_STORAGE && node->group == group &&
+                      node->node != store->common.options.node;
+    }
+    store->common.memory.peer_count = peer_count;
+}
+
+void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
+                            struct effects *out) {
+    const struct configuration_node *own =
+        configuration_node_find(configuration, store->common.options.node);
+    CHECK(own != NULL);
+    store->common.configuration = configuration;
+    store_count_peers(store, own->group);
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        const struct configuration_shard *entry = &configuration->shards[i];
+        if (entry->group != own->group) continue;
+        if (store_shard_take(store, entry->shard) == NULL)
+            store->common.stop_reason = "this node cannot hold all shards of its node group. "
+                                        "Create the cluster with a smaller --shards.";
+    }
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        shard_on_configuration(store->shards[i], configuration, out);
+    store_want_turn_end(&store->common);
+}
+
+void store_on_peer(struct store *store, const struct peer *peer, struct effects *out) {
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++) shard_on_peer(store->shards[i], peer, out);
+}
+
+struct slice store_led_shards(const struct store *store, struct arena *arena) {
+    struct buffer led = buffer_of(arena);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard *shard = store->shards[i];
+        if (!shard_is_primary(shard)) continue;
+        pack_u16(&led, shard->id);
+        pack_u32(&led, shard->term);
+        pack_u32(&led, shard->version);
+        buffer_append_byte(&led, shard->log.synced >= shard->log.confirmed);
+    }
+    return buffer_slice(&led);
+}
+
+static bool store_has_in_sync(const struct store *store, uint16_t node) {
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (configuration_replica_find(&store->shards[i]->configured, node) != NULL) return true;
+    return false;
+}
+
+/* Limits the rows to the smallest offer of memory in the group (ROWS-MEMORY-8). A learner that is
+ * too small already cannot catch up anyway, so it must not stop the writes. */
+static void store_limit_rows(struct store *store) {
+    struct memory *memory = &store->common.memory;
+    uint64_t least_bytes = store->agent.memory_bytes;
+    const bool is_limited = least_bytes < store->common.options.memory_bytes;
+    memory->peer_bytes_max = is_limited ? least_bytes / 100 * MEMORY_ROWS_PERCENT : 0;
+    for (uint32_t i = 0; i < store->agent.peer_count; i++) {
+        const struct agent_peer *peer = &store->agent.peers[i];
+        if (peer->memory_bytes == 0 || peer->memory_bytes >= least_bytes) continue;
+        if (peer->memory_bytes < memory->used_bytes && !store_has_in_sync(store, peer->node))
+            continue;
+        least_bytes = peer->memory_bytes;
+        memory->peer_bytes_max = least_bytes / 100 * MEMORY_ROWS_PERCENT;
+    }
+}
+
+void store_on_beat(struct store *store, struct effects *out) {
+    if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
+    schedule_enter_all(store);
+    store_limit_rows(store);
+    disk_watch_on_beat(store, out);
+    for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
+    for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
+}
+
+/* ---- checkpoints and disk space ---- */
+
+/* Supplies the next items of a checkpoint: first the store's own, and then those of each shard in
+ * turn. */
+static enum status checkpoint_next(void *context, struct buffer *items, size_t bytes) {
+    CHECK(((struct checkpoint_scan *)context)->is_open);
+    struct checkpoint_scan *scan = context;
+    struct store *store = scan->store;
+    if (!scan->is_head_done) {
+        directory_append_items(&store->directory, items);
+        scan->is_head_done = true;
+    }
+    while (scan->shard_index < store->shard_count) {
+        if (scan->items == NULL)
+            scan->items = shard_items_begin(&scan->scan_arena, store->shards[scan->shard_index]);
+        if (shard_items_next(scan->items, items, bytes) == STATUS_OK) return STATUS_OK;
+        scan->items = NULL;
+        scan->shard_index++;
+        arena_reset(&scan->scan_arena);
+    }
+    return STATUS_END;
+}
+
+static bool store_has_copy_under_way(const struct store *store) {
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        enum copy_stage stage = backup_copy_stage(store->shards[i]);
+        if (stage == COPY_DISCARDING || stage == COPY_RECEIVING || stage == COPY_REPLAYING)
+            return true;
+    }
+    return false;
+}
+
+/* Tells the redo log what the checkpoint that begins now must leave for the stream nodes (S6). */
+static void store_keep_for_binlog(struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    uint64_t bytes_max = space_binlog_bytes_max(store->space);
+    if (configuration != NULL && binlog_is_on(&configuration->binlog))
+        bytes_max = MIN(bytes_max, configuration->binlog.limits.log_bytes);
+    if (store_has_fault(&store->common, FAULT_TRIM_UNRELEASED)) bytes_max = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard *shard = store->shards[i];
+        redo_keep(store->common.redo, shard->id, shard_binlog_kept_position(shard), bytes_max);
+    }
+}
+
+static void store_drive_checkpoint(struct store *store, const struct event *event,
+                                   struct effects *out) {
+    uint64_t published = checkpoint_published_count(store->common.checkpoint);
+    checkpoint_step(store->common.checkpoint, event, out);
+    if (checkpoint_published_count(store->common.checkpoint) > published) {
+        schedule_enter_all(store);
+        for (uint32_t i = 0; i < store->shard_count; i++)
+            backup_on_checkpoint(store->shards[i], out);
+    }
+    if (checkpoint_is_running(store->common.checkpoint)) return;
+    checkpoint_scan_close(store);
+    bool is_due = checkpoint_is_due(store->common.checkpoint) || store->common.is_checkpoint_wanted;
+    if (!is_due && !space_has_plan(store->space)) return;
+    if (store_has_copy_under_way(store)) return;
+    if (!space_begins_checkpoint(store->space, store->common.now_us)) return;
+    store->common.is_checkpoint_wanted = false;
+    struct checkpoint_scan *scan = store->checkpoint_scan;
+    *scan = (struct checkpoint_scan){.store = store, .is_open = true};
+    arena_open(&scan->scan_arena, store->common.options.source, 0);
+    struct checkpoint_source source = {scan, checkpoint_next};
+    store_keep_for_binlog(store);
+    checkpoint_begin(store->common.checkpoint, &source, store->common.now_us, out);
+}
+
+static void store_measure_space(struct store *store, struct effects *out) {
+    struct space_rows rows = {.memory_bytes = store->common.memory.used_bytes};
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        rows.has_unlogged |= !backup_is_complete(store->shards[i]);
+    space_measure(store->space, rows, store->common.now_us, out);
+}
+
+static void store_on_space(struct store *store, const struct event *event, struct effects *out) {
+    space_on_measured(store->space, event, out);
+    disk_watch_set_level(store, space_level(store->space), out);
+    store->common.disks.is_own_low = space_is_low(store->space);
+    if (space_has_plan(store->space)) store_want_turn_end(&store->common);
+}
+
+/* ---- recovery ---- */
+
+static void sink_forget(void *context) {
+    struct store *store = context;
+    directory_forget(&store->directory);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        shard_forget(store->shards[i]);
+        backup_forget(store->shards[i]);
+    }
+}
+
+static enum status sink_apply_item(void *context, uint16_t shard_id, const struct item *item) {
+    CHECK(!((struct store *)context)->common.is_recovered);
+    struct store *store = context;
+    if (item->kind == ITEM_REVISION) {
+        directory_take_configuration(&store->directory, item->revision.revision,
+                                     item->revision.configuration);
+        return STATUS_OK;
+    }
+    if (item->kind == ITEM_IDENTITY) {
+        const struct item_identity *own = &item->identity;
+        directory_recover_identity(store, &(struct record_identity){own->cluster_id, own->node,
+                                                                    own->incarnation, own->nonce});
+        return STATUS_OK;
+    }
+    struct shard *shard = store_shard_take(store, shard_id);
+    return shard == NULL ? STATUS_CORRUPT : shard_apply_item(shard, item);
+}
+
+static enum status sink_apply_record(void *context, const struct record *record,
+                                     struct slice bytes) {
+    CHECK(!((struct store *)context)->common.is_recovered);
+    struct store *store = context;
+    if (record->shard == 0) {
+        if (record->kind == RECORD_REVISION)
+            directory_take_configuration(&store->directory, record->revision.revision,
+                                         record->revision.configuration);
+        if (record->kind == RECORD_IDENTITY) directory_recover_identity(store, &record->identity);
+        return STATUS_OK;
+    }
+    struct shard *shard = store_shard_take(store, record->shard);
+    return shard == NULL ? STATUS_CORRUPT : shard_log_recover(shard, record, bytes);
+}
+
+static struct recovery_sink store_recovery_sink(struct store *store) {
+    return (struct recovery_sink){store, sink_forget, sink_apply_item, sink_apply_record};
+}
+
+static void store_recovered(struct store *store, struct effects *out) {
+    recovery_close(store->recovery);
+    store->recovery = NULL;
+    store->common.is_recovered = true;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        CHECK(shard->log.appended == redo_appended_position(store->common.redo, shard->id));
+        redo_applied(store->common.redo, shard->id, shard->log.applied);
+    }
+    store->written_lsn = redo_written_lsn(store->common.redo);
+    store->synced_lsn = redo_synced_lsn(store->common.redo);
+    agent_begin(store, out);
+    if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
+}
+
+static void store_recover(struct store *store, const struct event *event, struct effects *out) {
+    CHECK(store->recovery != NULL);
+    enum recovery_outcome outcome = recovery_step(store->recovery, event, out);
+    if (store->common.stop_reason != NULL) return; /* the files are foreign (DIRECTORY-2) */
+    switch (outcome) {
+    case RECOVERY_RUNNING: return;
+    case RECOVERY_DONE: store_recovered(store, out); return;
+    case RECOVERY_REFUSED:
+        store_stop(&store->common,
+                   recovery_met_newer_format(store->recovery) ? STOP_REFUSED : STOP_RESTART,
+                   recovery_reason(store->recovery));
+        return;
+    case RECOVERY_CORRUPT:
+        /* A store never serves from a damaged log (D3). It registers all the same, because only the
+         * controller knows whether another replica has its rows. */
+        store->directory.damage = recovery_reason(store->recovery);
+        effects_log(out, LOG_LEVEL_ERROR, slice_of_text(store->directory.damage));
+        agent_begin(store, out);
+        effects_deadline(out, agent_deadline(store));
+        return;
+    }
+    UNREACHABLE();
+}
+
+/* ---- steps ---- */
+
+/* Refuses a request that no shard can take (STORE-3). */
+static void store_refuse(const struct message *message, struct effects *out) {
+    uint8_t kind = refusal_kind_of(message);
+    if (kind == 0 || message->header.from_node == 0) return;
+    refusal_set(effects_answer(out, message, (enum message_kind)kind), STATUS_WRONG_PRIMARY);
+}
+
+static bool message_is_for_client(const struct message *message) {
+    const uint8_t kind = message->header.kind;
+    return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE ||
+           kind == MESSAGE_APPEND;
+}
+
+/* Gives the GC horizon to all shards. One that rests and has no old versions needs no step. */
+static void store_on_horizon(struct store *store, const struct message *message) {
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        if (!shard_take_horizon(shard, &message->horizon)) continue;
+        if (!list_holds(&shard->schedule.active) && !fragments_has_garbage(shard->fragments))
+            continue;
+        schedule_enter(store, shard);
+        shard_want_collect(shard);
+    }
+}
+
+static void store_on_log_release(struct store *store, const struct message *message,
+                                 struct effects *out) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    if (configuration == NULL || message->log_release.binlog_id != configuration->binlog.generation)
+        return;
+    struct reader positions = reader_of(message->log_release.positions);
+    while (reader_left(&positions) >= sizeof(uint16_t) + sizeof(uint64_t)) {
+        struct shard *shard = store_shard(store, reader_u16(&positions));
+        uint64_t position = reader_u64(&positions);
+        if (shard == NULL) continue;
+        shard_binlog_release(shard, message->header.from_node, position);
+        if (!shard_is_primary(shard) || replica_is_at_rest(shard)) continue;
+        schedule_enter(store, shard);
+        replica_on_release(shard, out);
+    }
+}
+
+static void store_on_message(struct store *store, const struct message *message,
+                             struct effects *out) {
+    bool is_ours = message->header.to_incarnation == 0 || store->common.incarnation == 0 ||
+                   message->header.to_incarnation == store->common.incarnation;
+    if (!is_ours) {
+        store_refuse(message, out);
+        return;
+    }
+    if (message->header.shard == 0 && message->header.kind == MESSAGE_HORIZON) {
+        store_on_horizon(store, message);
+        return;
+    }
+    if (message->header.shard == 0) {
+        if (message->header.kind == MESSAGE_LOG_RELEASE)
+            store_on_log_release(store, message, out);
+        else
+            agent_on_message(store, message, out);
+        return;
+    }
+    struct shard *shard = store_shard(store, message->header.shard);
+    if (shard == NULL || message->header.from_node == 0) {
+        store_refuse(message, out);
+        return;
+    }
+    if (message_is_for_client(message)) {
+        store->common.client_request_us = store->common.now_us;
+        if (message->header.kind != MESSAGE_APPEND)
+            store->common.client_rows_us = store->common.now_us;
+    }
+    schedule_enter(store, shard);
+    shard_on_message(shard, message, out);
+    if (shard_leads(shard)) participant_run(shard, out);
+}
+
+/* Tells the active shards how far the disk has stored their logs, if that has changed (STORE-2). */
+static void store_on_log_moved(struct store *store, struct effects *out) {
+    CHECK(redo_written_lsn(store->common.redo) >= store->written_lsn);
+    uint64_t written = redo_written_lsn(store->common.redo),
+             synced = redo_synced_lsn(store->common.redo);
+    if (written == store->written_lsn && synced == store->synced_lsn) return;
+    store->written_lsn = written;
+    store->synced_lsn = synced;
+    if (store->common.configuration == NULL) agent_on_log_moved(store, out);
+    LIST_EACH(link, &store->schedule.active) {
+        struct shard *shard = SCHEDULE_SHARD(link);
+        schedule_enter(store, shard);
+        shard_log_feed(shard);
+        shard_on_kept(shard, redo_kept_position(store->common.redo, shard->id),
+                      redo_synced_position(store->common.redo, shard->id), out);
+        if (shard_leads(shard)) participant_run(shard, out);
+    }
+}
+
+static void store_on_disk_done(struct store *store, const struct event *event,
+                               struct effects *out) {
+    switch ((enum disk_tag_owner)disk_tag_owner(event->disk_done.tag)) {
+    case DISK_TAG_REDO:
+        redo_step(store->common.redo, event, out);
+        LIST_EACH(link, &store->schedule.active) {
+            struct shard *shard = SCHEDULE_SHARD(link);
+            schedule_enter(store, shard);
+            replica_on_log_read(shard, out);
+            if (shard->feed != NULL) feed_serve(shard, out);
+        }
+        return;
+    case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
+    case DISK_TAG_SPACE: store_on_space(store, event, out); return;
+    case DISK_TAG_RECOVERY: return; /* a late completion from the finished recovery */
+    }
+}
+
+/* Runs the timers that are due and, at the end of a turn, flushes the log (STORE-1). */
+static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
+    bool is_turn_end = store->schedule.is_turn_end_due;
+    agent_on_deadline(store, out);
+    drain_on_deadline(store, out);
+    schedule_on_deadline(store, out);
+    if (is_turn_end) schedule_turn_end(store, out);
+    redo_step(store->common.redo, event, out);
+    store_drive_checkpoint(store, event, out);
+    redo_flush(store->common.redo, store->common.now_us, out);
+    if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
+}
+
+static void store_end_step(struct store *store, struct effects *out) {
+    schedule_end_step(store, out);
+    effects_deadline(out, agent_deadline(store));
+    effects_deadline(out, redo_deadline_us(store->common.redo));
+    effects_deadline(out, drain_deadline(store));
+    effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));
+}
+
+static void store_step_recovered(struct store *store, const struct event *event,
+                                 struct effects *out) {
+    CHECK(store->recovery == NULL);
+    switch (event->kind) {
+    case EVENT_MESSAGE: store_on_message(store, event->message, out); break;
+    case EVENT_DISK_DONE: store_on_disk_done(store, event, out); break;
+    case EVENT_DEADLINE: store_on_deadline(store, event, out); break;
+    case EVENT_CONFIG_STORE_DONE:
+        UNREACHABLE(); /* a storage daemon never uses the configuration store */
+    }
+    store_on_log_moved(store, out);
+    store_end_step(store, out);
+}
+
+/* Steps a store whose recovery has failed. Only its agent runs. */
+static void store_step_damaged(struct store *store, const struct event *event,
+                               struct effects *out) {
+    if (event->kind == EVENT_DEADLINE) agent_on_deadline(store, out);
+    if (event->kind == EVENT_MESSAGE && event->message->header.shard == 0)
+        agent_on_message(store, event->message, out);
+    else if (event->kind == EVENT_MESSAGE)
+        store_refuse(event->message, out);
+    effects_deadline(out, agent_deadline(store));
+}
+
+/* Other nodes connect during recovery already, and the driver reports each connection only once. */
+static void store_on_message_recovering(struct store *store, const struct message *message,
+                                        struct effects *out) {
+    if (message->header.kind == MESSAGE_PEER)
+        unreached_on_peer(&store->agent.unreached, &message->peer, store->common.now_us);
+    else
+        store_refuse(message, out);
+}
+
+void store_step(struct store *store, const struct event *event, struct effects *out) {
+    CHECK(event->now_us >= store->common.now_us);
+    store->common.now_us = event->now_us;
+    node_clock_on_event(&store->common.clock, event);
+    if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
+    if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
+    /* The step for a dropped message must still set the deadline (STEP-3). */
+    const struct event nothing = {.now_us = event->now_us, .kind = EVENT_DEADLINE};
+    if (event->kind == EVENT_MESSAGE && leader_is_concerned(event->message) &&
+        !agent_follow_leader(store, event->message, out)) {
+        if (!store->common.is_recovered && store->directory.damage == NULL) return;
+        event = &nothing;
+    }
+    if (store->common.is_recovered) {
+        store_step_recovered(store, event, out);
+    } else if (store->directory.damage != NULL) {
+        store_step_damaged(store, event, out);
+    } else if (event->kind == EVENT_MESSAGE) {
+        store_on_message_recovering(store, event->message, out);
+    } else {
+        redo_step(store->common.redo, event, out);
+        store_recover(store, event, out);
+        if (store->common.is_recovered) store_end_step(store, out);
+    }
+    if (store->common.stop_reason != NULL)
+        effects_stop_as(out, store->common.stop_kind, store->common.stop_reason);
+}
+
+/* ---- status ---- */
+
+static bool is_index_table(struct slice definition) {
+    struct table_head head;
+    return table_read_head(definition, &head) == STATUS_OK &&
+           fragment_is_index_table(head.options, head.name);
+}
+
+/* Returns the number of rows in the shard's tables, without the dictionary and the index tables. It
+ * reads one counter for each table. */
+static uint64_t shard_row_count(const struct shard *shard) {
+    uint64_t count = 0, cursor = 0;
+    const struct shard_table *table;
+    while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
+        if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
+        if (!is_index_table(schema_definition_of(&shard->schema, table)))
+            count += fragment_row_count(table->fragment);
+    }
+    return count;
+}
+
+static void shard_describe(struct shard *shard, struct json_builder *shards) {
+    const struct shard_log *log = &shard->log;
+    struct json_builder json = json_build_object(shards->arena);
+    struct json_builder in_sync = json_build_array(shards->arena);
+    for (uint32_t i = 0; i < shard->configured.replica_count; i++)
+        json_add_number(&in_sync, NULL, shard->configured.replicas[i].node);
+    json_add_number(&json, "id", shard->id);
+    json_add_text(&json, "role", machine_state_name(&shard->role));
+    json_add_number(&json, "term", shard->term);
+    json_add_number(&json, "version", shard->version);
+    json_add_number(&json, "primary", shard->configured.primary);
+    json_add_number(&json, "rows", shard_row_count(shard));
+    json_add_number(&json, "appended", log->appended);
+    json_add_number(&json, "persisted", log->kept);
+    json_add_number(&json, "synced", log->synced);
+    json_add_number(&json, "confirmed", log->confirmed);
+    json_add_number(&json, "applied", log->applied);
+    json_add_number(&json, "max_read_timestamp", shard->times.max_read_timestamp);
+    json_add_number(&json, "max_commit_timestamp", shard->times.max_commit_timestamp);
+    json_add_number(&json, "gc_horizon", shard->horizon.complete_below);
+    json_add_number(&json, "transactions", shard->participants->pool.count);
+    json_add_number(&json, "commits", shard->participants->commit_count);
+    json_add_number(&json, "aborts", shard->participants->abort_count);
+    json_add_number(&json, "waits", shard->participants->wait_count);
+    json_add_number(&json, "locks", lock_count(shard->locks));
+    json_add_number(&json, "outcomes", outcome_count(&shard->outcomes));
+    json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
+    json_add_number(&json, "backup_reads", backup_read_count(shard));
+    orphan_resolver_describe(shard, &json);
+    compare_describe(shard, &json);
+    retirement_describe(shard, &json);
+    hand_over_describe(shard, &json);
+    move_describe(shard, &json);
+    feed_describe(shard, &json);
+    table_sizes_describe(shard, &json);
+    json_add(&json, "in_sync", &in_sync.value);
+    json_add(shards, NULL, &json.value);
+}
+
+static bool store_is_spare(const struct store *store) {
+    const struct cluster_configuration *configuration = store->common.configuration;
+    return configuration != NULL &&
+           configuration_is_spare(configuration, store->common.options.node);
+}
+
+static void describe_allocations(const struct memory *memory, struct json_builder *json) {
+    struct json_builder totals = json_build_object(json->arena);
+    json_add_number(&totals, "used_count", memory->allocation_count);
+    json_add_number(&totals, "used_bytes", memory->used_bytes);
+    json_add_number(&totals, "freed_count", (memory->touch_count - memory->allocation_count) / 2);
+    json_add_number(&totals, "freed_bytes", memory->freed_bytes);
+    json_add(json, "allocations", &totals.value);
+}
+
+void store_describe(const struct store *store, struct json_builder *json) {
+    struct json_builder shards = json_build_array(json->arena);
+    for (uint32_t i = 0; i < store->shard_count; i++) shard_describe(store->shards[i], &shards);
+    json_add_number(json, "node", store->common.options.node);
+    json_add_number(json, "incarnation", store->common.incarnation);
+    json_add_text(json, "state", machine_state_name(&store->agent.machine));
+    json_add_text(json, "waits_because", store->agent.wait_reason);
+    json_add_bool(json, "draining", store->common.is_draining);
+    json_add_bool(json, "may_stop", store_is_prepared(store));
+    json_add_number(json, "revision", store->agent.revision);
+    json_add_bool(json, "is_spare", store_is_spare(store));
+    json_add_number(json, "memory_used", store->common.memory.used_bytes);
+    json_add_number(json, "memory_bytes", store->agent.memory_bytes);
+    describe_allocations(&store->common.memory, json);
+    if (store->recovery != NULL) {
+        struct recovery_totals totals = recovery_totals(store->recovery);
+        json_add_number(json, "recovery_read_bytes", totals.read_bytes);
+        json_add_number(json, "recovery_file_bytes", totals.file_bytes);
+    }
+    redo_describe(store->common.redo, json);
+    checkpoint_describe(store->common.checkpoint, json);
+    space_describe(store->space, json);
+    disk_watch_describe(store, json);
+    json_add(json, "shards", &shards.value);
+}

@@ -1,0 +1,46 @@
+/* storage/node/store_private.h: the internal structure of a store, shared by the files
+ * directly in storage/. */
+#ifndef STORAGE_NODE_STORE_PRIVATE_H
+#define STORAGE_NODE_STORE_PRIVATE_H
+
+#include "storage/node/agent.h"
+#include "storage/node/directory.h"
+#include "storage/node/disk_watch.h"
+#include "storage/node/drain.h"
+#include "storage/node/schedule.h"
+#include "storage/shard/shard.h"
+
+struct recovery;
+struct checkpoint_scan;
+struct space;
+
+struct store {
+    struct store_common common; /* the part of the store that its shards can see */
+    struct agent agent;
+    struct directory directory;
+    struct disk_watch disk_watch;
+    struct drain drain;
+    struct schedule schedule;
+    struct space *space;
+    struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
+    uint32_t shard_count;
+    uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
+    struct checkpoint_scan *checkpoint_scan;
+    struct recovery *recovery; /* NULL once recovery has finished */
+};
+
+/* Returns the shard with this id, and creates it if necessary. Returns NULL if the store has too
+ * many shards. */
+struct shard *store_shard_take(struct store *store, uint16_t id);
+/* Opens the shards that a new configuration assigns to this node, and updates the role of each. */
+void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
+                            struct effects *out);
+void store_on_peer(struct store *store, const struct peer *peer, struct effects *out);
+/* Does the periodic work that needs no timer of its own. The agent calls it with each heartbeat. */
+void store_on_beat(struct store *store, struct effects *out);
+/* Returns the field led_shards of a heartbeat (wire/member.h). */
+struct slice store_led_shards(const struct store *store, struct arena *arena);
+/* Returns the shard with this id, or NULL if this store has none. */
+struct shard *store_shard(const struct store *store, uint16_t id);
+
+#endif

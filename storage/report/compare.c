@@ -1,0 +1,400 @@
+/* compare.c: the background comparison of a shard's replicas by checksums (R11).
+ *
+ * The primary walks through all rows in key order, one small range in each heartbeat. It hashes the
+ * range in one step, and sends the checksums with its applied log position to the in-sync backups.
+ * Each backup hashes the same range at the moment when it has applied exactly that position.
+ * Percona's pt-table-checksum compares replicas in the same way. It needs no snapshot and no log
+ * record.
+ *
+ *   (COMPARE-1) A replica hashes its rows only while they contain the log up to the position and
+ *       nothing after it. A backup that has missed that moment answers BUSY, and the primary tries
+ *       the range again.
+ *   (COMPARE-2) A checksum covers the key, the commit timestamp and the newest form of each row. It
+ *       omits what replicas do at their own pace: old versions, tombstones, the values of dropped
+ *       columns, rows that wait to be purged after a move, and index entries.
+ *   (COMPARE-3) A range costs the primary at most half the rows of one step. The backup may examine
+ *       more entries, because it may have more tombstones in the range.
+ *   (COMPARE-4) A difference stays in the status until a whole pass has found none on that backup,
+ *       or until the backup has restarted or left the in-sync set.
+ */
+#include "storage/report/compare.h"
+
+#include "base/hash.h"
+#include "row/json/json_build.h"
+#include "storage/move/move.h"
+#include "storage/replica/backup.h"
+#include "storage/state/message.h"
+#include "storage/txn/participant.h"
+
+#define RANGE_BYTES_MAX ((size_t)256 << 10)
+#define TABLE_ROWS      16 /* the cost of entering a table, in rows */
+#define BATCH_ROWS      64
+#define BACKUP_FACTOR   4  /* COMPARE-3 */
+#define ENTRY_BYTES     12 /* a table id and its checksum */
+#define ATTEMPTS_MAX    5  /* a range is skipped after this many */
+/* A pass begins this long after the primary or the in-sync set has changed. */
+#define SETTLE_US 5000000
+#define REMEDY    "Rebuild the wrong replica: see docs/operating/disks.md."
+
+struct compared_backup {
+    struct configuration_replica replica;
+    bool has_answered; /* it has compared the current range */
+    /* Whether it differs, in which table that was last seen, and whether this pass has seen it. */
+    bool differs, differs_in_pass;
+    uint32_t table_id;
+};
+
+struct comparison {
+    /* On a primary, the COMPARE of the current range, or NULL between two passes. On a backup, the
+     * COMPARE that waits for its position. */
+    const struct message *request;
+    struct arena request_arena;
+    uint32_t term, version; /* the configuration for which `backups` was listed */
+    struct compared_backup backups[GROUP_NODES_MAX];
+    uint32_t backup_count;
+    uint32_t attempt_count;
+    uint64_t due_us; /* when the next pass begins */
+    uint64_t pass_count, skipped_count;
+    bool has_skipped;   /* this pass has skipped a range */
+    uint64_t logged_us; /* when this backup last logged a difference */
+};
+
+struct comparison *compare_open(struct shard *shard) {
+    struct comparison *comparison = arena_new(&shard->store->store_arena, struct comparison);
+    arena_open(&comparison->request_arena, shard->store->options.source, 0);
+    return comparison;
+}
+
+void compare_close(struct comparison *comparison) { arena_close(&comparison->request_arena); }
+
+/* Keeps a copy of `request`, which must not point into the previous one. NULL only drops that. */
+static void request_keep(struct comparison *comparison, const struct message *request) {
+    arena_reset(&comparison->request_arena);
+    comparison->request =
+        request == NULL ? NULL : message_copy(&comparison->request_arena, request);
+}
+
+/* ---- hashing a range ---- */
+
+struct walk {
+    struct shard *shard;
+    struct arena *arena;
+    /* The range to hash. If the budget ends first, the walk moves the end to where it stopped. */
+    struct compare range;
+    size_t rows_left, bytes_left;
+    struct buffer checksums;
+};
+
+static uint64_t batch_hash(struct walk *walk, const struct fragment *fragment,
+                           const struct fragment_batch *batch, uint64_t checksum) {
+    for (uint32_t i = 0; i < batch->row_count; i++) {
+        const struct fragment_row *row = &batch->rows[i];
+        struct slice bytes = fragment_newest_form(fragment, row->key, row->row, walk->arena);
+        if (bytes.size == 0 || move_row_is_stale(walk->shard, fragment, row->key)) continue;
+        checksum = hash_bytes_seeded(bytes, hash_bytes_seeded(row->key, checksum));
+        checksum = hash_pair(checksum, row->timestamp);
+        walk->range.row_count++;
+    }
+    walk->rows_left -= MIN(walk->rows_left, (size_t)batch->examined + batch->chain_work);
+    walk->bytes_left -= MIN(walk->bytes_left, batch->bytes);
+    return checksum;
+}
+
+/* Hashes one table's part of the range. Returns the key at which the budget ended, or an empty
+ * slice if that part is complete. */
+static struct slice walk_table(struct walk *walk, const struct shard_table *table) {
+    const struct compare *range = &walk->range;
+    bool has_end = table->table_id == range->last_table && range->last.size > 0;
+    struct fragment_scan scan = {.fragment = table->fragment,
+                                 .direction = SCAN_FORWARD,
+                                 .want = SCAN_VISIBLE,
+                                 .range_flags = RANGE_LOWER_NONE | (has_end ? 0 : RANGE_UPPER_NONE),
+                                 .has_parts = true,
+                                 .upper = range->last,
+                                 .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
+                                 .resume = table->table_id == range->first_table ? range->after
+                                                                                 : SLICE_EMPTY};
+    uint32_t row_count = range->row_count;
+    uint64_t checksum = table->table_id;
+    enum scan_result result;
+    do {
+        struct fragment_row rows[BATCH_ROWS];
+        struct fragment_batch batch = {.rows = rows,
+                                       .row_capacity = BATCH_ROWS,
+                                       .examine_max = (uint32_t)MAX(walk->rows_left, (size_t)1),
+                                       .bytes_max = MAX(walk->bytes_left, (size_t)1),
+                                       .arena = walk->arena};
+        result = fragment_scan_next(&scan, &batch);
+        CHECK(result != SCAN_MUST_WAIT);
+        checksum = batch_hash(walk, table->fragment, &batch, checksum);
+        scan.resume = batch.resume;
+    } while (result == SCAN_MORE && walk->rows_left > 0 && walk->bytes_left > 0);
+    uint8_t entry[ENTRY_BYTES];
+    store_le32(entry, table->table_id);
+    store_le64(entry + 4, checksum);
+    if (range->row_count > row_count)
+        buffer_append(&walk->checksums, slice_of(entry, sizeof entry));
+    return result == SCAN_MORE ? scan.resume : SLICE_EMPTY;
+}
+
+/* Hashes the range. Returns false if the budget ended before the range did. */
+static bool walk_range(struct walk *walk) {
+    struct shard_schema *schema = &walk->shard->schema;
+    struct compare *range = &walk->range;
+    range->row_count = 0;
+    walk->checksums = buffer_of(walk->arena);
+    store_want_turn_end(walk->shard->store); /* to unload the definitions that are loaded here */
+    const struct shard_table *table = schema_next(schema, range->first_table);
+    while (table != NULL && table->table_id <= range->last_table) {
+        uint32_t table_id = table->table_id;
+        struct slice stop = walk_table(walk, schema_find(schema, table_id));
+        if (stop.size == 0 && table_id == range->last_table) break;
+        walk->rows_left -= MIN(walk->rows_left, (size_t)TABLE_ROWS);
+        if (stop.size > 0 || walk->rows_left == 0 || walk->bytes_left == 0) {
+            range->last_table = table_id;
+            range->last = stop;
+            return false;
+        }
+        table = schema_next(schema, table_id + 1);
+    }
+    return true;
+}
+
+/* Returns whether the rows contain no change after the applied position (COMPARE-1). The caller
+ * must know that the next record is not partly applied. */
+static bool rows_are_exact(const struct shard *shard) {
+    return backup_is_complete(shard) && shard->log.reach <= shard->log.applied;
+}
+
+/* Returns a table's name for people, in `arena`. */
+static const char *table_text(struct shard *shard, uint32_t table_id, struct arena *arena) {
+    const struct shard_table *table = schema_find(&shard->schema, table_id);
+    if (table == NULL) return arena_printf(arena, "table %u", table_id);
+    const struct table_definition *definition = table->layout->definition;
+    return arena_printf(arena, "table %.*s.%.*s", (int)definition->database.size,
+                        (const char *)definition->database.data, (int)definition->name.size,
+                        (const char *)definition->name.data);
+}
+
+/* ---- the backup ---- */
+
+/* Returns the first table whose checksum differs in the two lists, which are not equal. */
+static uint32_t first_difference(struct slice a, struct slice b) {
+    size_t at = 0;
+    while (at + ENTRY_BYTES <= MIN(a.size, b.size) &&
+           memcmp(a.data + at, b.data + at, ENTRY_BYTES) == 0)
+        at += ENTRY_BYTES;
+    uint32_t in_a = at + ENTRY_BYTES <= a.size ? load_le32(a.data + at) : UINT32_MAX;
+    uint32_t in_b = at + ENTRY_BYTES <= b.size ? load_le32(b.data + at) : UINT32_MAX;
+    return MIN(in_a, in_b);
+}
+
+static struct compared backup_compare(struct shard *shard, const struct message *request,
+                                      struct arena *arena) {
+    const struct compare *theirs = &request->compare;
+    bool is_current = shard->role.state == SHARD_BACKUP && shard->term == request->header.term;
+    if (!is_current || !rows_are_exact(shard) || !participant_has_left(shard))
+        return (struct compared){.status = STATUS_BUSY};
+    struct walk walk = {.shard = shard,
+                        .arena = arena,
+                        .range = *theirs,
+                        .rows_left =
+                            BACKUP_FACTOR * ((size_t)shard->store->even_rows / 2 + TABLE_ROWS),
+                        .bytes_left = BACKUP_FACTOR * RANGE_BYTES_MAX};
+    bool is_whole = walk_range(&walk);
+    if (!is_whole && walk.range.row_count <= theirs->row_count)
+        return (struct compared){.status = STATUS_BUSY};
+    struct slice ours = buffer_slice(&walk.checksums);
+    if (slice_equal(ours, theirs->checksums)) return (struct compared){.status = STATUS_OK};
+    return (struct compared){STATUS_CORRUPT, first_difference(ours, theirs->checksums)};
+}
+
+static void backup_answer(struct shard *shard, const struct message *request, struct effects *out) {
+    struct comparison *comparison = shard->comparison;
+    const struct compared compared = backup_compare(shard, request, out->arena);
+    shard_answer(shard, request, MESSAGE_COMPARED, out)->compared = compared;
+    if (compared.status != STATUS_CORRUPT) return;
+    uint64_t now_us = shard->store->now_us, pause_us = shard->store->options.compare_pause_us;
+    if (comparison->logged_us != 0 && now_us < comparison->logged_us + pause_us) return;
+    comparison->logged_us = now_us;
+    const char *text = arena_printf(
+        out->arena, "shard %u: %s differs between this backup and the primary. " REMEDY, shard->id,
+        table_text(shard, compared.table_id, out->arena));
+    effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+}
+
+void compare_on_compare(struct shard *shard, const struct message *message, struct effects *out) {
+    const struct shard_log *log = &shard->log;
+    uint64_t position = message->compare.position;
+    if (shard->role.state != SHARD_BACKUP || message->header.term != shard->term) return;
+    if (log->applied < position) {
+        request_keep(shard->comparison, message);
+        shard->compare_position = position;
+    } else if (log->applied == position && log->confirmed == position) {
+        backup_answer(shard, message, out);
+    } else {
+        shard_answer(shard, message, MESSAGE_COMPARED, out)->compared.status = STATUS_BUSY;
+    }
+}
+
+void compare_on_applied(struct shard *shard, struct effects *out) {
+    CHECK(shard->log.applied == shard->compare_position);
+    shard->compare_position = 0;
+    backup_answer(shard, shard->comparison->request, out);
+    request_keep(shard->comparison, NULL);
+}
+
+/* ---- the primary ---- */
+
+static struct compared_backup *backup_find(struct comparison *comparison, uint16_t node,
+                                           uint32_t incarnation) {
+    for (uint32_t i = 0; i < comparison->backup_count; i++) {
+        const struct configuration_replica *replica = &comparison->backups[i].replica;
+        if (replica->node == node && replica->incarnation == incarnation)
+            return &comparison->backups[i];
+    }
+    return NULL;
+}
+
+static const char *backup_name(const struct shard *shard, const struct compared_backup *backup,
+                               struct arena *arena) {
+    const struct configuration_node *node =
+        configuration_node_find(shard->store->configuration, backup->replica.node);
+    return node == NULL ? "a backup" : arena_text(arena, node->name);
+}
+
+/* Lists the in-sync backups anew and schedules a pass, after the configuration has changed. */
+static void primary_follow_configuration(struct shard *shard) {
+    struct comparison *comparison = shard->comparison;
+    struct compared_backup backups[GROUP_NODES_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < shard->configured.replica_count; i++) {
+        const struct configuration_replica *replica = &shard->configured.replicas[i];
+        if (replica->node == shard->store->options.node) continue;
+        const struct compared_backup *known =
+            backup_find(comparison, replica->node, replica->incarnation);
+        bool is_known = known != NULL && comparison->term == shard->term;
+        backups[count++] = is_known ? *known : (struct compared_backup){.replica = *replica};
+    }
+    memcpy(comparison->backups, backups, count * sizeof *backups);
+    comparison->backup_count = count;
+    comparison->term = shard->term;
+    comparison->version = shard->version;
+    comparison->due_us =
+        shard->store->now_us + MIN(shard->store->options.compare_pause_us, (uint64_t)SETTLE_US);
+    shard->compare_position = 0;
+    request_keep(comparison, NULL);
+}
+
+/* Hashes a range from this beginning, and sends its checksums to the backups. */
+static void primary_send(struct shard *shard, uint32_t table_id, struct slice after,
+                         struct effects *out) {
+    struct comparison *comparison = shard->comparison;
+    struct walk walk = {.shard = shard,
+                        .arena = out->arena,
+                        .range = {.position = shard->log.applied,
+                                  .first_table = table_id,
+                                  .after = arena_copy(out->arena, after),
+                                  .last_table = UINT32_MAX},
+                        .rows_left = shard->store->even_rows / 2 + 1,
+                        .bytes_left = RANGE_BYTES_MAX};
+    (void)walk_range(&walk);
+    walk.range.checksums = buffer_slice(&walk.checksums);
+    comparison->attempt_count++;
+    struct message *message = NULL;
+    for (uint32_t i = 0; i < comparison->backup_count; i++) {
+        struct compared_backup *backup = &comparison->backups[i];
+        backup->has_answered = false;
+        message = shard_message(shard, MESSAGE_COMPARE, backup->replica.node, shard->id, out);
+        message->header.to_incarnation = backup->replica.incarnation;
+        message->header.request_id = shard->store->now_us;
+        message->compare = walk.range;
+    }
+    request_keep(comparison, message);
+}
+
+static void primary_end_pass(struct shard *shard) {
+    struct comparison *comparison = shard->comparison;
+    for (uint32_t i = 0; i < comparison->backup_count && !comparison->has_skipped; i++)
+        comparison->backups[i].differs = comparison->backups[i].differs_in_pass; /* COMPARE-4 */
+    comparison->pass_count++;
+    comparison->due_us = shard->store->now_us + shard->store->options.compare_pause_us;
+    request_keep(comparison, NULL);
+}
+
+/* Repeats the current range until all backups have compared it, and then moves on. */
+static void primary_continue(struct shard *shard, struct effects *out) {
+    struct comparison *comparison = shard->comparison;
+    const struct compare *range = &comparison->request->compare;
+    bool is_compared = true;
+    for (uint32_t i = 0; i < comparison->backup_count; i++)
+        is_compared &= comparison->backups[i].has_answered;
+    if (!is_compared && comparison->attempt_count < ATTEMPTS_MAX) {
+        primary_send(shard, range->first_table, range->after, out);
+        return;
+    }
+    comparison->has_skipped |= !is_compared;
+    comparison->skipped_count += !is_compared;
+    comparison->attempt_count = 0;
+    if (range->last.size > 0)
+        primary_send(shard, range->last_table, range->last, out);
+    else if (range->last_table < UINT32_MAX)
+        primary_send(shard, range->last_table + 1, SLICE_EMPTY, out);
+    else
+        primary_end_pass(shard);
+}
+
+void compare_on_beat(struct shard *shard, struct effects *out) {
+    struct comparison *comparison = shard->comparison;
+    if (!shard_is_primary(shard) || shard->store->options.compare_pause_us == 0) return;
+    if (comparison->term != shard->term || comparison->version != shard->version)
+        primary_follow_configuration(shard);
+    bool is_exact = shard->log.applied == shard->log.confirmed && rows_are_exact(shard);
+    if (comparison->backup_count == 0 || !is_exact) return;
+    if (comparison->request != NULL) {
+        primary_continue(shard, out);
+    } else if (shard->store->now_us >= comparison->due_us) {
+        for (uint32_t i = 0; i < comparison->backup_count; i++)
+            comparison->backups[i].differs_in_pass = false;
+        comparison->has_skipped = false;
+        comparison->attempt_count = 0;
+        primary_send(shard, 0, SLICE_EMPTY, out);
+    }
+}
+
+void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out) {
+    struct comparison *comparison = shard->comparison;
+    const struct message_header *header = &message->header;
+    struct compared_backup *backup =
+        backup_find(comparison, header->from_node, header->from_incarnation);
+    if (!shard_is_primary(shard) || comparison->term != shard->term || backup == NULL) return;
+    bool is_current =
+        comparison->request != NULL && comparison->request->header.request_id == header->request_id;
+    if (is_current && message->compared.status != STATUS_BUSY) backup->has_answered = true;
+    if (message->compared.status != STATUS_CORRUPT) return;
+    bool is_news = !backup->differs_in_pass || backup->table_id != message->compared.table_id;
+    backup->differs = backup->differs_in_pass = true;
+    backup->table_id = message->compared.table_id;
+    if (!is_news) return;
+    const char *text = arena_printf(
+        out->arena, "shard %u: %s differs between this primary and %s. " REMEDY, shard->id,
+        table_text(shard, backup->table_id, out->arena), backup_name(shard, backup, out->arena));
+    effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+}
+
+void compare_describe(struct shard *shard, struct json_builder *json) {
+    const struct comparison *comparison = shard->comparison;
+    struct json_builder differences = json_build_array(json->arena);
+    bool is_current = shard_is_primary(shard) && comparison->term == shard->term;
+    for (uint32_t i = 0; is_current && i < comparison->backup_count; i++) {
+        const struct compared_backup *backup = &comparison->backups[i];
+        if (!backup->differs) continue;
+        struct json_builder difference = json_build_object(json->arena);
+        json_add_text(&difference, "backup", backup_name(shard, backup, json->arena));
+        json_add_text(&difference, "table", table_text(shard, backup->table_id, json->arena));
+        json_add(&differences, NULL, &difference.value);
+    }
+    json_add_number(json, "comparisons", comparison->pass_count);
+    json_add_number(json, "ranges_not_compared", comparison->skipped_count);
+    json_add(json, "differences", &differences.value);
+}

@@ -1,0 +1,5 @@
+sources = files(
+    'compare.c',
+    'row_count.c',
+    'table_sizes.c',
+)

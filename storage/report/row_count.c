@@ -1,0 +1,157 @@
+/* row_count.c: answers requests for exact row counts, and schedules the censuses that they need.
+ *
+ * The SQL daemon repeats its request while the answer is BUSY, also after it has let writers in
+ * again. A census survives that, and any move, because it counts each bucket separately.
+ */
+#include "storage/report/row_count.h"
+
+#include "storage/replica/leader_check.h"
+#include "storage/state/message.h"
+
+/* A census takes 30 KiB, and only a table with more rows than one step can count keeps one. */
+#define CENSUSES_MAX   2048
+#define CENSUS_IDLE_US 10000000
+/* Statistics count only smaller fragments, because a table may have a thousand partitions. */
+#define ESTIMATED_ROWS_MIN 256u
+
+struct table_census {
+    struct list_link link;         /* in row_counts.all */
+    struct list_link running_link; /* in row_counts.running until the census is complete */
+    struct arena census_arena;     /* holds this struct too */
+    uint32_t table_id;
+    uint64_t asked_us;
+    struct fragment_census census;
+};
+
+struct row_counts {
+    struct map by_table;
+    struct list all; /* The least recently asked for comes first. */
+    struct list running;
+    uint32_t count;
+};
+
+struct row_counts *row_count_open(struct shard *shard) {
+    struct row_counts *counts = arena_new(&shard->store->store_arena, struct row_counts);
+    map_open(&counts->by_table, shard->store->options.source);
+    list_open(&counts->all);
+    list_open(&counts->running);
+    return counts;
+}
+
+static struct table_census *census_begin(struct shard *shard, struct shard_table *table) {
+    struct row_counts *counts = shard->row_counts;
+    struct arena arena;
+    arena_open(&arena, shard->store->options.source, 0);
+    struct table_census *entry = arena_new(&arena, struct table_census);
+    entry->census_arena = arena;
+    entry->table_id = table->table_id;
+    entry->census.last_key = buffer_of(&entry->census_arena);
+    fragment_set_census(table->fragment, &entry->census);
+    map_put(&counts->by_table, table->table_id, entry);
+    list_push_last(&counts->all, &entry->link);
+    counts->count++;
+    return entry;
+}
+
+static void census_end(struct shard *shard, struct table_census *entry) {
+    struct row_counts *counts = shard->row_counts;
+    struct fragment *fragment = fragments_find(shard->fragments, entry->table_id);
+    struct arena arena = entry->census_arena;
+    if (fragment != NULL) fragment_set_census(fragment, NULL);
+    map_remove(&counts->by_table, entry->table_id);
+    list_remove(&entry->link);
+    if (list_holds(&entry->running_link)) list_remove(&entry->running_link);
+    counts->count--;
+    arena_close(&arena);
+}
+
+void row_count_forget(struct shard *shard) {
+    LIST_EACH(link, &shard->row_counts->all)
+    census_end(shard, CONTAINER_OF(link, struct table_census, link));
+    map_close(&shard->row_counts->by_table);
+}
+
+bool row_count_work(struct shard *shard, uint32_t budget) {
+    struct row_counts *counts = shard->row_counts;
+    if (counts->count == 0) return false;
+    LIST_EACH(link, &counts->all) {
+        struct table_census *entry = CONTAINER_OF(link, struct table_census, link);
+        if (shard->store->now_us < entry->asked_us + CENSUS_IDLE_US) break;
+        census_end(shard, entry);
+    }
+    if (list_is_empty(&counts->running)) return false;
+    struct table_census *entry =
+        CONTAINER_OF(list_first(&counts->running), struct table_census, running_link);
+    struct shard_table *table = schema_find(&shard->schema, entry->table_id);
+    if (table == NULL)
+        census_end(shard, entry);
+    else if (fragment_census_advance(table->fragment, budget))
+        list_remove(&entry->running_link);
+    return !list_is_empty(&counts->running);
+}
+
+static uint64_t census_sum(const struct fragment_census *census, const struct bucket_set *buckets) {
+    uint64_t sum = 0;
+    for (uint32_t bucket = bucket_set_next(buckets, 0); bucket < BUCKET_COUNT;
+         bucket = bucket_set_next(buckets, bucket + 1))
+        sum += census->row_counts[bucket];
+    return sum;
+}
+
+/* Counts the table's rows in hidden buckets. Returns BUSY until its census is complete. */
+static enum status count_hidden(struct shard *shard, struct shard_table *table,
+                                uint64_t *count_out) {
+    struct row_counts *counts = shard->row_counts;
+    struct table_census *entry = map_find(&counts->by_table, table->table_id);
+    bool is_small = false;
+    if (entry == NULL) {
+        if (counts->count == CENSUSES_MAX) return STATUS_BUSY;
+        entry = census_begin(shard, table);
+        is_small = fragment_census_advance(table->fragment, shard->store->options.step_rows);
+        if (!is_small) list_push_last(&counts->running, &entry->running_link);
+        if (!is_small) store_want_turn_end(shard->store);
+    }
+    entry->asked_us = shard->store->now_us;
+    list_remove(&entry->link);
+    list_push_last(&counts->all, &entry->link);
+    if (!entry->census.is_complete) return STATUS_BUSY;
+    *count_out = census_sum(&entry->census, &shard->ownership.hidden);
+    if (is_small) census_end(shard, entry);
+    return STATUS_OK;
+}
+
+uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t stored_count) {
+    if (stored_count == 0 ||
+        stored_count >= MIN(ESTIMATED_ROWS_MIN, shard->store->options.step_rows) ||
+        bucket_set_is_empty(&shard->ownership.hidden))
+        return stored_count;
+    struct shard_table *table = schema_find(&shard->schema, table_id);
+    uint64_t hidden_count = 0;
+    if (!table->layout->is_movable || count_hidden(shard, table, &hidden_count) != STATUS_OK)
+        return stored_count;
+    return stored_count - MIN(hidden_count, stored_count);
+}
+
+void row_count_on_request(struct shard *shard, const struct message *message, struct effects *out) {
+    struct shard_table *table = schema_find(&shard->schema, message->statistics.table_id);
+    const bool is_movable = table->layout->is_movable;
+    if (is_movable && message->header.map_version != shard->ownership.version) {
+        shard_refuse_old_map(shard, message, out);
+        return;
+    }
+    uint64_t hidden_count = 0;
+    bool may_hide = is_movable && !bucket_set_is_empty(&shard->ownership.hidden);
+    enum status status = may_hide ? count_hidden(shard, table, &hidden_count) : STATUS_OK;
+    /* The counts include pending versions, so they are exact only without a writer (V10). */
+    if (status != STATUS_OK || table->use_count > 0) {
+        shard_refuse(shard, message, STATUS_BUSY, out);
+        return;
+    }
+    struct message answer;
+    shard_answer_open(shard, message, MESSAGE_STATISTICS_REPLY, &answer);
+    answer.statistics_reply =
+        (struct statistics_reply){.status = STATUS_OK,
+                                  .table_id = table->table_id,
+                                  .rows = fragment_row_count(table->fragment) - hidden_count};
+    leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
+}

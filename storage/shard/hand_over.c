@@ -1,0 +1,399 @@
+/* hand_over.c: the state machine of a primary that passes its role on. hand_over.h has the states
+ * and the invariants. */
+#include "storage/shard/hand_over.h"
+
+#include "row/json/json_build.h"
+#include "storage/replica/backup.h"
+#include "storage/txn/carry.h"
+#include "storage/txn/run.h"
+
+#define CHECK_US       200000
+#define CHECK_AGAIN_US 10000
+/* A blocker is reported for this long after the last attempt that it has stopped. */
+#define BLOCKER_US 1000000
+/* The pause up to the proposal. Giving up costs nothing until then. The limit doubles after each
+ * failure, so that a hand-over also succeeds on slow disks. */
+#define PAUSE_US            60000u
+#define PAUSE_DOUBLINGS_MAX 4u
+#define RETRY_US            100000
+/* The wait for the controller's decision. It is long, because a decision that comes after the
+ * primary has resumed is a failover, which aborts transactions. */
+#define DECISION_US 1000000
+/* A successor keeps its role at least this long, so that the SQL daemons finish one switch before
+ * the next begins. */
+#define TENURE_US 500000
+#define HELD_MAX  (2 * TXN_COUNT_MAX)
+
+static const struct machine_state states[] = {
+    [HAND_OVER_IDLE] = {"idle", TO(HAND_OVER_CHECKING)},
+    [HAND_OVER_CHECKING] = {"checking", TO(HAND_OVER_ASKING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_ASKING] = {"asking", TO(HAND_OVER_SETTLING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_SETTLING] = {"settling", TO(HAND_OVER_LOGGING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_LOGGING] = {"logging", TO(HAND_OVER_PROPOSING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_PROPOSING] = {"proposing", TO(HAND_OVER_FOLLOWING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_FOLLOWING] = {"following", TO(HAND_OVER_RETURNING) | TO(HAND_OVER_IDLE)},
+    [HAND_OVER_RETURNING] = {"returning", TO(HAND_OVER_IDLE)},
+};
+
+struct hand_over_attempt *hand_over_open(struct shard *shard) {
+    struct store_common *store = shard->store;
+    struct hand_over_attempt *attempt = arena_new(&store->store_arena, struct hand_over_attempt);
+    machine_open(&attempt->machine, states, HAND_OVER_IDLE);
+    machine_trace(&attempt->machine, store->trace, "hand-over", shard->id);
+    attempt->deadline_us = UINT64_MAX;
+    attempt->obstacle = "";
+    request_queue_open(&attempt->held, store->options.source, HELD_MAX);
+    list_open(&attempt->outgoing);
+    list_open(&attempt->incoming);
+    return attempt;
+}
+
+void hand_over_close(struct shard *shard) { request_queue_close(&shard->hand_over->held); }
+
+static void attempt_end(struct shard *shard, struct effects *out) {
+    machine_move(&shard->hand_over->machine, HAND_OVER_IDLE);
+    shard->hand_over->deadline_us = UINT64_MAX;
+    hand_over_release_outgoing(shard, out);
+}
+
+/* Ends an attempt before the new term, and goes on as the primary (HAND-OVER-3). */
+static void attempt_give_up(struct shard *shard, const char *obstacle, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    uint64_t now_us = shard->store->now_us;
+    attempt->obstacle = obstacle;
+    attempt->not_before_us = now_us + CHECK_AGAIN_US;
+    if (attempt->machine.state >= HAND_OVER_SETTLING) {
+        attempt->failure_count++;
+        /* Serve for longer than the pause has lasted, however often the attempts fail. */
+        attempt->not_before_us = now_us + MAX(now_us - attempt->paused_us, (uint64_t)RETRY_US);
+        effects_log(out, LOG_LEVEL_WARNING,
+                    slice_of_text(arena_printf(out->arena, "shard %u is not handed over yet: %s",
+                                               shard->id, obstacle)));
+    }
+    if (attempt->machine.state >= HAND_OVER_LOGGING) {
+        struct record record = {.kind = RECORD_HAND_OVER, .hand_over = {.state = PART_VOID}};
+        replica_append(shard, &record, out);
+        shard->participants->is_frozen = false;
+        store_want_turn_end(shard->store);
+    }
+    attempt_end(shard, out);
+}
+
+/* ---- checking the successor ---- */
+
+static bool replica_equals(const struct configuration_replica *a,
+                           const struct configuration_replica *b) {
+    return a->node == b->node && a->incarnation == b->incarnation;
+}
+
+bool hand_over_may_succeed(const struct shard *shard, const struct configuration_replica *replica) {
+    const struct configuration_replica *in_sync =
+        configuration_replica_find(&shard->configured, replica->node);
+    const struct configuration_node *node =
+        configuration_node_find(shard->store->configuration, replica->node);
+    if (in_sync == NULL || !replica_equals(in_sync, replica) || node == NULL) return false;
+    if (!node->is_live || node->incarnation != replica->incarnation) return false;
+    for (uint32_t i = 0; i < GROUP_NODES_MAX; i++)
+        if (replica_equals(&shard->hand_over->stopping[i], replica)) return false;
+    return replica->node != shard->store->options.node;
+}
+
+/* Returns whether the hand-over would take too long now, and notes the cause. */
+static bool load_blocks(struct shard *shard, const struct carry_load *load) {
+    if (carry_is_prompt(load)) return false;
+    shard->hand_over->obstacle = "the open transactions are too large";
+    shard->hand_over->blocker =
+        (struct hand_over_blocker){.seen_us = shard->store->now_us, .largest = load->largest};
+    return true;
+}
+
+void hand_over_begin(struct shard *shard, const struct configuration_replica *successor,
+                     enum hand_over_urgency urgency, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    uint64_t now_us = shard->store->now_us, restored_us = carried_restored_us(shard);
+    if (!shard_is_primary(shard) || !hand_over_is_idle(shard)) return;
+    if (now_us < attempt->not_before_us || (restored_us != 0 && now_us < restored_us + TENURE_US))
+        return;
+    if (!hand_over_may_succeed(shard, successor)) return;
+    if (shard->store->disks.is_any_full) {
+        attempt->obstacle = "a disk is full";
+        return;
+    }
+    const struct carry_load load = carry_measure(shard);
+    if (urgency == HAND_OVER_PATIENT && load_blocks(shard, &load)) return;
+    machine_move(&attempt->machine, HAND_OVER_CHECKING);
+    attempt->urgency = urgency;
+    attempt->successor = *successor;
+    attempt->term = shard->term;
+    attempt->deadline_us = now_us + CHECK_US;
+    struct message *check =
+        shard_message(shard, MESSAGE_CHECK_SUCCESSOR, successor->node, shard->id, out);
+    check->header.to_incarnation = successor->incarnation;
+    check->header.request_id = ++attempt->count;
+    check->check_successor = (struct check_successor){shard->times.history_start, load.open.bytes};
+}
+
+/* Returns whether this replica has the row versions of every live snapshot from `from` on (V1). */
+static bool serves_snapshots_from(const struct shard *shard, uint64_t from) {
+    uint64_t start = shard->times.history_start;
+    if (start <= from || store_has_fault(shard->store, FAULT_IGNORE_SNAPSHOTS)) return true;
+    if (shard->horizon.complete_below < start) return false;
+    for (uint32_t i = 0; i < shard->horizon.snapshot_count; i++)
+        if (shard->horizon.snapshots[i] >= from) return shard->horizon.snapshots[i] >= start;
+    return true;
+}
+
+static enum status successor_status(const struct shard *shard, const struct message *check) {
+    const struct store_common *store = shard->store;
+    if (store->is_draining) return STATUS_UNAVAILABLE;
+    if (store_prepares_to_stop(store)) return STATUS_BUSY;
+    if (shard->role.state != SHARD_BACKUP || check->header.term != shard->term ||
+        shard->log.applied < shard->log.confirmed || !participant_has_left(shard) ||
+        store->disks.own.waited_beats > 1)
+        return STATUS_BUSY;
+    uint64_t free_bytes =
+        store->options.memory_bytes - MIN(store->memory.used_bytes, store->options.memory_bytes);
+    if (check->check_successor.carried_bytes > free_bytes) return STATUS_FULL;
+    return serves_snapshots_from(shard, check->check_successor.history_start)
+               ? STATUS_OK
+               : STATUS_SNAPSHOT_ENDED;
+}
+
+static const char *obstacle_of(enum status status) {
+    if (status == STATUS_UNAVAILABLE) return "the successor is stopping";
+    if (status == STATUS_FULL) return "the successor lacks memory for the open transactions";
+    if (status == STATUS_SNAPSHOT_ENDED) return "the successor is younger than an open snapshot";
+    return "the successor is busy";
+}
+
+static void on_check_successor(struct shard *shard, const struct message *message,
+                               struct effects *out) {
+    shard_answer(shard, message, MESSAGE_SUCCESSOR_CHECKED, out)->successor_checked =
+        (struct successor_checked){(uint8_t)successor_status(shard, message),
+                                   shard->times.history_start};
+}
+
+/* ---- asking the controller (HAND-OVER-5) ---- */
+
+static enum proposal_kind proposal_kind_of(const struct hand_over_attempt *attempt) {
+    return attempt->machine.state == HAND_OVER_ASKING ? PROPOSAL_CHECK_HAND_OVER
+                                                      : PROPOSAL_HAND_OVER;
+}
+
+static bool awaits_controller(const struct hand_over_attempt *attempt) {
+    return attempt->machine.state == HAND_OVER_ASKING ||
+           attempt->machine.state == HAND_OVER_PROPOSING;
+}
+
+/* The controller refuses a proposal of an older configuration version (R2), and a new leader knows
+ * no earlier one. So the proposal is repeated after either change. */
+static void attempt_propose(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    struct message *message =
+        shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
+    message->header.request_id = attempt->count;
+    message->propose = (struct propose){(uint8_t)proposal_kind_of(attempt), attempt->successor.node,
+                                        attempt->successor.incarnation};
+    attempt->proposed_version = shard->version;
+    attempt->proposed_epoch = shard->store->leader.epoch;
+}
+
+static void attempt_pause(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    const struct carry_load load = carry_measure(shard);
+    if (attempt->urgency == HAND_OVER_PATIENT && load_blocks(shard, &load)) {
+        attempt_give_up(shard, attempt->obstacle, out);
+        return;
+    }
+    machine_move(&attempt->machine, HAND_OVER_SETTLING);
+    attempt->paused_us = shard->store->now_us;
+    attempt->deadline_us =
+        attempt->paused_us + (PAUSE_US << MIN(attempt->failure_count, PAUSE_DOUBLINGS_MAX));
+    store_want_turn_end(shard->store);
+}
+
+static void on_successor_checked(struct shard *shard, const struct message *message,
+                                 struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    enum status status = (enum status)message->successor_checked.status;
+    if (attempt->machine.state != HAND_OVER_CHECKING) return;
+    if (message->header.request_id != attempt->count ||
+        message->header.from_node != attempt->successor.node)
+        return;
+    if (status == STATUS_UNAVAILABLE)
+        attempt->stopping[attempt->stopping_count++ % GROUP_NODES_MAX] = attempt->successor;
+    if (status == STATUS_SNAPSHOT_ENDED)
+        attempt->blocker =
+            (struct hand_over_blocker){.seen_us = shard->store->now_us,
+                                       .snapshot_below = message->successor_checked.history_start};
+    bool is_urgent = attempt->urgency == HAND_OVER_URGENT;
+    if (status != STATUS_OK && (!is_urgent || status == STATUS_UNAVAILABLE)) {
+        attempt_give_up(shard, obstacle_of(status), out);
+        return;
+    }
+    machine_move(&attempt->machine, HAND_OVER_ASKING);
+    attempt->deadline_us = shard->store->now_us + DECISION_US;
+    if (is_urgent || store_has_fault(shard->store, FAULT_SKIP_APPROVAL))
+        attempt_pause(shard, out);
+    else
+        attempt_propose(shard, out);
+}
+
+static void on_decided(struct shard *shard, const struct message *message, struct effects *out) {
+    const struct hand_over_attempt *attempt = shard->hand_over;
+    uint8_t status = message->decided.status;
+    if (!awaits_controller(attempt) || !node_is_controller(message->header.from_node) ||
+        message->decided.proposal_kind != proposal_kind_of(attempt) ||
+        message->header.request_id != attempt->count ||
+        message->header.config_version != attempt->proposed_version)
+        return;
+    /* Any other status comes with a new configuration, which decides the next step. */
+    if (status == STATUS_BUSY || status == STATUS_INVALID)
+        attempt_give_up(shard, "the controller is not ready, or cannot reach the successor", out);
+    else if (status == STATUS_OK && attempt->machine.state == HAND_OVER_ASKING)
+        attempt_pause(shard, out);
+}
+
+/* ---- logging ---- */
+
+static void attempt_log(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    const struct carry_encoded encoded = carry_encode(shard, out->arena);
+    if (encoded.omitted_count > 0 && attempt->urgency == HAND_OVER_PATIENT) {
+        attempt_give_up(shard, "the open transactions are too large", out);
+        return;
+    }
+    machine_move(&attempt->machine, HAND_OVER_LOGGING);
+    shard->participants->is_frozen = true;
+    attempt->carried_count = encoded.carried_count;
+    attempt->omitted_count = encoded.omitted_count;
+    attempt->position = carry_log(shard, &attempt->successor, encoded.bytes, out);
+    store_want_turn_end(shard->store);
+}
+
+/* ---- after the new term has begun ---- */
+
+static void attempt_report(const struct shard *shard, struct effects *out) {
+    const struct hand_over_attempt *attempt = shard->hand_over;
+    struct buffer line = buffer_of(out->arena);
+    buffer_printf(
+        &line, "shard %u was handed over to node %u in %.1f ms, with %u open transactions",
+        shard->id, shard->following->node,
+        (double)(shard->store->now_us - attempt->paused_us) / 1000, attempt->carried_count);
+    if (attempt->omitted_count > 0)
+        buffer_printf(&line, ". %u more were too large, and are rolled back",
+                      attempt->omitted_count);
+    effects_log(out, attempt->omitted_count > 0 ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
+                buffer_slice(&line));
+}
+
+void hand_over_step_down(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    shard->participants->is_frozen = false;
+    if (hand_over_is_idle(shard) || attempt->machine.state >= HAND_OVER_FOLLOWING) return;
+    if (attempt->machine.state != HAND_OVER_PROPOSING) {
+        /* The next deadline refuses the held requests, when the replica no longer leads. */
+        attempt->deadline_us = shard->store->now_us;
+        machine_move(&attempt->machine, HAND_OVER_IDLE);
+        return;
+    }
+    machine_move(&attempt->machine, HAND_OVER_FOLLOWING);
+    attempt->deadline_us = shard->store->now_us + HAND_OVER_HOLD_US;
+    attempt->failure_count = 0;
+    attempt->obstacle = "";
+    attempt->blocker = (struct hand_over_blocker){0};
+    memset(attempt->recalled, 0, sizeof attempt->recalled);
+    hand_over_take_waiting(shard, out);
+}
+
+/* ---- events ---- */
+
+void hand_over_advance(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    bool is_before_term = attempt->machine.state <= HAND_OVER_PROPOSING;
+    if (hand_over_is_idle(shard)) return;
+    if (is_before_term && !hand_over_may_succeed(shard, &attempt->successor)) {
+        attempt_give_up(shard, "the successor is no longer in sync", out);
+        return;
+    }
+    if (attempt->machine.state == HAND_OVER_SETTLING && carry_is_settled(shard))
+        attempt_log(shard, out);
+    if (attempt->machine.state == HAND_OVER_LOGGING && shard->log.applied >= attempt->position) {
+        machine_move(&attempt->machine, HAND_OVER_PROPOSING);
+        attempt->deadline_us = shard->store->now_us + DECISION_US;
+        attempt_propose(shard, out);
+    }
+    if (awaits_controller(attempt) && (attempt->proposed_version != shard->version ||
+                                       attempt->proposed_epoch != shard->store->leader.epoch))
+        attempt_propose(shard, out);
+    /* A request that was returned earlier could reach the successor before its configuration. */
+    if (attempt->machine.state == HAND_OVER_FOLLOWING && shard->following->term > attempt->term) {
+        machine_move(&attempt->machine, HAND_OVER_RETURNING);
+        attempt_report(shard, out);
+    }
+    if (attempt->machine.state == HAND_OVER_RETURNING && hand_over_return(shard, out))
+        attempt_end(shard, out);
+}
+
+static void on_hand_over(struct shard *shard, const struct message *message, struct effects *out) {
+    const struct configuration_replica successor = {message->hand_over.node,
+                                                    message->hand_over.node_incarnation};
+    if (message->header.term == shard->term && node_is_controller(message->header.from_node))
+        hand_over_begin(shard, &successor,
+                        message->hand_over.is_forced ? HAND_OVER_URGENT : HAND_OVER_PATIENT, out);
+}
+
+void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out) {
+    switch (message->header.kind) {
+    case MESSAGE_HAND_OVER: on_hand_over(shard, message, out); return;
+    case MESSAGE_CHECK_SUCCESSOR: on_check_successor(shard, message, out); return;
+    case MESSAGE_SUCCESSOR_CHECKED: on_successor_checked(shard, message, out); return;
+    case MESSAGE_DECIDED: on_decided(shard, message, out); return;
+    case MESSAGE_RECALL:
+        if (!hand_over_holds(shard, message, out))
+            shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
+        hand_over_advance(shard, out);
+        return;
+    case MESSAGE_RESENT: hand_over_release_incoming(shard, message->header.from_node, out); return;
+    }
+    UNREACHABLE();
+}
+
+uint64_t hand_over_deadline(const struct shard *shard) {
+    const struct hand_over_attempt *attempt = shard->hand_over;
+    const struct list_link *oldest = list_first(&attempt->incoming);
+    if (oldest == NULL) return attempt->deadline_us;
+    return MIN(attempt->deadline_us,
+               CONTAINER_OF(oldest, struct request, link)->since_us + HAND_OVER_HOLD_US);
+}
+
+void hand_over_on_deadline(struct shard *shard, struct effects *out) {
+    struct hand_over_attempt *attempt = shard->hand_over;
+    hand_over_release_incoming(shard, 0, out);
+    if (shard->store->now_us < attempt->deadline_us) return;
+    switch ((enum hand_over_state)attempt->machine.state) {
+    case HAND_OVER_IDLE:
+        attempt->deadline_us = UINT64_MAX;
+        hand_over_release_outgoing(shard, out);
+        return;
+    case HAND_OVER_CHECKING: attempt_give_up(shard, "the successor does not answer", out); return;
+    case HAND_OVER_SETTLING: attempt_give_up(shard, "a commit is slow", out); return;
+    case HAND_OVER_LOGGING: attempt_give_up(shard, "a replica is slow", out); return;
+    case HAND_OVER_ASKING:
+    case HAND_OVER_PROPOSING: attempt_give_up(shard, "the controller does not answer", out); return;
+    case HAND_OVER_FOLLOWING:
+    case HAND_OVER_RETURNING: attempt_end(shard, out); return;
+    }
+}
+
+void hand_over_describe(const struct shard *shard, struct json_builder *json) {
+    json_add_text(json, "hand_over", machine_state_name(&shard->hand_over->machine));
+    json_add_text(json, "hand_over_waits_because", shard->hand_over->obstacle);
+    const struct hand_over_blocker *blocker = &shard->hand_over->blocker;
+    if (blocker->seen_us == 0 || shard->store->now_us > blocker->seen_us + BLOCKER_US) return;
+    struct json_builder object = json_build_object(json->arena);
+    json_add_number(&object, "snapshot_below", blocker->snapshot_below);
+    json_add_number(&object, "incarnation", blocker->largest.incarnation);
+    json_add_number(&object, "transaction", blocker->largest.txn_number);
+    json_add(json, "hand_over_waits_for", &object.value);
+}

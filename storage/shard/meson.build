@@ -1,0 +1,10 @@
+sources = files(
+    'hand_over.c',
+    'hand_over_hold.c',
+    'shard.c',
+    'shard_apply.c',
+    'shard_items.c',
+    'shard_log.c',
+    'shard_role.c',
+    'shard_service.c',
+)

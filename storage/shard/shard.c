@@ -1,0 +1,453 @@
+/* shard.c: the event dispatch of one shard replica.
+ *
+ *     message, deadline, end of turn, disk -> replica/, system/, txn/ -> shard_settle -> effects
+ *
+ *   (SHARD-1) Requests wait while a new primary completes its failover. INQUIRE, QUERY_OUTCOME and
+ *       COMPLETE are served as soon as the prepared transactions are restored. A new primary
+ *       depends on no other shard except the system shard (T9), which itself depends on none, so
+ *       two failovers never wait for each other.
+ */
+#include "storage/shard/shard.h"
+
+#include "base/deadline.h"
+#include "storage/feed/feed.h"
+#include "storage/move/move.h"
+#include "storage/move/retirement.h"
+#include "storage/replica/backup.h"
+#include "storage/replica/durable.h"
+#include "storage/report/compare.h"
+#include "storage/report/table_sizes.h"
+#include "storage/shard/hand_over.h"
+#include "storage/state/refusal.h"
+#include "storage/system/system_shard.h"
+#include "storage/txn/backup_read.h"
+#include "storage/txn/branch.h"
+#include "storage/txn/bucket_use.h"
+#include "storage/txn/carry.h"
+#include "storage/txn/chain.h"
+#include "storage/txn/dictionary.h"
+#include "storage/txn/inherited_range.h"
+#include "storage/txn/lock_report.h"
+#include "storage/txn/orphan_resolver.h"
+#include "storage/txn/run.h"
+#include "storage/txn/wait_list.h"
+#include "storage/txn/wait_report.h"
+
+static uint32_t shard_transaction_count_max(const struct shard *shard) {
+    uint32_t count = shard->store->options.transaction_count;
+    return count == 0 ? TXN_COUNT_MAX : count;
+}
+
+static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
+    struct store_common *store = shard->store;
+    arena_open(&shard->rows_arena, store->options.source, 0);
+    uint32_t table_count = store->options.table_count;
+    struct fragments_options options = {.memory = &store->memory,
+                                        .arena = &shard->rows_arena,
+                                        .writer_count = slot_count,
+                                        .fragment_count_max =
+                                            table_count == 0 ? FRAGMENTS_MAX : table_count};
+    shard->fragments = fragments_open(&options);
+    shard->writers = fragments_writers(shard->fragments);
+    shard->locks = lock_table_open(&shard->rows_arena, &store->memory, options.writer_count);
+    schema_open(&shard->schema, store->options.source, &store->memory, shard->fragments);
+    outcomes_open(&shard->outcomes, store->options.source);
+    CHECK(shard->writers->slot_count == options.writer_count);
+}
+
+static void shard_close_rows(struct shard *shard) {
+    outcomes_close(&shard->outcomes);
+    schema_close(&shard->schema);
+    lock_table_close(shard->locks);
+    fragments_close(shard->fragments);
+    arena_close(&shard->rows_arena);
+}
+
+struct shard *shard_open(struct store_common *store, uint16_t id) {
+    struct shard *shard = arena_new(&store->store_arena, struct shard);
+    CHECK(id != 0);
+    shard->store = store;
+    shard->id = id;
+    shard_log_open(shard);
+    shard_role_open(shard);
+    shard_open_rows(shard, MAX(shard_transaction_count_max(shard) >> TXN_SLOT_DOUBLINGS, 1u));
+    shard->chains = chains_open(shard);
+    shard->participants = participants_open(shard, shard_transaction_count_max(shard));
+    shard->replication = replication_open(shard);
+    shard->following = backup_open(shard);
+    shard->backup_reads = backup_reads_open(shard);
+    shard->leader_check = leader_check_open(shard);
+    shard->durable = durable_open(shard);
+    shard->orphan_resolver = orphan_resolver_open(shard);
+    shard->comparison = compare_open(shard);
+    shard->retirement = retirement_open(shard);
+    shard->hand_over = hand_over_open(shard);
+    shard->carried = carried_open(shard);
+    move_open(shard);
+    shard->inheritances = inherited_range_open(shard);
+    if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
+    shard_service_open(shard);
+    return shard;
+}
+
+void shard_close(struct shard *shard) {
+    CHECK(shard != NULL);
+    log_tail_reset(&shard->log.tail, 0);
+    shard_service_close(shard);
+    system_shard_close(shard->system);
+    compare_close(shard->comparison);
+    hand_over_close(shard);
+    move_close(shard);
+    feed_close(shard);
+    carried_forget(shard);
+    orphan_resolver_close(shard->orphan_resolver);
+    durable_close(shard->durable);
+    leader_check_close(shard->leader_check);
+    backup_reads_close(shard->backup_reads);
+    replication_close(shard);
+    inherited_range_forget(shard);
+    bucket_use_abandon(shard);
+    participants_close(shard->participants);
+    chains_close(shard->chains);
+    shard_close_rows(shard);
+}
+
+void shard_forget(struct shard *shard) {
+    CHECK(!shard_leads(shard));
+    CHECK(list_is_empty(&shard->log.waiters));
+    participant_forget(shard);
+    chains_forget(shard->chains);
+    carried_forget(shard);
+    inherited_range_forget(shard);
+    move_forget(shard);
+    memset(&shard->ownership, 0, sizeof shard->ownership);
+    shard->binlog.applied = (struct binlog_switch){.stage = SHARD_BINLOG_OFF};
+    /* Reopen with the same number of transaction slots, because the report of lock waits
+     * (wait_report.c) may still refer to any of them. */
+    uint32_t slot_count = shard->writers->slot_count;
+    shard_close_rows(shard);
+    shard_open_rows(shard, slot_count);
+    system_forget(shard);
+    shard_log_forget(shard);
+    times_forget_history(&shard->times);
+    shard->is_collect_due = false;
+}
+
+bool shard_empty(struct shard *shard) {
+    CHECK(!shard_leads(shard));
+    const struct fragment_horizon everything = {.complete_below = TIMESTAMP_MAX};
+    uint32_t budget = shard->store->step_rows;
+    /* This former primary is still cleaning up its open transactions (participant_leave). */
+    if (!participant_has_left(shard)) return false;
+    participant_forget(shard);
+    chains_forget(shard->chains);
+    return schema_empty(&shard->schema, budget) &&
+           fragment_collect(shard->fragments, &everything, budget) &&
+           fragments_step_end(shard->fragments, budget);
+}
+
+void shard_settle(struct shard *shard, struct effects *out) {
+    if (shard->log.is_apply_due) {
+        move_on_confirmed(shard);
+        (void)shard_log_apply(shard, out);
+        backup_on_applied(shard);
+        backup_read_on_applied(shard);
+    }
+    if (shard_leads(shard)) {
+        durable_send_covered(shard, out);
+        leader_check_send_confirmed(shard, out);
+        participant_on_round(shard, out);
+        if (shard->binlog.appended.stage == SHARD_BINLOG_ON) feed_switch(shard, out);
+        if (shard->feed != NULL) feed_serve(shard, out);
+    }
+    if (!hand_over_is_idle(shard)) hand_over_advance(shard, out);
+}
+
+/* ---- incoming messages ---- */
+
+/* Returns OK if this replica is the primary of the request's term, and otherwise WRONG_PRIMARY or
+ * OLD_TERM (X1, R2). */
+static enum status shard_admit(const struct shard *shard, const struct message *message) {
+    if (!shard_leads(shard)) return STATUS_WRONG_PRIMARY;
+    uint32_t term = message->header.term;
+    if (term > shard->term) return STATUS_WRONG_PRIMARY; /* the sender knows a later primary */
+    return term != 0 && shard_term_is_old(shard, term) ? STATUS_OLD_TERM : STATUS_OK;
+}
+
+/* Returns whether the failover has progressed far enough to serve this kind of request (SHARD-1).
+ */
+static bool shard_serves(const struct shard *shard, uint8_t kind) {
+    if (shard_is_primary(shard)) return true;
+    switch (kind) {
+    case MESSAGE_LOCK_WAITS: return true; /* Its answer names the requests that wait here. */
+    case MESSAGE_COMPLETE:
+    case MESSAGE_INQUIRE:
+    case MESSAGE_QUERY_OUTCOME: return shard->role.state >= SHARD_FENCING;
+    default: return false;
+    }
+}
+
+static void shard_on_inquire(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    struct message inquiry = *message;
+    if (hand_over_defers_markers(shard)) inquiry.inquire.place_abort_marker = 0;
+    orphan_resolver_on_inquire(shard, &inquiry, out);
+}
+
+void shard_on_request(struct shard *shard, const struct message *message, struct effects *out) {
+    CHECK(message->header.shard == shard->id);
+    if (hand_over_concerns(shard, message) && hand_over_holds(shard, message, out)) return;
+    enum status status = shard_admit(shard, message);
+    if (status != STATUS_OK) {
+        shard_refuse(shard, message, status, out);
+        return;
+    }
+    if (!shard_serves(shard, message->header.kind)) {
+        shard_wait_for_role(shard, message, out);
+        return;
+    }
+    switch (message->header.kind) {
+    case MESSAGE_READ:
+    case MESSAGE_WRITE:
+    case MESSAGE_CHANGE:
+    case MESSAGE_ROLL_BACK:
+    case MESSAGE_UNLOCK:
+    case MESSAGE_COMMIT:
+    case MESSAGE_PREPARE:
+    case MESSAGE_COMPLETE:
+    case MESSAGE_BRANCH:
+    case MESSAGE_ABORT: participant_on_request(shard, message, out); return;
+    case MESSAGE_BRANCH_TABLES: branch_on_tables(shard, message, out); return;
+    case MESSAGE_BRANCHES: branch_on_list(shard, message, out); return;
+    case MESSAGE_DECIDE: branch_on_decide(shard, message, out); return;
+    case MESSAGE_QUERY_OUTCOME: orphan_resolver_on_query_outcome(shard, message, out); return;
+    case MESSAGE_INQUIRE: shard_on_inquire(shard, message, out); return;
+    case MESSAGE_SNAPSHOT:
+    case MESSAGE_SEQUENCE:
+    case MESSAGE_LIVE:
+    case MESSAGE_EDGES:
+    case MESSAGE_NAMED_LOCK:
+    case MESSAGE_FETCH:
+    case MESSAGE_FENCE: system_on_message(shard, message, out); return;
+    case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
+    case MESSAGE_READ_INDEX: backup_read_on_read_index(shard, message, out); return;
+    case MESSAGE_LOG_COVER: feed_on_cover(shard, message, out); return;
+    case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
+    case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
+    case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
+    case MESSAGE_SIZES: table_sizes_on_request(shard, message, out); return;
+    case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
+    case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
+    case MESSAGE_DICTIONARY_READ: shard_dictionary_on_read(shard, message, out); return;
+    case MESSAGE_SCHEMA: shard_on_schema(shard, message, out); return;
+    }
+    UNREACHABLE();
+}
+
+/* Handles APPEND or JOINED. The sender may be a new primary that our configuration does not name
+ * yet. */
+static void shard_on_primary(struct shard *shard, const struct message *message,
+                             struct effects *out) {
+    if (backup_message_has_newer_term(shard, message))
+        shard_raise_term(shard, message->header.term, out);
+    if (message->header.kind == MESSAGE_JOINED) {
+        backup_on_joined(shard, message, out);
+        return;
+    }
+    backup_on_append(shard, message, out);
+    shard_settle(shard, out);
+}
+
+static void shard_on_read(struct shard *shard, const struct message *message, struct effects *out) {
+    /* A SQL daemon that was declared dead may have missed a schema change, and could read a table
+     * that ALTER or TRUNCATE has replaced (V5). */
+    if (shard_daemon_is_ended(shard, message->header.from_incarnation))
+        shard_refuse(shard, message, STATUS_ABORTED, out);
+    else if (message->read.flags & READ_AT_BACKUP)
+        backup_read_on_request(shard, message, out);
+    else
+        shard_on_request(shard, message, out);
+}
+
+/* Returns whether only a primary serves this kind of message, through shard_on_request. */
+static bool kind_needs_primary(uint8_t kind) {
+    switch (kind) {
+    case MESSAGE_QUERY_UNDECIDED:
+    case MESSAGE_LOCK_WAITS:
+    case MESSAGE_LOCK_REPORT:
+    case MESSAGE_READ_INDEX:
+    case MESSAGE_LOG_COVER:
+    case MESSAGE_WRITE:
+    case MESSAGE_CHANGE:
+    case MESSAGE_ROLL_BACK:
+    case MESSAGE_UNLOCK:
+    case MESSAGE_COMMIT:
+    case MESSAGE_PREPARE:
+    case MESSAGE_COMPLETE:
+    case MESSAGE_ABORT:
+    case MESSAGE_BRANCH:
+    case MESSAGE_BRANCH_TABLES:
+    case MESSAGE_BRANCHES:
+    case MESSAGE_DECIDE:
+    case MESSAGE_QUERY_OUTCOME:
+    case MESSAGE_INQUIRE:
+    case MESSAGE_SNAPSHOT:
+    case MESSAGE_SEQUENCE:
+    case MESSAGE_LIVE:
+    case MESSAGE_EDGES:
+    case MESSAGE_NAMED_LOCK:
+    case MESSAGE_FETCH:
+    case MESSAGE_FENCE:
+    case MESSAGE_LOW_WATERMARK:
+    case MESSAGE_SIZES:
+    case MESSAGE_STATISTICS:
+    case MESSAGE_DICTIONARY_WRITE:
+    case MESSAGE_DICTIONARY_READ:
+    case MESSAGE_SCHEMA: return true;
+    default: return false;
+    }
+}
+
+void shard_on_message(struct shard *shard, const struct message *message, struct effects *out) {
+    CHECK(message->header.shard == shard->id);
+    switch (message->header.kind) {
+    case MESSAGE_APPEND:
+    case MESSAGE_JOINED: shard_on_primary(shard, message, out); return;
+    case MESSAGE_CONFIRM:
+        replica_on_confirm(shard, message, out);
+        shard_settle(shard, out);
+        return;
+    case MESSAGE_JOIN: replica_on_join(shard, message, out); return;
+    case MESSAGE_RESIGN: replica_on_resign(shard, message, out); return;
+    case MESSAGE_HAND_OVER:
+    case MESSAGE_CHECK_SUCCESSOR:
+    case MESSAGE_SUCCESSOR_CHECKED:
+    case MESSAGE_DECIDED:
+    case MESSAGE_RECALL:
+    case MESSAGE_RESENT: hand_over_on_message(shard, message, out); return;
+    case MESSAGE_COPY:
+        if (backup_wants_part(shard, message, out))
+            backup_on_part(shard, message, shard_take_part(shard, &message->copy, out), out);
+        return;
+    case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
+    case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
+    case MESSAGE_COMPARED: compare_on_compared(shard, message, out); return;
+    case MESSAGE_INQUIRED:
+        if (shard_leads(shard)) orphan_resolver_on_inquired(shard, message, out);
+        return;
+    case MESSAGE_QUERY_RANGE_OWNERS: inherited_range_on_query(shard, message, out); return;
+    case MESSAGE_RANGE_OWNERS_ENDED: inherited_range_on_ended(shard, message, out); return;
+    case MESSAGE_MOVE_BUCKETS:
+    case MESSAGE_QUERY_OWNERSHIP:
+    case MESSAGE_ASSIGN_BUCKETS:
+    case MESSAGE_IMPORT:
+    case MESSAGE_IMPORTED:
+    case MESSAGE_CESSION:
+    case MESSAGE_QUERY_CESSION:
+    case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
+    case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
+    case MESSAGE_HORIZON:
+        if (shard_take_horizon(shard, &message->horizon)) shard_want_collect(shard);
+        return;
+    case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
+    case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
+    case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
+    case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
+    case MESSAGE_READ_INDEX_REPLY: backup_read_on_read_index_reply(shard, message); return;
+    case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_LOG_FETCH: feed_on_fetch(shard, message, out); return;
+    case MESSAGE_READ: shard_on_read(shard, message, out); return;
+    case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
+    default: /* A shard ignores every other kind of message. */
+        if (kind_needs_primary(message->header.kind)) shard_on_request(shard, message, out);
+        return;
+    }
+}
+
+/* ---- end of turn, disk events and deadlines ---- */
+
+void shard_turn_end(struct shard *shard, struct effects *out) {
+    shard_log_feed(shard);
+    if (!shard_log_apply(shard, out)) store_want_turn_end(shard->store);
+    backup_on_applied(shard);
+    if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_on_kept(shard, out);
+    participant_leave(shard);
+    participant_renew_budget(shard);
+    backup_read_work(shard, out);
+    if (shard_leads(shard)) {
+        participant_run(shard, out);
+        participant_turn_end(shard, out);
+        system_turn_end(shard, out);
+        shard_role_turn_end(shard, out);
+        if (participant_take_daemon_over(shard))
+            shard_end_incarnations(shard, shard->store->configuration, out);
+    }
+    shard_work(shard, out);
+    move_work(shard, out);
+    if (backup_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
+    if (!shard_leads(shard)) return;
+    shard_read_copies(shard, out);
+    replica_turn_end(shard, out);
+    shard_settle(shard, out);
+}
+
+void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct effects *out) {
+    shard_log_keep(shard, kept, synced);
+    if (shard_leads(shard)) {
+        replica_advance(shard);
+        shard_settle(shard, out);
+    } else if (shard->role.state != SHARD_IDLE) {
+        backup_on_kept(shard, out);
+    }
+}
+
+void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects *out) {
+    CHECK(peer->peer_state >= PEER_OPEN && peer->peer_state <= PEER_DEAD);
+    replica_on_peer(shard, peer, out);
+    hand_over_on_peer(shard, peer);
+    if (peer->peer_state == PEER_OPEN) system_on_peer_open(shard);
+    if (peer->peer_state == PEER_OPEN || peer->incarnation == 0) return;
+    participant_on_daemon_gone(shard, peer->incarnation, out);
+    system_on_daemon_gone(shard, peer->incarnation);
+}
+
+bool shard_is_at_rest(const struct shard *shard) {
+    const struct shard_log *log = &shard->log;
+    if (log->synced != log->appended || log->applied != log->appended) return false;
+    if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
+    if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
+    if (!hand_over_is_idle(shard) || !move_is_at_rest(shard)) return false;
+    if (shard->feed != NULL && !feed_is_at_rest(shard)) return false;
+    if (shard_is_primary(shard)) return replica_is_at_rest(shard);
+    return shard->role.state == SHARD_BACKUP && backup_is_complete(shard) &&
+           backup_read_is_at_rest(shard);
+}
+
+uint64_t shard_deadline(const struct shard *shard) {
+    uint64_t earliest = deadline_min(backup_deadline(shard), replica_deadline(shard));
+    earliest = deadline_min(earliest, backup_read_deadline(shard));
+    earliest = deadline_min(earliest, shard_work_deadline(shard));
+    earliest = deadline_min(earliest, hand_over_deadline(shard));
+    earliest = deadline_min(earliest, move_deadline(shard));
+    if (shard->feed != NULL) earliest = deadline_min(earliest, feed_deadline(shard));
+    if (!shard_leads(shard)) return earliest;
+    earliest =
+        deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
+    return deadline_min(earliest,
+                        deadline_min(shard_role_deadline(shard), wait_report_deadline(shard)));
+}
+
+void shard_on_deadline(struct shard *shard, struct effects *out) {
+    shard_work_on_deadline(shard);
+    move_on_deadline(shard);
+    hand_over_on_deadline(shard, out);
+    backup_on_deadline(shard, out);
+    backup_read_work(shard, out);
+    if (shard->feed != NULL) feed_serve(shard, out);
+    if (!shard_leads(shard)) return;
+    replica_on_deadline(shard, out);
+    participant_on_deadline(shard, out);
+    system_on_deadline(shard, out);
+    shard_role_on_deadline(shard, out);
+    wait_report_on_deadline(shard, out);
+}

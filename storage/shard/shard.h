@@ -1,0 +1,141 @@
+/* storage/shard/shard.h: the state machine of one replica of a shard.
+ *
+ * It receives events, passes them to replica/, system/ and txn/, and collects their effects. Those
+ * modules share the structures in state/, and call only the modules below them. When one of them
+ * needs an action from above, it sets a flag, and shard_settle performs the action in the same
+ * step.
+ */
+#ifndef STORAGE_SHARD_SHARD_H
+#define STORAGE_SHARD_SHARD_H
+
+#include "storage/log/checkpoint.h"
+#include "storage/state/message.h"
+#include "storage/state/state.h"
+
+/* ---- shard.c: opening, closing and event dispatch ---- */
+
+/* Creates a shard with an empty log, which recovery then fills. */
+struct shard *shard_open(struct store_common *store, uint16_t id);
+void shard_close(struct shard *shard);
+/* Discards the shard's rows, schema, transaction outcomes and log, before a full copy from the
+ * primary or a different checkpoint is loaded. */
+void shard_forget(struct shard *shard);
+/* Frees a bounded number of the shard's rows, so that emptying a large shard does not stall the
+ * other shards. Returns true when so little is left that shard_forget is cheap. */
+bool shard_empty(struct shard *shard);
+/* Dispatches any message that is addressed to this shard. */
+void shard_on_message(struct shard *shard, const struct message *message, struct effects *out);
+/* Handles a request that only the primary may serve. The request is refused if this replica is not
+ * the primary of the request's term, and waits while a failover is in progress. */
+void shard_on_request(struct shard *shard, const struct message *message, struct effects *out);
+/* Handles the news that a connection has opened or closed, or that a process has died. */
+void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects *out);
+/* Reports that the local disk has stored the log up to `kept`, as far as the durability mode
+ * requires, and has synced it up to `synced`. */
+void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct effects *out);
+/* Runs at the end of each turn of the event loop. It does background work and sends the batched log
+ * records and leader checks (D2, T10). */
+void shard_turn_end(struct shard *shard, struct effects *out);
+/* Returns whether only a message or the shard's deadline can give it work (SCHEDULE-2). */
+bool shard_is_at_rest(const struct shard *shard);
+uint64_t shard_deadline(const struct shard *shard);
+void shard_on_deadline(struct shard *shard, struct effects *out);
+/* Applies newly confirmed log records, and releases the replies and commits whose leader check has
+ * succeeded. Call it after anything that may have confirmed either. */
+void shard_settle(struct shard *shard, struct effects *out);
+
+/* ---- shard_role.c: primary, backup or learner ---- */
+
+void shard_role_open(struct shard *shard);
+/* Adopts the role that a new configuration gives this replica (R2). */
+void shard_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,
+                            struct effects *out);
+/* Adopts a later term that a peer has reported before the controller did. A primary steps down
+ * (R2). */
+void shard_raise_term(struct shard *shard, uint32_t term, struct effects *out);
+/* Queues a request until this new primary has finished its failover (STORAGE-STATE-1). */
+void shard_wait_for_role(struct shard *shard, const struct message *message, struct effects *out);
+/* Continues the failover once the TERM record, which a new primary appends first, is stored by all
+ * in-sync replicas. */
+void shard_on_term_confirmed(struct shard *shard, struct effects *out);
+/* Handles the system shard's reply, which carries the snapshot counter and the fence (the cluster's
+ * count of failovers). The reply answers either the FENCE request of a new primary (T9), or a FETCH
+ * request for a lower bound of commit timestamps (T4). */
+void shard_on_fenced(struct shard *shard, const struct message *message, struct effects *out);
+/* Finishes the failover of the system shard if it has reserved its first range of the snapshot
+ * counter (T1). */
+void shard_on_time(struct shard *shard, struct effects *out);
+/* Restores some more prepared transactions if the role is SHARD_RESTORING. */
+void shard_role_turn_end(struct shard *shard, struct effects *out);
+uint64_t shard_role_deadline(const struct shard *shard);
+void shard_role_on_deadline(struct shard *shard, struct effects *out);
+
+/* ---- shard_service.c: schema changes, statistics and garbage collection ---- */
+
+void shard_service_open(struct shard *shard);
+void shard_service_close(struct shard *shard);
+void shard_service_step_down(struct shard *shard, struct effects *out);
+/* Returns the GC horizon with its list of live snapshots. The list omits snapshots below the
+ * history start, because this replica may already lack the row versions that they need. */
+struct fragment_horizon shard_horizon(const struct shard *shard);
+/* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
+ * collecting old row versions. It runs once in each iteration of the event loop. */
+void shard_work(struct shard *shard, struct effects *out);
+/* The timer that ends a pause of the background work. Outside a pause, it is at UINT64_MAX. */
+uint64_t shard_work_deadline(const struct shard *shard);
+void shard_work_on_deadline(struct shard *shard);
+/* Frees some rows of dropped tables and some old row versions. A replica that is not serving as
+ * primary ignores live snapshots here. It frees any old version and raises its history start, below
+ * which it refuses reads (V1). Returns false if nothing more can be freed. */
+bool shard_make_room(struct shard *shard);
+/* Frees some memory in this shard or else in another one, because all shards of a store share its
+ * memory. Returns false if no shard can free any. */
+bool store_make_room(struct shard *shard);
+void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out);
+void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
+void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out);
+/* Returns false if the horizon is invalid or outdated. */
+bool shard_take_horizon(struct shard *shard, const struct horizon *horizon);
+void shard_want_collect(struct shard *shard);
+void shard_on_low_watermark(struct shard *shard, const struct message *message,
+                            struct effects *out);
+/* Appends an ENDED record for each SQL daemon process (incarnation) that the controller has
+ * declared dead and that has no open transaction in this shard. The replicas can then forget the
+ * outcomes of that daemon's transactions (X5). */
+void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
+                            struct effects *out);
+
+/* ---- shard_log.c, shard_apply.c: applying the log to the rows ---- */
+
+/* Applies a bounded number of confirmed records. Returns false if more are left. */
+bool shard_log_apply(struct shard *shard, struct effects *out);
+/* Replays one record of the local redo log during recovery. */
+MUST_USE enum status shard_log_recover(struct shard *shard, const struct record *record,
+                                       struct slice bytes);
+/* Applies a log record to the rows, transaction outcomes, schema and counters. It is used for every
+ * record except those whose transaction finishes its own work on the primary. Returns FULL if
+ * memory is lacking. Returns END if the record is not fully applied yet, and the caller must then
+ * pass it again. */
+MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
+                                        struct slice bytes);
+
+/* ---- shard_items.c: the shard's state as a stream of checkpoint items ---- */
+
+struct shard_items; /* the state of one scan over a shard */
+/* Starts a scan of the whole shard. The scan allocates all of its memory in `arena`. */
+struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard);
+/* Appends the next items until `items` holds about `bytes`. Returns END after the last item. */
+MUST_USE enum status shard_items_next(struct shard_items *scan, struct buffer *items, size_t bytes);
+MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *item);
+/* For each learner that is being sent a full copy of the shard and can accept more, serializes the
+ * next part of that copy. The parts are sent at the end of the event loop's turn. */
+void shard_read_copies(struct shard *shard, struct effects *out);
+/* Discards some of this replica's data in each turn of the event loop. When the replica is empty,
+ * it can request a full copy of the shard from the primary (BACKUP-6). */
+void shard_discard_data(struct shard *shard, struct effects *out);
+/* Applies one part of a full copy of the shard that the primary is sending. The first part discards
+ * the replica's previous state. */
+MUST_USE enum status shard_take_part(struct shard *shard, const struct copy *copy,
+                                     struct effects *out);
+
+#endif

@@ -1,0 +1,195 @@
+/* shard_log.c: the loop that applies confirmed log records in order (STATE-LOG-1), and log replay
+ * during recovery.
+ *
+ * On a primary, the transaction that appended a COMMIT, PREPARE or COMPLETE record waits for its
+ * position, and finishes its own work when the position is confirmed. Every other record is applied
+ * from its bytes, as on a backup.
+ */
+#include "storage/replica/backup.h"
+#include "storage/replica/replica.h"
+#include "storage/report/compare.h"
+#include "storage/shard/shard.h"
+#include "storage/system/system_shard.h"
+#include "storage/txn/orphan_resolver.h"
+#include "storage/txn/participant.h"
+
+/* How much already applied log stays in memory, so that a replica that was briefly absent can catch
+ * up from it. */
+#define TAIL_BYTES_KEPT   ((size_t)8 << 20)
+#define APPLY_RECORDS_MAX 256 /* records applied in one step */
+/* bytes applied in one step, unless a single record is longer */
+#define APPLY_BYTES_MAX ((size_t)256 << 10)
+
+/* ---- confirmed positions ---- */
+
+static bool waiter_is_of_transaction(const struct log_waiter *waiter) {
+    return waiter->kind == WAITER_COMMIT || waiter->kind == WAITER_PREPARE ||
+           waiter->kind == WAITER_COMPLETE;
+}
+
+static void log_waiter_notify(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
+    CHECK(!list_holds(&waiter->link));
+    switch (waiter->kind) {
+    case WAITER_COMMIT:
+    case WAITER_PREPARE:
+    case WAITER_COMPLETE: participant_on_confirmed(shard, waiter, out); return;
+    case WAITER_ABORT_MARKER: orphan_resolver_on_confirmed(shard, waiter, out); return;
+    case WAITER_SCHEMA: shard_on_schema_confirmed(shard, waiter, out); return;
+    case WAITER_TERM: shard_on_term_confirmed(shard, out); return;
+    case WAITER_COUNTER:
+    case WAITER_SEQUENCE:
+        system_on_confirmed(shard, waiter, out);
+        shard_on_time(shard, out);
+        return;
+    }
+    UNREACHABLE();
+}
+
+/* Decodes and applies a confirmed record. Returns END if the caller must try again, because the
+ * record is only partly applied or memory is being freed. Applying a change twice is harmless (D4).
+ */
+static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes) {
+    struct record record;
+    if (record_decode(bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
+    enum status status = shard_apply_record(shard, &record, bytes);
+    bool lacks_room = status == STATUS_FULL || status == STATUS_BUSY;
+    return lacks_room && store_make_room(shard) ? STATUS_END : status;
+}
+
+/* Applies the record at the next position and notifies its waiter. Returns false if the record
+ * needs more steps or cannot be applied. */
+static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
+    CHECK(shard->log.applied < shard->log.confirmed);
+    struct shard_log *log = &shard->log;
+    uint64_t position = log->applied + 1;
+    struct log_waiter *waiter = shard_log_waiter_at(shard, position);
+    if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
+        enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
+        /* The record is only partly applied. Applying continues in a later step. */
+        if (status == STATUS_END) {
+            redo_reached(shard->store->redo, shard->id, position);
+            return false;
+        }
+        if (status != STATUS_OK) {
+            shard->store->stop_reason =
+                status == STATUS_FULL
+                    ? "the rows need more memory than this node has. Start it with a larger "
+                      "--memory."
+                    : "a replicated log record is damaged and cannot be applied. If a restart does "
+                      "not help, rebuild this node from another replica.";
+            return false;
+        }
+    }
+    log->applied = position;
+    if (waiter != NULL) {
+        list_remove(&waiter->link);
+        log_waiter_notify(shard, waiter, out);
+    }
+    if (position == shard->compare_position) compare_on_applied(shard, out);
+    return true;
+}
+
+static size_t tail_bytes(const struct shard *shard) {
+    uint32_t bytes = shard->store->options.tail_bytes;
+    return bytes == 0 ? TAIL_BYTES_KEPT : bytes;
+}
+
+bool shard_log_apply(struct shard *shard, struct effects *out) {
+    struct shard_log *log = &shard->log;
+    CHECK(log->applied <= log->confirmed && log->confirmed <= log->appended);
+    log->is_apply_due = false;
+    /* A replica that is receiving a full copy of the shard applies no log records until all rows
+     * have arrived. */
+    if (!backup_follows_log(shard)) return true;
+    /* A former primary must first finish marking the rows of its earlier commits as committed,
+     * before it applies later records (PARTICIPANT-REPLICA-2). */
+    if (shard->participants->leaving_committed > 0) return false;
+    /* Apply only records that were already handed to the redo log (`fed`), because a checkpoint
+     * must not contain a change that the redo log lacks. */
+    uint64_t until = MIN(log->confirmed, log->fed);
+    size_t bytes = 0;
+    const struct memory *memory = &shard->store->memory;
+    uint64_t touched_max = memory->touch_count + shard->store->step_rows;
+    for (uint32_t i = 0; i < APPLY_RECORDS_MAX && log->applied < until; i++) {
+        bytes += log_tail_record(&log->tail, log->applied + 1).size;
+        if (i > 0 && (bytes > APPLY_BYTES_MAX || memory->touch_count > touched_max)) break;
+        if (!shard_log_apply_next(shard, out)) break;
+    }
+    redo_applied(shard->store->redo, shard->id, log->applied);
+    bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0 ||
+                     shard_has_binlog(shard);
+    /* Drop records from memory only if they are on disk, from where a lagging replica can still be
+     * served (REPLICA-GAP-1). */
+    log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
+    /* A long transaction that waits for the replicas to catch up may now be able to log its next
+     * PART record (PARTICIPANT-COMMIT-5). */
+    if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
+        store_want_turn_end(shard->store);
+    if (log->applied == until || shard->store->stop_reason != NULL) return true;
+    store_want_turn_end(shard->store);
+    return false;
+}
+
+/* ---- recovery ---- */
+
+/* Collects garbage during replay. Replay creates old versions and dropped tables as the original
+ * writers did, and a node must be able to restart in the memory in which it ran. Old versions stay
+ * while half of the memory is free, because a live snapshot may still need them. */
+static void shard_log_recover_collect(struct shard *shard) {
+    schema_evict(&shard->schema);
+    while (schema_work(&shard->schema, STEP_ROWS_MAX)) {}
+    const struct memory *memory = &shard->store->memory;
+    while (memory_is_filled(memory, 50) && shard_make_room(shard)) {}
+}
+
+static enum status shard_log_recover_confirmed(struct shard *shard, uint64_t position) {
+    struct shard_log *log = &shard->log;
+    log->confirmed = MAX(log->confirmed, MIN(position, log->appended));
+    while (log->applied < log->confirmed) {
+        enum status status =
+            shard_log_apply_bytes(shard, log_tail_record(&log->tail, log->applied + 1));
+        if (status == STATUS_END) continue; /* the record is only partly applied */
+        if (status != STATUS_OK) return status;
+        log->applied++;
+        shard_log_recover_collect(shard);
+    }
+    log_tail_trim(&log->tail, log->applied, tail_bytes(shard));
+    return STATUS_OK;
+}
+
+static void shard_log_recover_reset(struct shard *shard, uint64_t position) {
+    shard_forget(shard);
+    shard_log_begin_at(shard, position);
+    /* The replica stopped while it received a full copy of the shard, before a checkpoint had saved
+     * that copy. It must request a new one. */
+    backup_give_up(shard);
+}
+
+enum status shard_log_recover(struct shard *shard, const struct record *record,
+                              struct slice bytes) {
+    CHECK(!shard_leads(shard) && list_is_empty(&shard->log.waiters));
+    struct shard_log *log = &shard->log;
+    switch ((enum record_kind)record->kind) {
+    case RECORD_CONFIRMED: return shard_log_recover_confirmed(shard, record->position);
+    case RECORD_CUT:
+        if (record->position >= log->appended) return STATUS_OK;
+        if (record->position < log->applied) return STATUS_CORRUPT;
+        log->confirmed = MIN(log->confirmed, record->position);
+        /* Lowering `fed` keeps shard_log_cut from writing this truncation to the redo log a second
+         * time. */
+        log->fed = record->position;
+        shard_log_cut(shard, record->position);
+        log->fed = log->appended;
+        return STATUS_OK;
+    case RECORD_RESET: shard_log_recover_reset(shard, record->position); return STATUS_OK;
+    case RECORD_OPENED: return STATUS_OK;
+    default: break;
+    }
+    /* the checkpoint already contains this record */
+    if (record->position <= log->appended) return STATUS_OK;
+    if (record->position != log->appended + 1) return STATUS_CORRUPT;
+    log_tail_append(&log->tail, bytes);
+    log->appended = log->fed = log->kept = log->synced = record->position;
+    shard_log_begin_term(shard, record->term, record->position);
+    return STATUS_OK;
+}

@@ -1,0 +1,15 @@
+# The file <module>/test_<name>.c tests that part of tool/<module>/.
+foreach name : [
+    'backup/archive',
+    'backup/backup_format',
+    'console/history',
+    'console/logins',
+    'host/etcd_admission',
+    'host/etcd_turnover',
+    'status/redact',
+]
+    test(name,
+        executable('test_' + name.underscorify(), fs.parent(name) / 'test_' + fs.name(name) + '.c',
+            dependencies: [tool_dep, criterion_dep]),
+        suite: ['unit', 'tool'], timeout: 120)
+endforeach

@@ -1,0 +1,73 @@
+/* private.h: what the files of the backup store share. Two kinds of store keep the bytes that
+ * sealed_object.c produces: directory_store.c and s3_store.c. */
+#ifndef TOOL_BACKUP_ARCHIVE_PRIVATE_H
+#define TOOL_BACKUP_ARCHIVE_PRIVATE_H
+
+#include "base/codec/digest.h"
+#include "io/io.h"
+#include "tool/backup/archive/archive.h"
+
+enum { ARCHIVE_ERROR_BYTES_MAX = 1024, ARCHIVE_ENTRIES_MAX = 1000000 };
+
+/* An object that is being written or read. Each kind of store embeds these in its own structs. */
+struct upload {
+    struct archive *archive;
+};
+struct download {
+    struct archive *archive;
+};
+
+struct listing_builder {
+    struct arena *arena;
+    struct archive_listing listing;
+    uint32_t capacity;
+};
+
+/* The operations of one kind of store. Their names are valid, and they report with archive_fail. */
+struct store_methods {
+    enum status (*upload_open)(struct archive *archive, const char *name, struct upload **out);
+    enum status (*upload_write)(struct upload *upload, struct slice bytes);
+    enum status (*upload_commit)(struct upload *upload);
+    /* Frees the upload, and removes its bytes unless it has committed. */
+    void (*upload_close)(struct upload *upload);
+    enum status (*download_open)(struct archive *archive, const char *name, struct download **out);
+    /* Reads `size` bytes, or fewer at the end of the object. */
+    enum status (*download_read)(struct download *download, uint8_t *out, size_t size,
+                                 size_t *size_out);
+    void (*download_close)(struct download *download);
+    enum status (*list)(struct archive *archive, const char *folder, struct listing_builder *out);
+    enum status (*remove)(struct archive *archive, const char *name);
+    /* Removes what interrupted uploads have left in a folder that has no objects any more. */
+    enum status (*remove_leftovers)(struct archive *archive, const char *folder);
+};
+
+struct archive {
+    struct heap heap;
+    struct arena archive_arena;
+    const struct store_methods *methods;
+    const char *location; /* The directory, or s3://BUCKET/PREFIX, without a final '/'. */
+    struct s3_client *s3;
+    struct compressor *compressor;
+    uint32_t retry_s;
+    const volatile sig_atomic_t *is_cancelled;
+    bool has_key;
+    uint8_t key[DIGEST_SHA256_BYTES];
+    char error[ARCHIVE_ERROR_BYTES_MAX];
+};
+
+/* Sets the text of archive_error, and returns `status`. */
+enum status archive_fail(struct archive *archive, enum status status, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+/* Returns INVALID for a bad name, and CANCELLED if the caller has given up. */
+MUST_USE enum status archive_admit(struct archive *archive, const char *name);
+MUST_USE enum status archive_check_cancelled(struct archive *archive);
+/* Returns zeroed memory from malloc. Pages that are never used cost nothing. */
+void *archive_allocate(size_t size);
+/* Adds an entry, unless its name is one that this store could not have written. */
+MUST_USE enum status archive_list_add(struct archive *archive, struct listing_builder *builder,
+                                      struct slice name, struct archive_entry entry);
+
+extern const struct store_methods directory_store_methods;
+extern const struct store_methods s3_store_methods;
+
+#endif

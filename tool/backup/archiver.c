@@ -1,0 +1,482 @@
+/* archiver.c: `tessera archiver`, the supervised process that carries a backup schedule out.
+ *
+ * The archiver is an ordinary client of this host's SQL daemons, so nothing in the cluster ever
+ * waits for it or for the backup store. Each of its rounds does this:
+ *
+ *     take the lock -> upload the binlog -> list the backups -> expire -> begin a backup -> report
+ *
+ *   (ARCHIVER-1) The archivers of one location share a named lock of the cluster. Its holder is
+ *       active, and the others stand by and only report. The lock ends with its holder's session.
+ *       It saves work, but safety does not depend on it (SEGMENTS-1).
+ *   (ARCHIVER-2) All progress is in the store, and every step is atomic there. So any signal may
+ *       end the process at any moment, and another host can continue.
+ *   (ARCHIVER-3) If the cluster has purged transactions that were not uploaded, or has a new
+ *       stream, the upload begins again at the binlog's end, and a backup follows at once.
+ *   (ARCHIVER-4) A backup runs in a child process, so the upload goes on meanwhile.
+ *   (ARCHIVER-5) The archiver does not create a store's directory that has vanished. It would
+ *       otherwise fill the local disk below a mount point, and report no problem.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "server/process/daemon.h"
+#include "server/process/program.h"
+#include "tool/backup/backup.h"
+#include "tool/backup/schedule.h"
+#include "tool/link/sql_link.h"
+#include "tool/tool.h"
+
+#define SECOND_US ((uint64_t)1000000)
+/* A round uploads about this much at most, so that it keeps its lock and its report fresh. */
+#define ROUND_BYTES (256 * MIB)
+enum { STORE_RETRY_S = 5, SQL_TIMEOUT_S = 30, LOCK_IDLE_S = 120, LIST_EVERY_S = 60 };
+enum { RETRY_S_FIRST = 1, RETRY_S_MAX = 900, CHILD_END_MS = 5000, PROBLEM_BYTES_MAX = 1200 };
+
+struct archiver {
+    const struct deployment *deployment;
+    struct heap heap;
+    struct arena archiver_arena, round_arena;
+    struct schedule schedule;
+    struct archive *archive;
+    struct sql_servers servers;
+    uint32_t server_index;
+    struct sql_link link; /* Its session holds the lock. */
+    enum { ARCHIVER_CUT_OFF, ARCHIVER_STANDBY, ARCHIVER_ACTIVE } role;
+    char server_uuid[GTID_UUID_TEXT_BYTES + 1];
+    char stream[GTID_UUID_TEXT_BYTES + 1]; /* Empty while the binlog is off. */
+    /* The stream had `count` transactions at some time after seen_us, by the cluster's clock. */
+    uint64_t count, seen_us;
+    struct stream_head head; /* Its `first` is 0 if the store has none of the stream. */
+    /* The backups are in one of these arenas, and the next list goes into the other. */
+    struct arena backups_arenas[2];
+    uint32_t backups_place;
+    struct known_backups backups;
+    uint64_t list_at_us; /* When to list them again, by the monotonic clock. */
+    int backup_pid;
+    /* The pause after a backup doubles until one has succeeded and joins the uploaded binlog. */
+    uint64_t retry_at_us, retry_s;
+    bool has_backup_failed;
+    char problem[PROBLEM_BYTES_MAX], logged_problem[PROBLEM_BYTES_MAX];
+};
+
+static bool PRINTF_LIKE(2, 3) archiver_fail(struct archiver *archiver, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(archiver->problem, sizeof archiver->problem, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool store_ok(struct archiver *archiver, enum status status) {
+    return status == STATUS_OK || archiver_fail(archiver, "%s", archive_error(archiver->archive));
+}
+
+/* ---- the cluster ---- */
+
+static bool has_sql_daemon(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (nodes[i].role == ROLE_SQL && deployment_node_serves(deployment, &nodes[i])) return true;
+    return false;
+}
+
+static bool cluster_connect(struct archiver *archiver) {
+    const struct sql_options options = {
+        .directory = arena_printf(&archiver->round_arena, "%s", archiver->deployment->directory),
+        .user = archiver->schedule.user,
+        .password_file = archiver->schedule.password_file};
+    if (!has_sql_daemon(archiver->deployment) || !sql_servers_find(&options, &archiver->servers))
+        return archiver_fail(archiver, "no SQL daemon of this host serves the archiver.");
+    enum status status = STATUS_UNAVAILABLE;
+    for (uint32_t i = 0; i < archiver->servers.count && status != STATUS_OK; i++)
+        status = sql_link_open(&archiver->link, &archiver->servers, archiver->server_index = i,
+                               SQL_TIMEOUT_S);
+    /* An archiver that hangs thus loses the lock. */
+    const char *limit = arena_printf(&archiver->round_arena, "SET wait_timeout = %" PRIu64,
+                                     LOCK_IDLE_S + archiver->schedule.upload_s);
+    if (status == STATUS_OK) status = sql_link_run(&archiver->link, slice_of_text(limit));
+    return status == STATUS_OK ||
+           archiver_fail(archiver, "the archiver cannot log in: %s", archiver->link.error);
+}
+
+/* Runs a query of one row, whose fields are then in the round's arena. */
+static bool cluster_ask(struct archiver *archiver, const char *query, struct slice *fields_out,
+                        uint32_t count) {
+    enum status status = sql_link_query(&archiver->link, slice_of_text(query));
+    if (status == STATUS_OK) status = sql_link_next(&archiver->link, fields_out, count);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
+        fields_out[i] = arena_copy(&archiver->round_arena, fields_out[i]);
+    if (status == STATUS_OK && sql_link_next(&archiver->link, NULL, 0) == STATUS_END) return true;
+    return archiver_fail(archiver, "the archiver cannot query the cluster: %s",
+                         archiver->link.error);
+}
+
+/* ARCHIVER-1 */
+static bool lock_take(struct archiver *archiver) {
+    struct arena *arena = &archiver->round_arena;
+    /* Hosts may reach one bucket through different endpoints. */
+    const char *location = archiver->schedule.location;
+    uint64_t hash = hash_bytes(slice_of(location, strcspn(location, "?")));
+    const char *name = arena_printf(arena, "'tessera_archiver_%016" PRIx64 "'", hash);
+    const char *query = archiver->role == ARCHIVER_ACTIVE
+                            ? arena_printf(arena, "SELECT IS_USED_LOCK(%s) = CONNECTION_ID()", name)
+                            : arena_printf(arena, "SELECT GET_LOCK(%s, 0)", name);
+    struct slice has_it;
+    bool was_active = archiver->role == ARCHIVER_ACTIVE;
+    if ((!sql_link_is_open(&archiver->link) && !cluster_connect(archiver)) ||
+        !cluster_ask(archiver, query, &has_it, 1)) {
+        sql_link_close(&archiver->link);
+        archiver->role = ARCHIVER_CUT_OFF;
+        return false;
+    }
+    archiver->role = slice_equal(has_it, SLICE_LITERAL("1")) ? ARCHIVER_ACTIVE : ARCHIVER_STANDBY;
+    if (was_active == (archiver->role == ARCHIVER_ACTIVE)) return true;
+    log_info(was_active ? "has lost the lock, and stands by" : "is the active archiver now");
+    archiver->list_at_us = 0;
+    return true;
+}
+
+/* The time is read before the GTIDs, so those include all that was committed by then. */
+static bool position_read(struct archiver *archiver) {
+    struct slice fields[4];
+    struct gtid_set executed;
+    uint8_t uuid[GTID_UUID_BYTES];
+    const char *query = "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED), @@server_uuid, "
+                        "@@tessera_binlog_uuid, @@GLOBAL.gtid_executed";
+    if (!cluster_ask(archiver, query, fields, ARRAY_COUNT(fields))) return false;
+    if (text_parse_u64(fields[0], &archiver->seen_us) != STATUS_OK ||
+        gtid_set_parse(fields[3], &archiver->round_arena, &executed) != STATUS_OK)
+        return archiver_fail(archiver, "the archiver does not understand the cluster's position.");
+    if (!slice_equal(fields[2], slice_of_text(archiver->stream))) archiver->head.first = 0;
+    snprintf(archiver->server_uuid, sizeof archiver->server_uuid, "%s",
+             arena_text(&archiver->round_arena, fields[1]));
+    snprintf(archiver->stream, sizeof archiver->stream, "%s",
+             arena_text(&archiver->round_arena, fields[2]));
+    if (gtid_uuid_parse(fields[2], uuid) != STATUS_OK) return true;
+    const struct gtid_source source = gtid_source_of(uuid);
+    archiver->count = gtid_set_last(&executed, &source);
+    return true;
+}
+
+/* ---- the binlog ---- */
+
+/* ARCHIVER-3 */
+static bool head_restart(struct archiver *archiver) {
+    const struct stream_head head = {archiver->count + 1, archiver->count, archiver->seen_us};
+    if (!store_ok(archiver, stream_head_put(archiver->archive, archiver->stream, &head)))
+        return false;
+    log_info("uploads the binlog from %s:%" PRIu64 " on", archiver->stream, head.first);
+    archiver->head = head;
+    return true;
+}
+
+static enum status dump_begin(struct archiver *archiver, struct sql_link *link) {
+    struct gtid_set uploaded = gtid_set_empty(&archiver->round_arena);
+    struct gtid_range range = {.first = 1, .last = archiver->head.last};
+    struct buffer bytes = buffer_of(&archiver->round_arena);
+    enum status status = gtid_uuid_parse(slice_of_text(archiver->stream), range.source.uuid);
+    gtid_set_add_range(&uploaded, &range);
+    gtid_set_encode(&uploaded, &bytes);
+    if (status == STATUS_OK)
+        status = sql_link_open(link, &archiver->servers, archiver->server_index, SQL_TIMEOUT_S);
+    return status == STATUS_OK ? sql_link_dump(link, buffer_slice(&bytes)) : status;
+}
+
+/* Uploads the transactions that follow the head. What has been read is kept even if the dump
+ * fails. */
+static bool segments_upload(struct archiver *archiver) {
+    struct segment_writer *writer =
+        segment_writer_open(archiver->archive, archiver->stream, &archiver->head);
+    struct sql_link link = {0};
+    enum status dumped = dump_begin(archiver, &link), stored = STATUS_OK;
+    uint64_t size = 0;
+    while (dumped == STATUS_OK && stored == STATUS_OK) {
+        struct slice event;
+        dumped = sql_link_dump_next(&link, &event);
+        if (dumped != STATUS_OK) break;
+        bool is_gtid = event.size > 4 && event.data[4] == BINLOG_GTID;
+        if (is_gtid && size >= ROUND_BYTES) break;
+        size += event.size;
+        stored = segment_writer_add(writer, event);
+    }
+    sql_link_close(&link);
+    if (stored == STATUS_OK) stored = segment_writer_flush(writer);
+    segment_writer_close(writer);
+    if (!store_ok(archiver, stored)) return false;
+    if (dumped == STATUS_OK || dumped == STATUS_END) return true;
+    return archiver_fail(archiver, "the archiver cannot read the binlog: %s", link.error);
+}
+
+/* Returns false if the answer is unknown. */
+static bool position_is_purged(struct archiver *archiver, bool *is_purged_out) {
+    struct slice answer;
+    const char *query = arena_printf(&archiver->round_arena,
+                                     "SELECT GTID_SUBSET('%s:%" PRIu64 "', @@GLOBAL.gtid_purged)",
+                                     archiver->stream, archiver->head.last + 1);
+    if (!cluster_ask(archiver, query, &answer, 1)) return false;
+    *is_purged_out = slice_equal(answer, SLICE_LITERAL("1"));
+    return true;
+}
+
+static bool binlog_follow(struct archiver *archiver) {
+    struct stream_head *head = &archiver->head;
+    bool is_purged = false;
+    if (archiver->stream[0] == '\0') return true;
+    enum status status = stream_head_get(archiver->archive, archiver->stream, head);
+    bool is_missing = status == STATUS_NOT_FOUND || status == STATUS_CORRUPT;
+    if (is_missing) head->first = 0;
+    if (!is_missing && !store_ok(archiver, status)) return false;
+    if (archiver->role != ARCHIVER_ACTIVE) return true;
+    if (is_missing) return head_restart(archiver);
+    if (head->last < archiver->count && !position_is_purged(archiver, &is_purged)) return false;
+    if (is_purged) {
+        log_warning("the cluster has purged transactions after %s:%" PRIu64 " that were not "
+                    "uploaded. No moment between then and the next backup can be restored.",
+                    archiver->stream, head->last);
+        return head_restart(archiver);
+    }
+    const struct stream_head before = *head;
+    bool is_uploaded = head->last >= archiver->count || segments_upload(archiver);
+    /* The count is 0 if the stream has ended while the position was read. */
+    if (before.last <= archiver->count && archiver->count <= head->last)
+        head->until_us = MAX(head->until_us, archiver->seen_us);
+    if (!is_uploaded && head->last == before.last) return false;
+    if (store_ok(archiver, stream_head_put(archiver->archive, archiver->stream, head)))
+        return is_uploaded;
+    *head = before;
+    return false;
+}
+
+/* ---- backups ---- */
+
+static bool backups_list(struct archiver *archiver) {
+    struct arena *arena = &archiver->backups_arenas[archiver->backups_place ^ 1];
+    struct known_backups listed;
+    arena_reset(arena);
+    if (!store_ok(archiver, known_backups_read(archiver->archive, archiver->server_uuid,
+                                               &archiver->backups, arena, &listed)))
+        return false;
+    archiver->backups = listed;
+    archiver->backups_place ^= 1;
+    return true;
+}
+
+static struct restorable_span span_of(const struct archiver *archiver) {
+    return retention_span(&archiver->backups, archiver->stream,
+                          archiver->head.first == 0 ? NULL : &archiver->head);
+}
+
+/* ARCHIVE-RETENTION-2. The UUIDs of a cluster's streams begin like its server_uuid. */
+static enum status stream_expire(struct archiver *archiver, const char *stream,
+                                 uint64_t horizon_us) {
+    struct archive *archive = archiver->archive;
+    struct stream_head head;
+    if (strncmp(stream, archiver->server_uuid, GTID_UUID_TEXT_BYTES / 2) != 0) return STATUS_OK;
+    const struct known_backup *base = retention_base(&archiver->backups, stream, horizon_us);
+    bool is_current = strcmp(stream, archiver->stream) == 0;
+    enum status status = stream_head_get(archive, stream, &head);
+    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) return STATUS_OK;
+    if (status != STATUS_OK) return status;
+    if (base == NULL && !is_current && head.until_us < horizon_us) {
+        status = segments_remove_through(archive, stream, UINT64_MAX);
+        const char *folder = arena_printf(&archiver->round_arena, SEGMENTS_FOLDER "/%s", stream);
+        return status == STATUS_OK ? archive_remove_folder(archive, folder) : status;
+    }
+    if (base == NULL || base->count > head.last) return STATUS_OK;
+    if (head.first <= base->count) {
+        head.first = base->count + 1;
+        status = stream_head_put(archive, stream, &head);
+        if (status == STATUS_OK && is_current) archiver->head = head;
+    }
+    return status == STATUS_OK ? segments_remove_through(archive, stream, base->count) : status;
+}
+
+static bool expire(struct archiver *archiver) {
+    struct known_backups *backups = &archiver->backups;
+    uint64_t horizon_us =
+        retention_horizon_us(backups, archiver->seen_us, archiver->schedule.keep_s * SECOND_US);
+    struct archive_listing streams = {0};
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < backups->count && status == STATUS_OK; i++) {
+        struct known_backup *backup = &backups->items[i];
+        if (!retention_has_expired(backup, horizon_us, archiver->seen_us)) continue;
+        log_info("removes the %s backup %s", backup->is_complete ? "expired" : "unfinished",
+                 backup->name);
+        backup->is_complete = false;
+        status = backup_remove(archiver->archive, backup->name) ? STATUS_OK : STATUS_UNAVAILABLE;
+    }
+    if (status == STATUS_OK)
+        status = archive_list(archiver->archive, SEGMENTS_FOLDER, &archiver->round_arena, &streams);
+    for (uint32_t i = 0; i < streams.count && status == STATUS_OK; i++)
+        status = stream_expire(archiver, streams.entries[i].name, horizon_us);
+    return store_ok(archiver, status);
+}
+
+static char **option_add(char **at, const char *name, const char *value, struct arena *arena) {
+    if (value != NULL) *at++ = arena_printf(arena, "--%s=%s", name, value);
+    return at;
+}
+
+/* ARCHIVER-4 */
+static void backup_begin(struct archiver *archiver) {
+    const struct schedule *schedule = &archiver->schedule;
+    struct arena *arena = &archiver->round_arena;
+    char program[PATH_MAX], word[] = "backup", scheduled[] = "--scheduled", quiet[] = "--quiet";
+    char *arguments[11] = {program, word, arena_printf(arena, "%s", schedule->location), scheduled,
+                           quiet};
+    program_path("tessera", program);
+    char **at = option_add(arguments + 5, "data", archiver->deployment->directory, arena);
+    at = option_add(at, "key-file", schedule->key_file, arena);
+    at = option_add(at, "credentials-file", schedule->credentials_file, arena);
+    at = option_add(at, "user", schedule->user, arena);
+    (void)option_add(at, "password-file", schedule->password_file, arena);
+    log_info("begins a backup");
+    int parent = getpid();
+    archiver->backup_pid = fork();
+    if (archiver->backup_pid < 0) die_errno("cannot start a backup");
+    if (archiver->backup_pid > 0) return;
+    if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent) execv(program, arguments);
+    _exit(1);
+}
+
+static void backup_review(struct archiver *archiver) {
+    int exit_status = 1;
+    if (archiver->backup_pid == 0) return;
+    if (archiver->role == ARCHIVER_STANDBY) { /* Another archiver has taken over. */
+        if (!process_end(archiver->backup_pid, SIGTERM, CHILD_END_MS))
+            (void)process_end(archiver->backup_pid, SIGKILL, CHILD_END_MS);
+    } else if (waitpid(archiver->backup_pid, &exit_status, WNOHANG) == 0) {
+        return;
+    }
+    if (exit_status == 0) log_info("has finished the backup");
+    archiver->backup_pid = 0;
+    archiver->list_at_us = 0;
+    archiver->retry_s =
+        exit_status == 0 || archiver->role == ARCHIVER_STANDBY
+            ? 0
+            : MIN(MAX(2 * archiver->retry_s, (uint64_t)RETRY_S_FIRST), (uint64_t)RETRY_S_MAX);
+    archiver->retry_at_us = clock_monotonic_us() + archiver->retry_s * SECOND_US;
+}
+
+static bool backups_follow(struct archiver *archiver) {
+    const struct schedule *schedule = &archiver->schedule;
+    uint64_t now_us = clock_monotonic_us();
+    bool is_active = archiver->role == ARCHIVER_ACTIVE, has_expired = true;
+    if (now_us >= archiver->list_at_us) {
+        if (!backups_list(archiver)) return false;
+        /* A store that refuses removals must not keep new backups from being taken. */
+        if (is_active) has_expired = expire(archiver);
+        archiver->list_at_us = now_us + MIN((uint64_t)LIST_EVERY_S, schedule->every_s) * SECOND_US;
+        if (!is_active && span_of(archiver).earliest_us == 0) archiver->list_at_us = 0;
+    }
+    const struct restorable_span span = span_of(archiver);
+    bool is_due =
+        span.needs_backup || span.scheduled_us + schedule->every_s * SECOND_US <= archiver->seen_us;
+    if (!span.needs_backup && !archiver->has_backup_failed) archiver->retry_s = 0;
+    archiver->has_backup_failed = archiver->has_backup_failed && is_due;
+    if (is_active && is_due && archiver->backup_pid == 0 && now_us >= archiver->retry_at_us)
+        backup_begin(archiver);
+    if (is_active && archiver->has_backup_failed)
+        return archiver_fail(archiver,
+                             "the last backup has failed. `tessera logs archiver` shows why.");
+    return has_expired;
+}
+
+/* ---- rounds ---- */
+
+static void report_write(struct archiver *archiver) {
+    static const char *const roles[] = {"cut off", "standing by", "active"};
+    const struct deployment_node node = DEPLOYMENT_ARCHIVER;
+    const struct restorable_span span = span_of(archiver);
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct json_builder json = json_build_object(&archiver->round_arena);
+    json_add_text(&json, "role", roles[archiver->role]);
+    json_add_text(&json, "stream", archiver->stream);
+    json_add_number(&json, "earliest_us", span.earliest_us);
+    json_add_number(&json, "latest_us", span.latest_us);
+    json_add_number(&json, "backup_us", span.scheduled_us);
+    json_add_text(&json, "problem", archiver->problem);
+    deployment_path(archiver->deployment, &node, SCHEDULE_REPORT_FILE, path);
+    enum status status = file_write(path, json_build_text(&json));
+    if (status != STATUS_OK)
+        (void)archiver_fail(archiver, "cannot write %s: %s", path, file_status_text(status));
+    if (strcmp(archiver->problem, archiver->logged_problem) == 0) return;
+    if (archiver->problem[0] == '\0') log_info("works again");
+    /* The text of a lasting problem may vary, and must not fill the log. */
+    if (archiver->logged_problem[0] == '\0') log_warning("%s", archiver->problem);
+    memcpy(archiver->logged_problem, archiver->problem, sizeof archiver->problem);
+}
+
+/* Returns whether the next round should follow at once. */
+static bool round_run(struct archiver *archiver) {
+    arena_reset(&archiver->round_arena);
+    archiver->problem[0] = '\0';
+    bool is_known = lock_take(archiver) && position_read(archiver) &&
+                    store_ok(archiver, archive_check_exists(archiver->archive)); /* ARCHIVER-5 */
+    backup_review(archiver);
+    bool is_uploaded = is_known && binlog_follow(archiver);
+    /* Backups are all the more needed while the binlog cannot be uploaded. */
+    if (is_known) (void)backups_follow(archiver);
+    report_write(archiver);
+    return is_uploaded && archiver->role == ARCHIVER_ACTIVE && archiver->stream[0] != '\0' &&
+           archiver->head.last < archiver->count;
+}
+
+static void archiver_open(struct archiver *archiver) {
+    heap_open(&archiver->heap);
+    arena_open(&archiver->archiver_arena, &archiver->heap.source, 0);
+    arena_open(&archiver->round_arena, &archiver->heap.source, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(archiver->backups_arenas); i++)
+        arena_open(&archiver->backups_arenas[i], &archiver->heap.source, 0);
+    struct schedule *schedule = &archiver->schedule;
+    if (!schedule_read(archiver->deployment, &archiver->archiver_arena, schedule))
+        die("this host has no backup schedule. `tessera backup schedule DEST` makes one.");
+    /* The schedule is complete, so the environment of whoever has started the host must not
+     * count. */
+    (void)unsetenv("AWS_ENDPOINT_URL");
+    (void)unsetenv("AWS_ENDPOINT_URL_S3");
+    (void)unsetenv("AWS_CA_BUNDLE");
+    if (schedule->ca_bundle != NULL) (void)setenv("AWS_CA_BUNDLE", schedule->ca_bundle, 1);
+    const struct archive_options options = {schedule->location, schedule->key_file,
+                                            schedule->credentials_file, STORE_RETRY_S, NULL};
+    if (archive_open(&options, &archiver->archive) != STATUS_OK)
+        die("%s", archive_error(archiver->archive));
+}
+
+int tool_archiver(int argument_count, char **arguments) {
+    const struct deployment_node node = DEPLOYMENT_ARCHIVER;
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    int lock_fd;
+    struct node_call call = {.name = "tessera archiver",
+                             .usage =
+                                 "tessera archiver [--data DIR]\n\n"
+                                 "Carries this host's backup schedule out. `tessera backup "
+                                 "schedule` and `tessera up` run\nthis command under a supervisor.",
+                             .takes = CALL_WITHOUT_NODE};
+    if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    struct archiver *archiver = calloc(1, sizeof *archiver);
+    if (archiver == NULL) die_no_memory("the archiver");
+    archiver->deployment = &call.deployment;
+    log_set_name(node.name);
+    crash_catch_signals();
+    archiver_open(archiver);
+    deployment_path(&call.deployment, &node, "pid", path);
+    enum status status = file_lock(path, &lock_fd, NULL);
+    if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));
+    deployment_path(&call.deployment, &node, "", path);
+    log_file_rotate_in(path);
+    file_lock_set_status(lock_fd, DAEMON_SERVES);
+    for (;;) {
+        if (deployment_is_removed(&call.deployment)) _exit(EXIT_REMOVED);
+        if (archiver->backup_pid == 0 && program_is_replaced()) _exit(EXIT_RESTART);
+        if (!round_run(archiver)) sleep((unsigned)archiver->schedule.upload_s);
+    }
+}

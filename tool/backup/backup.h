@@ -1,0 +1,87 @@
+/* tool/backup/backup.h: takes, finds, verifies and restores backups (B1, B2).
+ *
+ * All calls block. A function that returns a bool has printed a message if it returns false.
+ */
+#ifndef TOOL_BACKUP_BACKUP_H
+#define TOOL_BACKUP_BACKUP_H
+
+#include "tool/backup/definitions.h"
+#include "tool/link/sql_link.h"
+
+enum { BACKUP_JOBS_MAX = 64, BACKUP_HOLD_S_DEFAULT = 300, BACKUP_HOLD_S_MIN = 5 };
+#define BACKUP_FILE_BYTES_DEFAULT (8 * MIB)
+
+/* What every command needs. *store.is_cancelled also ends the work on the cluster. */
+struct backup_access {
+    struct archive_options store;
+    const struct sql_servers *servers; /* Verifying needs none. */
+    uint32_t job_count;                /* 0 means two for each SQL daemon, and at least four. */
+    bool is_quiet;                     /* No progress is printed. */
+};
+
+/* ---- take.c ---- */
+
+struct take_options {
+    /* How long the cluster keeps the snapshot after the last sign of life, so that the backup can
+     * be resumed. */
+    uint32_t hold_s;
+    uint64_t file_bytes; /* A file ends with the batch of rows that reaches this size. */
+    bool is_scheduled;
+};
+/* Continues this cluster's unfinished backup in the store, or takes a new one. */
+bool backup_take(const struct backup_access *access, const struct take_options *options,
+                 char id_out[BACKUP_ID_BYTES]);
+
+/* ---- stored.c ---- */
+
+struct stored_backup {
+    char id[BACKUP_ID_BYTES];
+    struct manifest manifest;
+    struct definitions definitions; /* Only backup_read fills them in. */
+};
+enum manifest_kind { MANIFEST_FINISHED, MANIFEST_UNFINISHED };
+/* Reads the manifest of the backup `id` into `arena`. Returns NOT_FOUND without a message. */
+MUST_USE enum status backup_read_manifest(struct archive *archive, const char *id,
+                                          enum manifest_kind kind, struct arena *arena,
+                                          struct stored_backup *backup_out);
+bool backup_read_definitions(struct archive *archive, struct arena *arena,
+                             struct stored_backup *backup_io);
+/* Reads a finished backup with its definitions. If `id` is NULL, it reads the newest. */
+bool backup_read(struct archive *archive, const char *id, struct arena *arena,
+                 struct stored_backup *backup_out);
+/* Finds the number of the last transaction of the cluster's binlog that the backup has. Returns
+ * false, without a message, if the backup has no place in a binlog. */
+bool backup_place_in_binlog(const struct manifest *manifest, struct arena *arena,
+                            uint64_t *count_out);
+/* Lists the ids of all backups, finished or not, oldest first. */
+bool backup_list_ids(struct archive *archive, struct arena *arena,
+                     struct archive_listing *listing_out);
+/* Removes a backup, the manifest first. */
+bool backup_remove(struct archive *archive, const char *id);
+/* Opens the store, or returns NULL after a message. */
+struct archive *backup_open_store(const struct archive_options *options);
+
+/* ---- verify.c ---- */
+
+/* Reads every object of a backup, and compares it with the manifest. It then reads the uploaded
+ * binlog that follows the backup. `id` may be NULL. */
+bool backup_verify(const struct backup_access *access, const char *id);
+
+/* ---- restore.c ---- */
+
+enum { RESTORE_TABLE_BYTES_MAX = 64 };
+struct restore_options {
+    const char *id; /* NULL means the newest backup. */
+    /* With a database, only that is restored, and with a table of it, only that table. The new
+     * names may be NULL. */
+    const char *database, *table, *new_database, *new_table;
+    bool disables_events;
+    /* Unless it is NULL, the caller goes on with the binlog, which has the rest of any unfinished
+     * table. The restore then leaves its table of progress for the caller to drop, and writes the
+     * name here. While that table exists, a repeated restore returns true and does nothing. */
+    char *progress_table_out;
+};
+/* Restores a backup, or continues an interrupted restore with the same options. */
+bool restore_run(const struct backup_access *access, const struct restore_options *options);
+
+#endif

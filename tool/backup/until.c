@@ -1,0 +1,358 @@
+/* until.c: `tessera restore --until`, which is a restore followed by the applier (B3).
+ *
+ * The tool reads the segments, because only it has the store's credentials. It cuts them at the
+ * backup and at the target, and sends the events between in BINLOG statements.
+ *
+ *   (UNTIL-1) Before it changes the cluster, the command checks that the store has every
+ *       transaction from the backup to the target. It never stops short of the target in silence.
+ *   (UNTIL-2) The applier commits the GTIDs with their rows, under the name of the restore. A
+ *       segment can therefore be sent again after any failure, and a later run continues.
+ */
+#include "tool/backup/until.h"
+
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/hash.h"
+#include "tool/backup/restore_private.h"
+#include "tool/backup/schedule.h"
+
+#define STATEMENT_BYTES MIB
+#define PRINT_US        5000000
+/* A target of just now is still on its way to the store, so the command waits for it. */
+#define UPLOAD_WAIT_US 30000000
+enum { APPLY_TIMEOUT_S = 24 * 3600, LOOK_US = 250000 }; /* One statement may be a long ALTER. */
+
+struct until {
+    const struct restore_options *options;
+    struct job job;
+    struct arena until_arena, statement_arena;
+    /* The last transaction to apply is the one before the first that exceeds either limit. */
+    uint64_t wall_us_max, number_max;
+    const char *stream; /* Of a target that is a GTID, or NULL. */
+    struct known_backup backup;
+    struct segment_list segments;
+    uint32_t segment_index;
+    char progress_table[RESTORE_TABLE_BYTES_MAX];
+    const char *progress; /* The name under which the applier records its GTIDs. */
+    bool is_reached;
+    uint64_t last_number, last_us; /* Of the last transaction that was sent. */
+};
+
+/* ---- the target ---- */
+
+/* Parses "2026-12-28 07:45:00.25" with an optional "Z" or "+01:00". Without either it is UTC. */
+static bool moment_parse(const char *text, uint64_t *wall_us_out) {
+    struct tm parts = {0}, normal;
+    const char *at = strptime(text, "%Y-%m-%d", &parts);
+    at = at != NULL && (*at == ' ' || *at == 'T') ? strptime(at + 1, "%H:%M:%S", &parts) : NULL;
+    if (at == NULL) return false;
+    uint64_t fraction_us = 0;
+    if (*at == '.')
+        for (uint64_t unit_us = 100000; *++at >= '0' && *at <= '9'; unit_us /= 10)
+            fraction_us += unit_us * (uint64_t)(*at - '0');
+    if (*at != '\0') at = strptime(at, "%z", &parts);
+    normal = parts;
+    time_t seconds = timegm(&normal) - parts.tm_gmtoff;
+    *wall_us_out = (uint64_t)seconds * 1000000 + fraction_us;
+    return at != NULL && *at == '\0' && seconds > 0 && normal.tm_mday == parts.tm_mday;
+}
+
+static bool target_parse(struct until *until, const char *text) {
+    struct gtid gtid;
+    until->wall_us_max = until->number_max = UINT64_MAX;
+    if (strcmp(text, "latest") == 0 || moment_parse(text, &until->wall_us_max)) return true;
+    if (gtid_parse(slice_of_text(text), &gtid) != STATUS_OK || gtid_tag(&gtid.source).size > 0) {
+        log_error("--until takes a time such as '2026-03-14 09:26:53Z', a GTID, or `latest`.");
+        return false;
+    }
+    struct buffer uuid = buffer_of(&until->until_arena);
+    gtid_uuid_print(gtid.source.uuid, &uuid);
+    until->stream = arena_text(uuid.arena, buffer_slice(&uuid));
+    until->wall_us_max = UINT64_MAX;
+    until->number_max = gtid.number;
+    return true;
+}
+
+/* ---- the plan (UNTIL-1) ---- */
+
+static bool backup_suits(const struct until *until, const struct known_backup *backup) {
+    const char *id = until->options->id;
+    return backup->is_complete && backup->stream[0] != '\0' &&
+           backup->wall_us <= until->wall_us_max && backup->count <= until->number_max &&
+           (id == NULL || strcmp(id, backup->name) == 0) &&
+           (until->stream == NULL || strcmp(until->stream, backup->stream) == 0);
+}
+
+static bool backup_choose(struct until *until) {
+    struct known_backups all;
+    const struct known_backup *best = NULL;
+    if (known_backups_read(until->job.archive, "", &(struct known_backups){0}, &until->until_arena,
+                           &all) != STATUS_OK)
+        return job_report_store(&until->job) == STATUS_OK;
+    for (uint32_t i = 0; i < all.count; i++) {
+        const struct known_backup *backup = &all.items[i];
+        if (!backup_suits(until, backup)) continue;
+        if (best != NULL && best->cluster_id != backup->cluster_id) {
+            log_error("the store has backups of several clusters. Choose one with --backup.");
+            return false;
+        }
+        if (best == NULL || backup->wall_us > best->wall_us) best = backup;
+    }
+    if (best != NULL) until->backup = *best;
+    if (best == NULL)
+        log_error(
+            "the store has no backup%s from before that moment that was taken with the binlog "
+            "on. `tessera backup list` shows what it has.",
+            until->options->id == NULL ? "" : " of this name");
+    return best != NULL;
+}
+
+/* Finds the time of a segment's last transaction. */
+static enum status segment_last_us(struct archive *archive, const struct segment *segment,
+                                   uint64_t *wall_us_out) {
+    struct segment_reader *reader;
+    struct binlog_event event;
+    struct slice bytes;
+    enum status status = segment_reader_open(archive, segment, &reader);
+    if (status != STATUS_OK) return status;
+    while ((status = segment_read(reader, &bytes, &event)) == STATUS_OK)
+        if (event.header.type == BINLOG_GTID) *wall_us_out = event.gtid.commit_us;
+    segment_reader_close(reader);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* The end of the transactions that follow the backup without a gap. */
+struct reach {
+    uint64_t number, wall_us;
+    bool is_at_head; /* The uploader goes on from there. */
+    bool has_head;   /* A schedule has uploaded to this store. */
+};
+
+static enum status reach_find(struct until *until, struct reach *reach_out) {
+    struct archive *archive = until->job.archive;
+    const struct known_backup *backup = &until->backup;
+    struct stream_head head = {0};
+    enum status status = stream_head_get(archive, backup->stream, &head);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) return status;
+    const bool has_head = status == STATUS_OK;
+    status = segments_after(archive, backup->stream, backup->count, &until->until_arena,
+                            &until->segments);
+    if (status != STATUS_OK) return status;
+    const struct segment *last =
+        until->segments.count == 0 ? NULL : &until->segments.items[until->segments.count - 1];
+    *reach_out = (struct reach){.number = last == NULL ? backup->count : last->last,
+                                .wall_us = backup->wall_us,
+                                .has_head = has_head};
+    reach_out->is_at_head = reach_out->number >= head.last;
+    if (reach_out->is_at_head) reach_out->wall_us = MAX(reach_out->wall_us, head.until_us);
+    if (reach_out->is_at_head || last == NULL) return STATUS_OK;
+    status = segment_last_us(archive, last, &reach_out->wall_us);
+    reach_out->wall_us--; /* The next transaction may have had the same time. */
+    return status;
+}
+
+static bool target_is_within(const struct until *until, const struct reach *reach) {
+    if (until->stream != NULL) return until->number_max <= reach->number;
+    return until->wall_us_max == UINT64_MAX ? reach->is_at_head
+                                            : until->wall_us_max <= reach->wall_us;
+}
+
+static bool segments_choose(struct until *until) {
+    const uint64_t give_up_us = clock_monotonic_us() + UPLOAD_WAIT_US;
+    struct reach reach;
+    for (bool is_first = true;; is_first = false) {
+        const struct arena_mark mark = arena_mark(&until->until_arena);
+        if (reach_find(until, &reach) != STATUS_OK)
+            return job_report_store(&until->job) == STATUS_OK;
+        if (!reach.has_head && until->segments.count == 0) {
+            log_error("the store has no binlog after backup %s, because only `tessera backup "
+                      "schedule` uploads it. Without --until, you get the moment of the backup.",
+                      until->backup.name);
+            return false;
+        }
+        if (target_is_within(until, &reach)) return true;
+        uint64_t now_us = clock_wall_us();
+        bool is_near = until->stream != NULL || until->wall_us_max < now_us + UPLOAD_WAIT_US;
+        bool is_advancing =
+            reach.is_at_head && now_us < reach.wall_us + 2 * (uint64_t)UPLOAD_WAIT_US;
+        if (!is_near || !is_advancing || clock_monotonic_us() >= give_up_us) break;
+        if (is_first) job_print(until->job.access, "Waiting for the upload of the binlog.\n");
+        arena_release(&until->until_arena, &mark);
+        usleep(LOOK_US);
+    }
+    log_error("from backup %s, the store has the binlog only up to %s, which is %s:%" PRIu64 ".%s",
+              until->backup.name, moment_text(reach.wall_us, &until->until_arena),
+              until->backup.stream, reach.number,
+              reach.is_at_head ? "" : " The next transactions are missing.");
+    return false;
+}
+
+/* ---- the replay ---- */
+
+static enum status events_send(struct until *until, struct buffer *events) {
+    const struct restore_options *options = until->options;
+    if (events->size == 0) return STATUS_OK;
+    arena_reset(&until->statement_arena);
+    struct buffer out = buffer_of(&until->statement_arena);
+    buffer_reserve(&out, events->size / 3 * 4 + 4 * KIB);
+    buffer_printf(&out, "BINLOG '");
+    out.size += (size_t)EVP_EncodeBlock(out.data + out.size, events->data, (int)events->size);
+    buffer_printf(&out, "' PROGRESS '%s'", until->progress);
+    if (options->database != NULL) {
+        buffer_printf(&out, " ONLY %s ", options->table == NULL ? "DATABASE" : "TABLE");
+        restore_put_choice(&out, &(struct restore_options){.database = options->database,
+                                                           .table = options->table});
+        buffer_printf(&out, " AS ");
+        restore_put_choice(&out, options);
+    }
+    events->size = 0;
+    return sql_link_run(&until->job.link, buffer_slice(&out));
+}
+
+/* Returns END at the segment's end or at the target. */
+static enum status events_forward(struct until *until, struct segment_reader *reader,
+                                  struct buffer *events) {
+    const struct segment *segment = &until->segments.items[until->segment_index];
+    uint64_t done_count = until->segment_index == 0 ? until->backup.count : segment[-1].last;
+    for (bool is_wanted = true;;) {
+        struct slice bytes;
+        struct binlog_event event;
+        enum status status = segment_read(reader, &bytes, &event);
+        if (status != STATUS_OK)
+            return status == STATUS_END ? status : job_report_store(&until->job);
+        if (event.header.type == BINLOG_GTID) {
+            is_wanted = event.gtid.gtid.number > done_count;
+            until->is_reached = is_wanted && (event.gtid.gtid.number > until->number_max ||
+                                              event.gtid.commit_us > until->wall_us_max);
+            if (until->is_reached) return STATUS_END;
+            if (is_wanted) until->last_number = event.gtid.gtid.number;
+            if (is_wanted) until->last_us = event.gtid.commit_us;
+        }
+        if (!is_wanted) continue;
+        if (events->size + bytes.size > STATEMENT_BYTES) status = events_send(until, events);
+        if (status != STATUS_OK) return status;
+        buffer_append(events, bytes);
+    }
+}
+
+/* UNTIL-2 */
+static enum status segment_apply(struct job *job, void *context) {
+    struct until *until = context;
+    struct segment_reader *reader;
+    struct buffer events = buffer_of(&job->arena);
+    if (segment_reader_open(job->archive, &until->segments.items[until->segment_index], &reader) !=
+        STATUS_OK)
+        return job_report_store(job);
+    enum status status = events_forward(until, reader, &events);
+    segment_reader_close(reader);
+    return status == STATUS_END ? events_send(until, &events) : status;
+}
+
+struct note {
+    const char *table;
+    uint32_t item;
+    uint64_t value;
+};
+
+/* Records note->value, or else reads the one that an earlier run has recorded. */
+static enum status note_work(struct job *job, void *context) {
+    struct note *note = context;
+    uint64_t recorded;
+    const char *query = arena_printf(&job->arena, "SELECT MAX(file) FROM %s WHERE item = %" PRIu32,
+                                     note->table, note->item);
+    enum status status = job_query_number(job, slice_of_text(query), &recorded);
+    if (status != STATUS_OK) return status;
+    if (recorded != 0) {
+        note->value = recorded;
+        return STATUS_OK;
+    }
+    query = arena_printf(&job->arena, "INSERT INTO %s VALUES (%" PRIu32 ", %" PRIu64 ")",
+                         note->table, note->item, note->value);
+    return sql_link_run(&job->link, slice_of_text(query));
+}
+
+/* The random name keeps the replay from taking an abandoned one's GTIDs for its own. */
+static bool replay_begin(struct until *until) {
+    struct job *job = &until->job;
+    const uint32_t hash = (uint32_t)hash_pair(until->wall_us_max, until->number_max) | 1;
+    struct note target = {until->progress_table, ITEM_TARGET, hash};
+    struct note name = {until->progress_table, ITEM_REPLAY, (uint32_t)entropy_u64() | 1};
+    if (!job_report(job, job_run(job, note_work, &target), "record the progress") ||
+        !job_report(job, job_run(job, note_work, &name), "record the progress"))
+        return false;
+    until->progress = arena_printf(&until->until_arena, "%s_%08" PRIx64,
+                                   strchr(until->progress_table, '.') + 1, name.value);
+    if (target.value != hash) log_error("an earlier run of this restore has had another --until.");
+    return target.value == hash;
+}
+
+static bool replay(struct until *until) {
+    uint64_t print_us = clock_monotonic_us() + PRINT_US;
+    for (; until->segment_index < until->segments.count && !until->is_reached;
+         until->segment_index++) {
+        if (!job_report(&until->job, job_run(&until->job, segment_apply, until),
+                        "apply the binlog"))
+            return false;
+        if (clock_monotonic_us() < print_us) continue;
+        print_us = clock_monotonic_us() + PRINT_US;
+        job_print(until->job.access, "  the binlog is applied up to %s\n",
+                  moment_text(until->last_us, &until->until_arena));
+    }
+    return true;
+}
+
+/* The chosen table or database may be younger than the backup, so its name is checked last. */
+static bool until_finish(struct until *until) {
+    const struct restore_options *options = until->options;
+    struct job *job = &until->job;
+    struct arena *arena = &until->until_arena;
+    const char *drop = arena_printf(arena, "DROP TABLE IF EXISTS %s", until->progress_table);
+    const char *reset = arena_printf(arena, "RESET BINLOG PROGRESS '%s'", until->progress);
+    if (!job_report(job, job_run_statement(job, slice_of_text(drop)), "end the restore") ||
+        !job_report(job, job_run_statement(job, slice_of_text(reset)), "end the restore"))
+        return false;
+    const enum status status =
+        options->database == NULL ? STATUS_OK : restore_find_choice(job, options);
+    if (status == STATUS_NOT_FOUND)
+        log_error("the %s did not exist at that moment, so nothing was restored.",
+                  options->table == NULL ? "database" : "table");
+    if (status != STATUS_OK) return false;
+    if (until->last_number == 0)
+        job_print(until->job.access, "No transaction lies between the backup and that moment.\n");
+    else
+        job_print(until->job.access,
+                  "The binlog is applied up to %s:%" PRIu64 ", which committed at %s.\n",
+                  until->backup.stream, until->last_number, moment_text(until->last_us, arena));
+    return true;
+}
+
+bool restore_until(const struct backup_access *access, const struct restore_options *options,
+                   const char *target) {
+    struct until until = {.options = options};
+    backup_job_open(&until.job, access, 0, APPLY_TIMEOUT_S);
+    until.job.setup = SLICE_LITERAL("SET autocommit = 1");
+    arena_open(&until.until_arena, &until.job.heap.source, 0);
+    arena_open(&until.statement_arena, &until.job.heap.source, 0);
+    bool is_done = target_parse(&until, target) && job_open_existing_store(&until.job) &&
+                   backup_choose(&until) && segments_choose(&until);
+    struct restore_options first = *options;
+    first.id = until.backup.name;
+    first.disables_events = true;
+    first.progress_table_out = until.progress_table;
+    const bool is_loaded = is_done && restore_run(access, &first);
+    is_done = is_loaded && replay_begin(&until) && replay(&until);
+    if (is_loaded && !is_done)
+        log_error("the restore is unfinished. Run the command with --backup %s to continue it, or "
+                  "drop the table %s to give it up.",
+                  first.id, until.progress_table);
+    is_done = is_done && until_finish(&until);
+    arena_close(&until.statement_arena);
+    arena_close(&until.until_arena);
+    job_close(&until.job);
+    return is_done;
+}

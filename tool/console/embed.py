@@ -1,0 +1,18 @@
+"""embed.py OUTPUT FILE...: writes the C file with the table of embedded_files.h."""
+import os
+import sys
+
+
+def main(output, *paths):
+    lines = ['#include "tool/console/embedded_files.h"']
+    for index, path in enumerate(paths):
+        with open(path, "rb") as file:
+            lines.append(f"static const uint8_t file{index}[] = {{{','.join(map(str, file.read() + bytes(1)))}}};")
+    lines.append("const struct embedded_file embedded_files[] = {")
+    lines += [f'    {{"{os.path.basename(path)}", {{file{index}, sizeof file{index} - 1}}}},' for index, path in enumerate(paths)]
+    lines += ["    {NULL, {NULL, 0}},", "};"]
+    with open(output, "w") as file:
+        file.write("\n".join(lines) + "\n")
+
+
+main(*sys.argv[1:])

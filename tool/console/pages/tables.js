@@ -1,0 +1,123 @@
+/* tables.js: the Tables page, with the size, load and skew of each table.
+ *
+ * The browser sorts this list, because a rate comes from two answers. It fetches the largest
+ * TABLES_MAX tables that match the search, and draws only the first of them.
+ */
+import { countersCard, hotKeysCard, unusedIndexesCard } from './advice.js';
+import { h } from './dom.js';
+import { query } from './feeds.js';
+import * as format from './format.js';
+import { chosenOrder, chosenRowCount, grid, gridFooter, numberColumn } from './grid.js';
+import { healthFeed } from './health.js';
+import { ioRates } from './rates.js';
+import { sql, tableContains } from './sql.js';
+import { feedCard } from './states.js';
+import { bar, emptyState, figures, heading, muted, searchBox, tableLink } from './widgets.js';
+
+export const SIZES_EVERY_MS = 15000;
+const TABLES_MAX = 10000;
+/* These are the thresholds of `tessera status` (tool/status/status_skew.c). */
+const SKEW_FACTOR_MIN = 1.5;
+const EXCESS_ROWS_MIN = 10000;
+
+const sizeOf = (table) => table.row_bytes + table.index_bytes;
+const descending = (valueOf) => (a, b) => (valueOf(b) ?? -1) - (valueOf(a) ?? -1);
+const ORDERS = {
+    size: descending(sizeOf),
+    name: (a, b) => (a.name < b.name ? -1 : 1),
+    rows: descending((table) => table.row_count),
+    data: descending((table) => table.row_bytes),
+    indexes: descending((table) => table.index_bytes),
+    reads: descending((table) => table.reads),
+    writes: descending((table) => table.writes),
+    skew: descending(({ row_count: rows, most_rows: most }) =>
+        (rows < EXCESS_ROWS_MIN ? 0 : most / rows)),
+};
+
+function sizesQuery(search) {
+    return sql`SELECT table_schema, table_name, CONCAT(table_schema, '.', table_name) AS name,
+        SUM(shard_rows) AS row_count, MAX(shard_rows) AS most_rows,
+        SUM(shard_row_bytes) AS row_bytes, SUM(shard_index_bytes) AS index_bytes,
+        COUNT(*) OVER () AS all_tables
+        FROM (SELECT table_schema, table_name, SUM(row_count) AS shard_rows,
+        SUM(bytes * (index_name = 'PRIMARY')) AS shard_row_bytes,
+        SUM(bytes * (index_name <> 'PRIMARY')) AS shard_index_bytes
+        FROM tessera.sizes WHERE ${tableContains(sql`table_schema`, sql`table_name`, search)}
+        GROUP BY table_schema, table_name, shard) AS by_shard
+        GROUP BY table_schema, table_name ORDER BY row_bytes DESC, name LIMIT ${TABLES_MAX}`;
+}
+
+function ioQuery(search) {
+    return sql`SELECT CONCAT(object_schema, '.', object_name) AS name,
+        count_read AS read_count, count_write AS write_count
+        FROM performance_schema.table_io_waits_summary_by_table
+        WHERE ${tableContains(sql`object_schema`, sql`object_name`, search)}
+        ORDER BY count_star DESC LIMIT ${TABLES_MAX}`;
+}
+
+/* Shows which part of a table's rows one shard has. */
+export function shareBar(shardRows, rows) {
+    const evenRows = rows / (healthFeed().data?.shards.length || 1);
+    const share = format.ratio(shardRows, rows);
+    if (share === null) return muted(format.UNKNOWN);
+    if (shardRows < SKEW_FACTOR_MIN * evenRows || shardRows < evenRows + EXCESS_ROWS_MIN) {
+        return bar(share, format.percent(share), 'neutral');
+    }
+    return bar(share, `skewed, ${format.percent(share)}`, 'warning');
+}
+
+function columns(largestSize) {
+    const nameOf = (table) => tableLink(table.table_schema, table.table_name);
+    const sizeBar = (size) => bar(format.ratio(size, largestSize), format.bytes(size));
+    return [
+        { title: 'Table', sort: 'name', kind: 'wide', cell: nameOf },
+        numberColumn('Rows', (table) => format.count(table.row_count), 'rows'),
+        numberColumn('Size', (table) => sizeBar(table.row_bytes && sizeOf(table)), 'size'),
+        numberColumn('In rows', (table) => format.bytes(table.row_bytes), 'data'),
+        numberColumn('In indexes', (table) => format.bytes(table.index_bytes), 'indexes'),
+        numberColumn('Reads/s', (table) => format.compact(table.reads), 'reads', 'Rows read'),
+        numberColumn('Writes/s', (table) => format.compact(table.writes), 'writes', 'Rows written'),
+        numberColumn('Fullest shard', (table) => shareBar(table.most_rows, table.row_count), 'skew',
+            'The part of the rows that one shard has'),
+    ];
+}
+
+function listView(tables, search) {
+    if (tables.length === 0 && search) return emptyState('neutral', 'No table matches');
+    if (tables.length === 0) {
+        return emptyState('neutral', 'No tables',
+            'This list has the tables on which your account has a privilege.');
+    }
+    const order = chosenOrder(ORDERS);
+    const rows = tables.sort(ORDERS[order]).slice(0, chosenRowCount());
+    const largestSize = Math.max(...tables.map(sizeOf));
+    return [
+        grid({ columns: columns(largestSize), rows, order, keyOf: (table) => table.name }),
+        gridFooter(rows.length, tables[0].all_tables),
+    ];
+}
+
+function totals(tables) {
+    const total = (name) => format.sumIfKnown(tables, (table) => table[name]);
+    return figures([
+        { label: 'Tables', value: format.count(tables[0].all_tables) },
+        { label: 'Rows', value: format.count(total('row_count')) },
+        { label: 'Bytes of rows', value: format.bytes(total('row_bytes')) },
+        { label: 'Bytes of indexes', value: format.bytes(total('index_bytes')) },
+        { label: 'Rows read a second', value: format.compact(total('reads')) },
+        { label: 'Rows written a second', value: format.compact(total('writes')) },
+    ]);
+}
+
+export function tablesPage({ search }) {
+    const feed = query('tables', sizesQuery(search), SIZES_EVERY_MS);
+    const ratesOf = ioRates('table rates', ioQuery(search));
+    const tables = feed.data?.map((table) => ({ ...table, ...ratesOf(table.name) }));
+    return [
+        heading('Tables', 'Sizes are those of one replica.', searchBox('Search tables')),
+        tables?.length > 0 && totals(tables),
+        feedCard({ title: 'All tables' }, feed, () => listView(tables, search)),
+        h('div.halves', unusedIndexesCard(search), countersCard(search)),
+        hotKeysCard(search),
+    ];
+}

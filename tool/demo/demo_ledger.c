@@ -1,0 +1,199 @@
+/* demo_ledger.c: the clients of `tessera demo`, and the audit of their work.
+ *
+ * A transfer is one transaction, which changes two balances and inserts a row that describes it.
+ * The rows lie in different shards, so most transfers use two-phase commit. Each attempt has a new
+ * id, because an attempt whose connection broke may or may not have committed.
+ */
+#include "tool/demo/demo_ledger.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/random.h"
+#include "tool/demo/demo_client.h"
+
+enum { FIRST_BALANCE = 1000, AMOUNT_MAX = 20, RETRY_NS = 10000000, READ_ATTEMPTS_MAX = 5 };
+
+struct ledger {
+    const char *socket_path;
+    pthread_t threads[LEDGER_CLIENT_COUNT];
+    pthread_mutex_t mutex; /* Protects all following fields. */
+    bool is_stopping;
+    uint32_t attempt_count, attempts_max;
+    struct ledger_counts counts;
+    uint64_t acknowledged_us; /* The time of the last acknowledgement, or 0. */
+    bool is_acknowledged[];   /* Indexed by the id of the attempt. */
+};
+
+/* Takes the id of the next attempt. Returns false if the client must stop. */
+static bool ledger_begin(struct ledger *ledger, uint32_t *id_out) {
+    pthread_mutex_lock(&ledger->mutex);
+    bool goes_on = !ledger->is_stopping && ledger->attempt_count < ledger->attempts_max;
+    if (goes_on) *id_out = ledger->attempt_count++;
+    pthread_mutex_unlock(&ledger->mutex);
+    return goes_on;
+}
+
+static void ledger_record(struct ledger *ledger, uint32_t id, enum status status) {
+    struct ledger_counts *counts = &ledger->counts;
+    pthread_mutex_lock(&ledger->mutex);
+    uint64_t now_us = clock_monotonic_us();
+    if (status == STATUS_OK) {
+        if (counts->acknowledged++ > 0)
+            counts->pause_us_max = MAX(counts->pause_us_max, now_us - ledger->acknowledged_us);
+        ledger->acknowledged_us = now_us;
+        ledger->is_acknowledged[id] = true;
+    } else {
+        counts->failed++;
+    }
+    pthread_mutex_unlock(&ledger->mutex);
+}
+
+static enum status transfer_run(struct demo_client *client, uint32_t id, struct random *random) {
+    char statements[5][128] = {"BEGIN", "", "", "", "COMMIT"};
+    /* The account with the lower number is locked first, so that transfers do not deadlock. */
+    int low = (int)(random_u64(random) % (LEDGER_ACCOUNT_COUNT - 1));
+    int high = low + 1 + (int)(random_u64(random) % (uint64_t)(LEDGER_ACCOUNT_COUNT - 1 - low));
+    int amount = (1 + (int)(random_u64(random) % AMOUNT_MAX)) * (id % 2 == 0 ? 1 : -1);
+    snprintf(statements[1], sizeof statements[1],
+             "UPDATE demo.accounts SET balance = balance - %d WHERE id = %d", amount, low);
+    snprintf(statements[2], sizeof statements[2],
+             "UPDATE demo.accounts SET balance = balance + %d WHERE id = %d", amount, high);
+    snprintf(statements[3], sizeof statements[3],
+             "INSERT INTO demo.transfers VALUES (%u, %d, %d, %d)", id, low, high, amount);
+    enum status status = STATUS_OK;
+    for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(statements); i++)
+        status = demo_client_run(client, statements[i], NULL);
+    /* The next BEGIN would commit the remains of this transaction. */
+    if (status == STATUS_ABORTED && demo_client_run(client, "ROLLBACK", NULL) != STATUS_OK)
+        demo_client_close(client);
+    return status;
+}
+
+static void *client_main(void *argument) {
+    const struct timespec pause = {.tv_nsec = RETRY_NS};
+    struct ledger *ledger = argument;
+    struct demo_client client = {.fd = -1};
+    struct random random;
+    random_open(&random, entropy_u64());
+    for (uint32_t id; ledger_begin(ledger, &id);) {
+        enum status status =
+            client.fd >= 0 ? STATUS_OK : demo_client_open(&client, ledger->socket_path);
+        if (status == STATUS_OK) status = transfer_run(&client, id, &random);
+        ledger_record(ledger, id, status);
+        if (status != STATUS_OK) nanosleep(&pause, NULL);
+    }
+    demo_client_close(&client);
+    return NULL;
+}
+
+static bool tables_create(const char *socket_path) {
+    static const char *const definitions[] = {
+        "CREATE DATABASE demo",
+        "CREATE TABLE demo.accounts (id INT PRIMARY KEY, balance BIGINT NOT NULL)",
+        "CREATE TABLE demo.transfers (id INT PRIMARY KEY, payer INT, payee INT, amount INT)",
+    };
+    char insert[DEMO_PACKET_BYTES_MAX - 16] = "INSERT INTO demo.accounts VALUES ";
+    struct demo_client client;
+    for (int i = 0; i < LEDGER_ACCOUNT_COUNT; i++)
+        snprintf(insert + strlen(insert), sizeof insert - strlen(insert), "%s(%d,%d)",
+                 i == 0 ? "" : ",", i, FIRST_BALANCE);
+    enum status status = demo_client_open(&client, socket_path);
+    for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(definitions); i++)
+        status = demo_client_run(&client, definitions[i], NULL);
+    if (status == STATUS_OK) status = demo_client_run(&client, insert, NULL);
+    if (status != STATUS_OK) log_error("cannot create the ledger: %s", client.error);
+    demo_client_close(&client);
+    return status == STATUS_OK;
+}
+
+struct ledger *demo_ledger_open(const char *socket_path, uint32_t attempts_max) {
+    if (!tables_create(socket_path)) return NULL;
+    struct ledger *ledger = calloc(1, sizeof *ledger + attempts_max * sizeof(bool));
+    if (ledger == NULL) die_no_memory("the ledger");
+    ledger->socket_path = socket_path;
+    ledger->attempts_max = attempts_max;
+    pthread_mutex_init(&ledger->mutex, NULL);
+    for (size_t i = 0; i < LEDGER_CLIENT_COUNT; i++)
+        if (pthread_create(&ledger->threads[i], NULL, client_main, ledger) != 0)
+            die_no_thread("a client");
+    return ledger;
+}
+
+struct ledger_counts ledger_counts(struct ledger *ledger) {
+    pthread_mutex_lock(&ledger->mutex);
+    struct ledger_counts counts = ledger->counts;
+    pthread_mutex_unlock(&ledger->mutex);
+    return counts;
+}
+
+void ledger_stop(struct ledger *ledger) {
+    pthread_mutex_lock(&ledger->mutex);
+    bool was_stopped = ledger->is_stopping;
+    ledger->is_stopping = true;
+    pthread_mutex_unlock(&ledger->mutex);
+    for (size_t i = 0; i < LEDGER_CLIENT_COUNT && !was_stopped; i++)
+        pthread_join(ledger->threads[i], NULL);
+}
+
+void ledger_close(struct ledger *ledger) {
+    ledger_stop(ledger);
+    pthread_mutex_destroy(&ledger->mutex);
+    free(ledger);
+}
+
+/* ---- the audit ---- */
+
+struct reading {
+    const struct ledger *ledger;
+    uint32_t found_count; /* The acknowledged transfers that are stored. */
+    uint32_t right_count; /* The accounts with the expected balance. */
+    int64_t changes[LEDGER_ACCOUNT_COUNT];
+};
+
+static bool is_account(int64_t id) { return id >= 0 && id < LEDGER_ACCOUNT_COUNT; }
+
+static void reading_on_transfer(void *context, const int64_t columns[DEMO_COLUMNS_MAX]) {
+    struct reading *reading = context;
+    int64_t id = columns[0], payer = columns[1], payee = columns[2], amount = columns[3];
+    if (id >= 0 && id < reading->ledger->attempt_count)
+        reading->found_count += reading->ledger->is_acknowledged[id];
+    if (is_account(payer)) reading->changes[payer] -= amount;
+    if (is_account(payee)) reading->changes[payee] += amount;
+}
+
+static void reading_on_account(void *context, const int64_t columns[DEMO_COLUMNS_MAX]) {
+    struct reading *reading = context;
+    if (is_account(columns[0]))
+        reading->right_count += columns[1] == FIRST_BALANCE + reading->changes[columns[0]];
+}
+
+/* Reads both tables in one snapshot. */
+static enum status reading_take(struct reading *reading, struct demo_client *client) {
+    const struct demo_rows transfers = {reading_on_transfer, reading};
+    const struct demo_rows accounts = {reading_on_account, reading};
+    enum status status = demo_client_open(client, reading->ledger->socket_path);
+    if (status == STATUS_OK) status = demo_client_run(client, "BEGIN", NULL);
+    if (status == STATUS_OK)
+        status = demo_client_run(client, "SELECT * FROM demo.transfers", &transfers);
+    if (status == STATUS_OK)
+        status = demo_client_run(client, "SELECT * FROM demo.accounts", &accounts);
+    demo_client_close(client);
+    return status;
+}
+
+bool ledger_audit(struct ledger *ledger, struct ledger_audit *audit_out) {
+    struct demo_client client;
+    /* A failover that is still in progress may abort the transaction. */
+    for (uint32_t i = 0; i < READ_ATTEMPTS_MAX; i++) {
+        struct reading reading = {.ledger = ledger};
+        if (reading_take(&reading, &client) != STATUS_OK) continue;
+        audit_out->missing_count = ledger->counts.acknowledged - reading.found_count;
+        audit_out->wrong_count = LEDGER_ACCOUNT_COUNT - reading.right_count;
+        return true;
+    }
+    log_error("cannot read the ledger: %s", client.error);
+    return false;
+}

@@ -1,0 +1,27 @@
+/* tool/host/foreground.h: a `tessera up` that stays in the foreground, such as a service. */
+#ifndef TOOL_HOST_FOREGROUND_H
+#define TOOL_HOST_FOREGROUND_H
+
+#include "server/process/deployment.h"
+
+/* The file in the cluster's directory that the foreground process locks. */
+#define FOREGROUND_LOCK_FILE "foreground"
+
+/* Makes this process the cluster's foreground process. Returns false after printing a message. */
+bool foreground_claim(const struct deployment *deployment);
+/* Serves the requests of other commands until SIGINT or SIGTERM, and then stops the cluster. Call
+ * it after foreground_claim. Returns the exit status. */
+int foreground_run(const struct deployment *deployment);
+
+/* ---- for other commands ---- */
+
+/* Returns the id of the cluster's foreground process, or 0 if it has none. */
+int foreground_pid(const struct deployment *deployment);
+/* Lets the foreground process start the node's supervisor, and returns the supervisor's pid. On
+ * failure it logs why and returns -1. */
+int foreground_start_supervisor(const struct deployment *deployment,
+                                const struct deployment_node *node);
+/* Makes the foreground process exit, if there is one. */
+void foreground_end(const struct deployment *deployment);
+
+#endif

@@ -1,0 +1,230 @@
+/* host.c: a host's address, key and certificate, and the text of a token. */
+#include "tool/host/host.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "tool/link/admin_request.h"
+
+/* ---- the options ---- */
+
+void host_options(struct deployment_host *given, struct setting rows_out[HOST_OPTION_COUNT]) {
+    const struct setting rows[HOST_OPTION_COUNT] = {
+        {.name = "address",
+         .kind = SETTING_WORD,
+         .value = given->address,
+         .least = 1,
+         .greatest = sizeof given->address - 1,
+         .what = "HOST",
+         .help = "The IP address or DNS name at which the cluster's other hosts reach this one."},
+        {.name = "name",
+         .kind = SETTING_WORD,
+         .value = given->name,
+         .greatest = sizeof given->name - 1,
+         .what = "NAME",
+         .help = "This host's name in the cluster. Default: its --address."},
+        {.name = "zone",
+         .kind = SETTING_WORD,
+         .value = given->zone,
+         .least = 1,
+         .greatest = sizeof given->zone - 1,
+         .what = "NAME",
+         .help =
+             "The zone of this host, such as a rack or an availability zone. Replicas spread over "
+             "zones. Default: the host keeps its zone, and a new one is a zone of its own."},
+        {.name = "cluster-port",
+         .kind = SETTING_NUMBER,
+         .value = &given->port,
+         .least = 1,
+         .greatest = UINT16_MAX - HOST_PORT_NODES - 2,
+         .what = "N",
+         .help = "The first of the consecutive TCP ports for other hosts. There are three, and one "
+                 "more for each storage or SQL daemon. Default: 7400."},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
+bool host_zone_check(const char *zone) {
+    if (host_name_is_valid(slice_of_text(zone))) return true;
+    log_error("a zone's name has 1 to %d letters, digits and characters of . : _ -",
+              HOST_NAME_BYTES_MAX);
+    return false;
+}
+
+bool host_options_check(const struct deployment_host *given) {
+    const char *address = given->address, *colon = strchr(address, ':');
+    bool has_port = colon != NULL && strchr(colon + 1, ':') == NULL;
+    if (address[0] != '\0' && (has_port || !host_name_is_valid(slice_of_text(address))))
+        log_error("--address must be an IP address or a DNS name without brackets or a port, not "
+                  "%s. The port is set with --cluster-port.",
+                  address);
+    else if (given->name[0] != '\0' && !host_name_is_valid(slice_of_text(given->name)))
+        log_error("--name may have only letters, digits and the characters . : _ -");
+    else
+        return given->zone[0] == '\0' || host_zone_check(given->zone);
+    return false;
+}
+
+struct deployment_host host_options_apply(const struct deployment_host *given,
+                                          const struct deployment_host *kept) {
+    struct deployment_host host = *kept;
+    bool is_named = strcmp(kept->name, kept->address) != 0;
+    if (given->address[0] != '\0') strcpy(host.address, given->address);
+    if (!is_named) memcpy(host.name, host.address, sizeof host.name);
+    if (given->name[0] != '\0') strcpy(host.name, given->name);
+    if (given->port != 0) host.port = given->port;
+    if (host.port == 0 && host.address[0] != '\0') host.port = HOST_PORT_DEFAULT;
+    return host;
+}
+
+bool host_options_differ(const struct deployment_host *a, const struct deployment_host *b) {
+    return strcmp(a->address, b->address) != 0 || strcmp(a->name, b->name) != 0 ||
+           a->port != b->port;
+}
+
+bool host_is_loopback(const char *address) {
+    return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ||
+           strncmp(address, "[::1]", 5) == 0 || strcmp(address, "localhost") == 0 ||
+           strncmp(address, "localhost:", 10) == 0;
+}
+
+bool host_open_to_clients(const struct deployment_host *host, struct up_clients *clients) {
+    const char *address = host->address;
+    if (address[0] == '\0' || host_is_loopback(address) || clients->was_given[0]) return false;
+    strcpy(clients->options.bind_address, strchr(address, ':') != NULL ? "::" : "0.0.0.0");
+    clients->was_given[0] = true;
+    return true;
+}
+
+/* Returns whether other hosts can connect to the socket that listens on the host's address. The
+ * kernel also lets a socket listen on a wildcard, multicast or broadcast address. */
+static bool listener_check(const char *address, int fd) {
+    char bound[SOCKET_ADDRESS_BYTES_MAX];
+    struct in_addr number;
+    socket_bound_address(fd, bound);
+    *strrchr(bound, ':') = '\0';
+    bool is_group = inet_pton(AF_INET, bound, &number) == 1 &&
+                    (IN_MULTICAST(ntohl(number.s_addr)) || number.s_addr == INADDR_BROADCAST);
+    if (socket_is_wildcard(fd) || is_group)
+        log_error("other hosts cannot connect to %s. Give this machine's own address as --address.",
+                  address);
+    /* Debian maps a machine's own name to 127.0.1.1. */
+    else if (host_is_loopback(bound) && !host_is_loopback(address))
+        log_error(
+            "%s is the loopback address %s on this machine, so other hosts could not connect. "
+            "Give an IP address as --address, or correct /etc/hosts.",
+            address, bound);
+    else
+        return true;
+    return false;
+}
+
+bool host_check_ports(const struct deployment_host *host, uint32_t count) {
+    char endpoint[HOST_ENDPOINT_BYTES];
+    if (host->port + count - 1 > UINT16_MAX) {
+        log_error("this host needs %u consecutive ports. Choose a lower --cluster-port.", count);
+        return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        int fd;
+        host_endpoint(slice_of_text(host->address), (uint32_t)host->port + i, endpoint);
+        enum status status = socket_listen(endpoint, SOCKET_OWNER, &fd);
+        if (status != STATUS_OK) {
+            log_error("cannot listen on %s: %s %s", endpoint, socket_listen_status_text(status),
+                      status == STATUS_INVALID ? "--address must be one of this machine's own."
+                                               : "--cluster-port selects other ports.");
+            return false;
+        }
+        bool is_reachable = listener_check(host->address, fd);
+        close(fd);
+        if (!is_reachable) return false;
+    }
+    return true;
+}
+
+/* ---- the host's identity ---- */
+
+static bool certificates_check(const char *directory, enum status status) {
+    if (status != STATUS_OK)
+        log_error("cannot prepare the certificates in %s: %s", directory,
+                  certificate_status_text(status));
+    return status == STATUS_OK;
+}
+
+bool host_make_key(const struct deployment *deployment, struct fingerprint *key_out) {
+    char directory[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    return certificates_check(directory, certificate_host_key_make(directory, key_out));
+}
+
+bool host_get_public_key(const struct deployment *deployment, struct host_record *host) {
+    static_assert(HOST_PUBLIC_KEY_BYTES == PINNED_KEY_BYTES, "the record holds such a key");
+    char directory[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    return certificates_check(directory, pinned_keys_get_own(directory, host->public_key));
+}
+
+bool host_sign(const struct deployment *deployment) {
+    char directory[DEPLOYMENT_PATH_BYTES_MAX];
+    const struct certificate_request request = {.host = deployment->host.name,
+                                                .addresses = {deployment->host.address}};
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    return certificates_check(directory, certificate_host_sign(directory, &request));
+}
+
+bool host_found(const struct deployment *deployment) {
+    char directory[DEPLOYMENT_PATH_BYTES_MAX], client_directory[DEPLOYMENT_PATH_BYTES_MAX];
+    struct fingerprint key;
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    deployment_path(deployment, NULL, "tls", client_directory);
+    return certificates_check(directory, certificate_authority_make(directory, client_directory)) &&
+           host_make_key(deployment, &key) && host_sign(deployment);
+}
+
+bool host_announce(const struct deployment *deployment) {
+    char directory[DEPLOYMENT_PATH_BYTES_MAX], controllers[HOST_CONTROLLERS_BYTES];
+    struct certificate_facts facts;
+    struct heap heap;
+    struct arena arena;
+    if (deployment->host.address[0] == '\0' || deployment_controllers(deployment, controllers))
+        return true;
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, directory);
+    if (!certificates_check(directory,
+                            certificate_inspect(directory, CERTIFICATE_HOST_FILE, &facts)))
+        return false;
+    struct host_record host = deployment_host_record(deployment);
+    if (!host_get_public_key(deployment, &host)) return false;
+    host.number = 1;
+    memcpy(host.key_fingerprint, facts.key.bytes, sizeof host.key_fingerprint);
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    const struct admin request = {.command = ADMIN_FOUND, .payload = host_encode(&host, &arena)};
+    struct admin_result result = admin_request(deployment, &request, &arena);
+    if (result.status != STATUS_OK) log_error("cannot record this host: %s", result.reason);
+    arena_close(&arena);
+    heap_close(&heap);
+    return result.status == STATUS_OK;
+}
+
+/* ---- tokens ---- */
+
+static const char digits[] = "0123456789abcdef";
+
+void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]) {
+    const uint8_t *bytes = (const uint8_t *)token;
+    for (size_t i = 0; i < sizeof *token; i++) {
+        text_out[2 * i] = digits[bytes[i] >> 4];
+        text_out[2 * i + 1] = digits[bytes[i] & 15];
+    }
+    text_out[TOKEN_TEXT_BYTES - 1] = '\0';
+}
+
+bool token_parse(const char *text, struct token *token_out) {
+    uint8_t *bytes = (uint8_t *)token_out;
+    if (strlen(text) != TOKEN_TEXT_BYTES - 1 || text[strspn(text, digits)] != '\0') return false;
+    for (size_t i = 0; i < sizeof *token_out; i++)
+        bytes[i] = (uint8_t)((strchr(digits, text[2 * i]) - digits) << 4 |
+                             (strchr(digits, text[2 * i + 1]) - digits));
+    return true;
+}

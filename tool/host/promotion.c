@@ -1,0 +1,94 @@
+/* promotion.c: adds the nodes metaN and etcdN to a running host, or removes them. */
+#include "tool/host/promotion.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tool/host/start.h"
+#include "tool/host/supervisor.h"
+#include "tool/host/up.h"
+
+bool promotion_is_watched_by(const struct deployment *deployment,
+                             const struct deployment_node *node) {
+    return deployment->host.is_joined && node->role == ROLE_STORAGE && node->index == 0;
+}
+
+/* Returns the number of the controller that the cluster expects on this host, or 0. */
+static uint16_t controller_expected(const struct deployment *deployment) {
+    char list[HOST_CONTROLLERS_BYTES], own[HOST_ENDPOINT_BYTES];
+    host_endpoint(slice_of_text(deployment->host.address),
+                  (uint32_t)deployment->host.port + HOST_PORT_CONTROLLER, own);
+    if (!deployment_controllers(deployment, list)) return 0;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
+        if (slice_equal(host_controllers_entry(slice_of_text(list), node), slice_of_text(own)))
+            return node;
+    return 0;
+}
+
+/* A short-lived child starts the supervisors, so that they are no children of this one. */
+static void voter_nodes_start(const struct deployment *deployment) {
+    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
+    struct start starts[2] = {0};
+    int pid = fork();
+    if (pid < 0) log_error("cannot start a process for the controller. Run `tessera start`.");
+    if (pid > 0) (void)waitpid(pid, NULL, 0);
+    if (pid != 0) return;
+    uint32_t count = deployment_find_role(deployment, ROLE_META, &starts[0].node);
+    count += deployment_etcd_node(deployment, &starts[1].node);
+    for (uint32_t i = 0; i < count; i++)
+        (void)start_begin(deployment, &starts[i], start_need(deployment, &starts[i].node),
+                          &inherited);
+    _exit(0);
+}
+
+/* Returns whether the cluster expects this host's controller number at another address. */
+static bool vote_has_moved(const struct deployment *deployment) {
+    char list[HOST_CONTROLLERS_BYTES];
+    uint16_t own = deployment_host_record(deployment).nodes.controller;
+    struct deployment without = *deployment;
+    without.meta =
+        0; /* The list of the controller itself does not count, because it will be deleted. */
+    return controller_expected(&without) != own && deployment_controllers(&without, list) &&
+           host_controllers_entry(slice_of_text(list), own).size > 0;
+}
+
+/* Stops the two nodes and deletes their files, which a later vote must not find. cluster.conf
+ * changes last, so an interrupted demotion is repeated. */
+static void demotion_look(struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment demoted;
+    struct deployment_node nodes[2];
+    if (!vote_has_moved(deployment)) return;
+    uint32_t count = deployment_etcd_node(deployment, &nodes[0]);
+    count += deployment_find_role(deployment, ROLE_META, &nodes[count]);
+    for (uint32_t i = 0; i < count; i++)
+        if (!supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE)) return;
+    if (deployment_read(deployment->directory, &demoted) != STATUS_OK) return;
+    for (uint32_t i = 0; i < count; i++) {
+        deployment_path(deployment, NULL, nodes[i].name, path);
+        up_remove_tree(path);
+    }
+    demoted.meta = demoted.host.first_meta = 0;
+    if (deployment_write(&demoted) != STATUS_OK) return;
+    deployment->meta = deployment->host.first_meta = 0;
+    log_info("a host in another zone has taken over this host's vote, so %s has stopped",
+             nodes[count - 1].name);
+}
+
+void promotion_look(struct deployment *deployment) {
+    struct deployment promoted;
+    if (deployment->meta != 0) {
+        demotion_look(deployment);
+        return;
+    }
+    uint16_t controller = controller_expected(deployment);
+    /* `tessera up` may have changed other options since the supervisor has read the file. */
+    if (controller == 0 || deployment_read(deployment->directory, &promoted) != STATUS_OK) return;
+    promoted.meta = 1;
+    promoted.host.first_meta = controller;
+    if (deployment_write(&promoted) != STATUS_OK) return;
+    deployment->meta = promoted.meta;
+    deployment->host.first_meta = controller;
+    log_info("this host takes over the vote of another one, and starts meta%u", controller);
+    voter_nodes_start(&promoted);
+}

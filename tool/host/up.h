@@ -1,0 +1,36 @@
+/* tool/host/up.h: the parts of `tessera up` that `tessera join` uses too. */
+#ifndef TOOL_HOST_UP_H
+#define TOOL_HOST_UP_H
+
+#include "tool/host/up_clients.h"
+
+#define UP_LOCK "up.lock"
+
+enum { UP_PORT_DEFAULT = 3306 };
+
+/* Returns the definition of the option --port. */
+struct setting up_port_setting(uint64_t *value, bool *was_given);
+/* Listens for clients on *port_io, or on a free port if that is 0. Returns the socket, or -1 after
+ * printing a message. */
+int up_port_bind(const struct deployment *deployment, uint64_t *port_io);
+/* Creates the directory of a new host unless it exists, and enters it in the deployment. Returns
+ * false after printing a message. */
+bool up_make_directory(struct deployment *deployment, const char *directory);
+/* Takes the lock that excludes a second `tessera up` or `join` (TOOL-UP-4). Returns false after
+ * printing a message. */
+bool up_lock_directory(const struct deployment *deployment, int *fd_out);
+/* Removes a file, or a directory with its contents. */
+void up_remove_tree(const char *path);
+
+/* The values of some options of `tessera up`. */
+struct up_call {
+    char *given_directory;
+    uint64_t port, timeout_s;
+    bool gave_port;
+    struct up_clients clients;
+    struct etcd_options etcd;
+};
+/* Does what `tessera up --background` does in a directory that has a cluster.conf. */
+int up_existing(const struct up_call *call);
+
+#endif

@@ -1,0 +1,54 @@
+/* tool/host/up_private.h: the state of `tessera up`, which the files of that command share. */
+#ifndef TOOL_HOST_UP_PRIVATE_H
+#define TOOL_HOST_UP_PRIVATE_H
+
+#include "tool/host/start.h"
+#include "tool/host/up.h"
+#include "tool/tool.h"
+
+struct up {
+    struct deployment deployment;
+    char *given_directory; /* The value of --data, or NULL. */
+    const char *directory;
+    uint64_t port;
+    struct up_clients clients;
+    struct client_options clients_before; /* Those of an existing cluster, before this command. */
+    /* The host's options as they were given, and as an existing cluster had them. */
+    struct deployment_host given_host, host_before;
+    bool is_in_background, is_new, is_directory_new, generates_root_password, wants_binlog;
+    bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
+        gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
+    int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    enum start_need needs[DEPLOYMENT_NODES_MAX];
+    struct start starts[DEPLOYMENT_NODES_MAX]; /* One entry for each node, and for etcd. */
+    struct start console;
+    uint32_t node_count, start_count;
+    int lock_fd;
+};
+
+/* Prints the message, and returns the exit status 1. */
+static inline int up_refuse(const char *text) {
+    log_error("%s", text);
+    return 1;
+}
+
+/* ---- up.c ---- */
+
+int up_in_directory(struct up *up);
+
+/* ---- up_ports.c ---- */
+
+bool up_bind_ports(struct up *up);
+/* A `tessera up` in the foreground cannot pass on this command's sockets, so the daemons that it
+ * starts bind the ports themselves. */
+void up_release_ports(struct up *up);
+
+/* ---- up_run.c ---- */
+
+/* Returns whether the directory has none of the entries that a failed first `up` would remove
+ * (TOOL-UP-2). */
+bool up_finds_nothing(const struct up *up);
+int up_run(struct up *up);
+
+#endif

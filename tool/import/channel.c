@@ -1,0 +1,152 @@
+/* channel.c: the replication channel through which Tessera follows the source of an import. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "row/mysql_error.h"
+#include "tool/import/import.h"
+
+#define FOR_CHANNEL " FOR CHANNEL '" IMPORT_CHANNEL "'"
+/* The command gives up if the channel cannot reach the source for this long. */
+#define CONNECT_S_MAX 30
+
+/* The columns of SHOW REPLICA STATUS. */
+enum {
+    AT_SQL_RUNNING = 11,
+    AT_SECONDS_BEHIND = 32,
+    AT_IO_ERROR = 35,
+    AT_SQL_ERROR = 37,
+    STATUS_COLUMN_COUNT
+};
+
+/* Returns a pattern that matches all tables of exactly this database. */
+static const char *database_pattern(struct arena *arena, const char *database) {
+    struct buffer pattern = buffer_of(arena);
+    for (const char *at = database; *at != '\0'; at++) {
+        if (*at == '_' || *at == '%' || *at == '\\') buffer_append_byte(&pattern, '\\');
+        buffer_append_byte(&pattern, (uint8_t)*at);
+    }
+    buffer_append(&pattern, SLICE_LITERAL(".%"));
+    return import_string(arena, arena_text(arena, buffer_slice(&pattern)));
+}
+
+static bool channel_filter(struct import *import, enum channel_scope scope) {
+    struct arena *arena = import->arena;
+    struct buffer chosen = buffer_of(arena), uncopied = buffer_of(arena);
+    for (uint32_t i = 0; i < import->database_count; i++)
+        buffer_printf(&chosen, "%s%s", i > 0 ? ", " : "",
+                      database_pattern(arena, import->databases[i]));
+    for (uint32_t i = 0; i < import->catalog.table_count && scope == CHANNEL_COPIED_TABLES; i++)
+        if (!import->catalog.tables[i].is_copied)
+            buffer_printf(&uncopied, "%s%s", uncopied.size > 0 ? ", " : "",
+                          import->catalog.tables[i].title);
+    return import_run(
+        &import->target,
+        "CHANGE REPLICATION FILTER REPLICATE_WILD_DO_TABLE = (%s), "
+        "REPLICATE_WILD_IGNORE_TABLE = (%s), REPLICATE_IGNORE_TABLE = (%s)" FOR_CHANNEL,
+        arena_text(arena, buffer_slice(&chosen)), import->has_accounts ? "" : "'mysql.%'",
+        arena_text(arena, buffer_slice(&uncopied)));
+}
+
+bool channel_define(struct import *import, enum channel_scope scope) {
+    const struct sql_servers *source = &import->source_servers;
+    struct arena *arena = import->arena;
+    struct import_rows cipher = {.column_count = 2};
+    if (!import_query(&import->source, &cipher, "SHOW SESSION STATUS LIKE 'Ssl_cipher'") ||
+        !channel_stop(import))
+        return false;
+    /* The channel is encrypted exactly if this command's own connection is. */
+    const bool has_tls = cipher.count > 0 && cipher.cells[1][0] != '\0';
+    const char *verification =
+        source->ca_file == NULL
+            ? ""
+            : arena_printf(arena, ", SOURCE_SSL_VERIFY_SERVER_CERT = 1, SOURCE_SSL_CA = %s",
+                           import_string(arena, source->ca_file));
+    return import_run(
+               &import->target,
+               "CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %u, SOURCE_USER = %s, "
+               "SOURCE_PASSWORD = %s, SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 2, "
+               "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
+               "%d%s" FOR_CHANNEL,
+               import_string(arena, source->addresses[0].name), source->addresses[0].port,
+               import_string(arena, source->user), import_string(arena, source->password), has_tls,
+               verification) &&
+           channel_filter(import, scope);
+}
+
+bool channel_add_gtids(struct import *import, const char *gtids) {
+    const char *missing;
+    if (!import_value(&import->target, &missing, "SELECT GTID_SUBTRACT(%s, @@GLOBAL.gtid_executed)",
+                      import_string(import->arena, gtids)))
+        return false;
+    return missing[0] == '\0' ||
+           import_run(&import->target, "SET GLOBAL gtid_purged = '+%s'", missing);
+}
+
+bool channel_start(struct import *import) {
+    return import_run(&import->target, "START REPLICA" FOR_CHANNEL);
+}
+
+bool channel_stop(struct import *import) {
+    static const char stop[] = "STOP REPLICA" FOR_CHANNEL;
+    struct sql_link *link = &import->target.link;
+    return sql_link_run(link, SLICE_LITERAL(stop)) == STATUS_OK ||
+           link->error_number == ER_REPLICA_CHANNEL_DOES_NOT_EXIST ||
+           import_link_report(&import->target, stop);
+}
+
+/* Waits for up to a second. Sets *has_arrived_out if the target has the transactions then. */
+static bool channel_await(struct import *import, const char *gtids, bool *has_arrived_out) {
+    const char *result;
+    const bool is_read =
+        import_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
+                     import_string(import->arena, gtids));
+    *has_arrived_out = strcmp(result, "0") == 0;
+    return is_read;
+}
+
+/* Waits until the target has the transactions, for as long as the channel works. */
+static bool channel_wait(struct import *import, const char *gtids) {
+    for (uint32_t failing_s = 0;;) {
+        const struct arena_mark mark = arena_mark(import->arena);
+        struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
+        bool has_arrived;
+        /* The status is read first, because a channel with UNTIL stops when it has arrived. */
+        if (!import_query(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
+            !channel_await(import, gtids, &has_arrived))
+            return false;
+        if (has_arrived) return true;
+        const bool is_stopped =
+            status.count == 0 || strcmp(status.cells[AT_SQL_RUNNING], "No") == 0;
+        failing_s = is_stopped || status.cells[AT_IO_ERROR][0] != '\0' ? failing_s + 1 : 0;
+        if (is_stopped || failing_s > CONNECT_S_MAX) {
+            log_error("replication has stopped: %s%s",
+                      status.count == 0 ? "" : status.cells[AT_SQL_ERROR],
+                      status.count == 0 ? "the channel is gone" : status.cells[AT_IO_ERROR]);
+            return false;
+        }
+        if (status.cells[AT_SECONDS_BEHIND][0] != '\0')
+            printf("  Tessera is %s s behind\n", status.cells[AT_SECONDS_BEHIND]);
+        arena_release(import->arena, &mark);
+    }
+}
+
+bool channel_run_until(struct import *import, const char *gtids) {
+    const char *literal = import_string(import->arena, gtids), *has_arrived;
+    if (!import_value(&import->target, &has_arrived,
+                      "SELECT GTID_SUBSET(%s, @@GLOBAL.gtid_executed)", literal))
+        return false;
+    if (strcmp(has_arrived, "1") == 0) return true;
+    return import_run(&import->target, "START REPLICA UNTIL SQL_AFTER_GTIDS = %s" FOR_CHANNEL,
+                      literal) &&
+           channel_wait(import, gtids) && channel_stop(import);
+}
+
+bool channel_catch_up(struct import *import, uint64_t *duration_us_out) {
+    const uint64_t start_us = clock_monotonic_us();
+    const char *gtids;
+    const bool has_arrived =
+        import_value(&import->source, &gtids, "SELECT @@GLOBAL.gtid_executed") &&
+        channel_wait(import, gtids);
+    *duration_us_out = clock_monotonic_us() - start_us;
+    return has_arrived;
+}

@@ -1,0 +1,120 @@
+/* sql_servers.c: finds the SQL daemons and the account that a command's options name. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "tool/link/root_password.h"
+#include "tool/link/sql_link.h"
+#include "tool/tool.h"
+
+enum { PORT_DEFAULT = 3306, OPTION_FILE_BYTES_MAX = 4096 };
+static_assert(SQL_ADDRESSES_MAX >= DEPLOYMENT_SQL_MAX, "all daemons of a host fit");
+
+void sql_options_settings(struct sql_options *options,
+                          struct setting settings_out[SQL_SETTING_COUNT]) {
+    settings_out[0] = tool_data_setting(&options->directory);
+    settings_out[1] = tool_text_setting("host", &options->hosts, "HOST[:PORT],..",
+                                        "Use these SQL daemons instead of those of --data.");
+    settings_out[2] =
+        tool_text_setting("user", &options->user, "NAME", "The account. The default is root.");
+    settings_out[3] = tool_text_setting("password-file", &options->password_file, "FILE",
+                                        "A file whose first line is the account's password.");
+    settings_out[4] = tool_text_setting("ssl-ca", &options->ca_file, "FILE",
+                                        "Require TLS with a certificate that this CA has signed.");
+}
+
+bool sql_address_parse(struct slice text, struct sql_address *address_out) {
+    const uint8_t *colon = text.size == 0 ? NULL : memrchr(text.data, ':', text.size);
+    struct slice host = text;
+    uint64_t port = PORT_DEFAULT;
+    if (colon != NULL && text.data[text.size - 1] != ']') {
+        host.size = (size_t)(colon - text.data);
+        if (text_parse_u64(slice_part(text, host.size + 1, text.size), &port) != STATUS_OK)
+            return false;
+    }
+    if (host.size >= 2 && host.data[0] == '[' && host.data[host.size - 1] == ']')
+        host = slice_part(host, 1, host.size - 2);
+    if (host.size == 0 || host.size >= sizeof address_out->name || port == 0 || port > UINT16_MAX)
+        return false;
+    *address_out = (struct sql_address){.port = (uint16_t)port};
+    memcpy(address_out->name, host.data, host.size);
+    return true;
+}
+
+static bool servers_parse(const char *hosts, struct sql_servers *servers) {
+    for (const char *at = hosts;; at++) {
+        const size_t size = strcspn(at, ",");
+        if (servers->count == SQL_ADDRESSES_MAX ||
+            !sql_address_parse(slice_of(at, size), &servers->addresses[servers->count++])) {
+            log_error("--host takes up to %d addresses such as db1:3306, separated by commas.",
+                      SQL_ADDRESSES_MAX);
+            return false;
+        }
+        at += size;
+        if (*at == '\0') return true;
+    }
+}
+
+/* Reads the password that follows `label` in a file, up to the end of its line. */
+static bool password_read(const char *path, const char *label, struct sql_servers *servers) {
+    struct slice text;
+    enum status status = file_read(path, OPTION_FILE_BYTES_MAX, &text);
+    if (status != STATUS_OK) {
+        log_error("cannot read %s: %s", path, status_text(status));
+        return false;
+    }
+    const char *at = strstr((const char *)text.data, label);
+    at = at == NULL ? "" : at + strlen(label);
+    snprintf(servers->password, sizeof servers->password, "%.*s", (int)strcspn(at, "\r\n"), at);
+    explicit_bzero((void *)(uintptr_t)text.data, text.size);
+    free((void *)(uintptr_t)text.data);
+    return true;
+}
+
+/* The daemons that do not serve may come back while a command runs. */
+uint32_t sql_servers_list_local(const struct deployment *deployment, struct sql_servers *servers) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    uint32_t serving_count = 0;
+    for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
+        if (nodes[i].role != ROLE_SQL) continue;
+        struct sql_address address = {0};
+        char path[DEPLOYMENT_PATH_BYTES_MAX];
+        deployment_client_socket(deployment, &nodes[i], path);
+        /* The kernel's limit for the path of a socket is lower. */
+        snprintf(address.name, sizeof address.name, "%.*s", SQL_ADDRESS_BYTES_MAX - 1, path);
+        /* Another user's socket must not get root's password. */
+        if (!ownership_check_entry(address.name)) return 0;
+        uint32_t place = servers->count++;
+        if (deployment_node_serves(deployment, &nodes[i]) &&
+            !process_is_paused(deployment_node_pid(deployment, &nodes[i]))) {
+            servers->addresses[place] = servers->addresses[serving_count];
+            place = serving_count++;
+        }
+        servers->addresses[place] = address;
+    }
+    return serving_count;
+}
+
+bool sql_password_read(const char *path, struct sql_servers *servers) {
+    return password_read(path, "", servers);
+}
+
+bool sql_servers_find(const struct sql_options *options, struct sql_servers *servers_out) {
+    memset(servers_out, 0, sizeof *servers_out);
+    servers_out->user = options->user != NULL ? options->user : "root";
+    servers_out->ca_file = options->ca_file;
+    if (options->password_file != NULL && !sql_password_read(options->password_file, servers_out))
+        return false;
+    if (options->hosts != NULL) return servers_parse(options->hosts, servers_out);
+    struct node_call call = {.takes = CALL_WITHOUT_NODE, .directory = options->directory};
+    if (!tool_read_cluster(&call)) return false;
+    if (sql_servers_list_local(&call.deployment, servers_out) == 0) {
+        log_error("no SQL daemon serves in %s. `tessera status` shows why.",
+                  call.deployment.directory);
+        return false;
+    }
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&call.deployment, NULL, ROOT_PASSWORD_FILE, path);
+    if (options->user != NULL || options->password_file != NULL || !file_exists(path)) return true;
+    return ownership_check_entry(path) && password_read(path, "password=", servers_out);
+}

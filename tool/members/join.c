@@ -1,0 +1,385 @@
+/* join.c: `tessera join`, which adds this machine to a cluster as a new host.
+ *
+ *     host key -> the controller admits it -> CA, certificate, secret -> cluster.conf -> `up`
+ *
+ *   (TOOL-JOIN-1) The key is stored before the request is sent, and cluster.conf is written last.
+ *       An interrupted command therefore continues as the same host when it is run again (HOSTS-1).
+ *   (TOOL-JOIN-2) The command never overwrites the files of another cluster.
+ *   (TOOL-JOIN-3) If the cluster refuses a key that this command has created, the command removes
+ *       its files again.
+ *   (TOOL-JOIN-4) The command checks its options and ports before it asks, because a host that is
+ *       admitted but never starts has to be removed by hand.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "server/driver/peer_keys.h"
+#include "tool/host/etcd_member.h"
+#include "tool/host/start.h"
+#include "tool/host/up.h"
+#include "tool/members/join_client.h"
+#include "tool/status/etcd_note.h"
+#include "tool/status/status_report.h"
+#include "tool/tool.h"
+
+static const char usage[] =
+    "tessera join HOST[:PORT] --token TOKEN --address HOST [options]\n"
+    "\n"
+    "Adds this machine to the cluster that the first HOST belongs to. `tessera invite` prints the\n"
+    "command with a token. It starts this host's daemons, and returns when they serve. Afterwards\n"
+    "`tessera up` and `tessera down` start and stop them. If the command is interrupted, run it\n"
+    "again.";
+
+#define ETCD_WAIT_US 20000000
+#define LOOK_US      200000
+
+enum { OWN_SETTING_COUNT = 9 };
+enum {
+    JOIN_SETTING_COUNT =
+        OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
+};
+
+struct join_call {
+    struct up_call up;
+    struct deployment deployment;
+    struct deployment_host given;
+    const char *contact; /* The argument HOST[:PORT]. */
+    char *token_text;
+    struct token token;
+    uint64_t storage, sql, memory_bytes;
+    bool is_witness, is_not_started;
+    struct heap heap;
+    struct arena arena;
+};
+
+static void join_settings(struct join_call *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
+    const struct setting rows[OWN_SETTING_COUNT] = {
+        tool_data_setting(&join->up.given_directory),
+        {.name = "token",
+         .kind = SETTING_TEXT,
+         .value = &join->token_text,
+         .what = "TOKEN",
+         .help = "The token that `tessera invite` has printed. Required."},
+        tool_flag_setting(
+            "witness", &join->is_witness,
+            "Run only a controller, which votes but stores no rows and serves no clients."),
+        tool_size_setting(TOOL_SIZE_STORAGE, &join->storage,
+                          "The number of storage daemons. Default: see `tessera plan`."),
+        tool_size_setting(TOOL_SIZE_SQL, &join->sql,
+                          "The number of SQL daemons. Default: see `tessera plan`."),
+        tool_size_setting(
+            TOOL_SIZE_MEMORY, &join->memory_bytes,
+            "The memory of this host's daemons. Default: 3/4 of the machine's memory."),
+        tool_flag_setting("no-start", &join->is_not_started,
+                          "Only prepare the data directory, so that a service or `tessera up` can "
+                          "start the daemons."),
+        up_port_setting(&join->up.port, &join->up.gave_port),
+        tool_timeout_setting(&join->up.timeout_s),
+    };
+    memcpy(rows_out, rows, sizeof rows);
+    host_options(&join->given, rows_out + OWN_SETTING_COUNT);
+    up_clients_settings(&join->up.clients, rows_out + OWN_SETTING_COUNT + HOST_OPTION_COUNT);
+    etcd_options_settings(&join->up.etcd, rows_out + JOIN_SETTING_COUNT - ETCD_SETTING_COUNT);
+}
+
+static bool join_check(struct join_call *join) {
+    if (join->contact == NULL || join->contact[0] == '\0' || join->token_text == NULL ||
+        join->given.address[0] == '\0')
+        log_error(
+            "give a host of the cluster, --token and --address. `tessera invite` on a host of "
+            "the cluster prints the command.");
+    else if (!token_parse(join->token_text, &join->token))
+        log_error("the token must have %d hexadecimal digits. Copy it again from the output of "
+                  "`tessera invite`.",
+                  TOKEN_TEXT_BYTES - 1);
+    else if (host_is_loopback(join->given.address) && !host_is_loopback(join->contact))
+        log_error("%s cannot reach this machine at the loopback address %s. Give this machine's "
+                  "network address as --address.",
+                  join->contact, join->given.address);
+    else if (join->is_witness && (join->storage != 0 || join->sql != 0))
+        log_error("a witness runs only a controller, so --storage and --sql do not apply");
+    else if (join->is_not_started && join->up.port == 0)
+        log_error(
+            "--port 0 picks a free port at the start, so it cannot be combined with --no-start");
+    else if (join->memory_bytes > topology_memory_bytes())
+        log_error("--memory exceeds the memory of this machine. Choose a smaller value.");
+    else
+        return host_options_check(&join->given) && up_clients_check(&join->up.clients) &&
+               etcd_options_check_partial(&join->up.etcd);
+    return false;
+}
+
+/* Adds the default port to the argument HOST[:PORT], unless it has one. */
+static const char *join_endpoint(struct join_call *join) {
+    const char *contact = join->contact, *colon = strchr(contact, ':');
+    bool is_bracketed = contact[0] == '[';
+    bool has_port = is_bracketed ? strstr(contact, "]:") != NULL
+                                 : colon != NULL && colon == strrchr(contact, ':');
+    if (has_port) return contact;
+    return arena_printf(&join->arena, colon != NULL && !is_bracketed ? "[%s]:%d" : "%s:%d", contact,
+                        HOST_PORT_DEFAULT);
+}
+
+/* Returns false after printing a message if the directory has files of another cluster than the
+ * token's (TOOL-JOIN-2). An interrupted join leaves the secret only together with the CA. */
+static bool join_check_directory(const struct join_call *join) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct certificate_facts authority;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
+    bool has_authority =
+        certificate_inspect(path, CERTIFICATE_AUTHORITY_FILE, &authority) == STATUS_OK;
+    deployment_path(&join->deployment, NULL, "secret", path);
+    if (has_authority ? memcmp(&authority.key, &join->token.authority, sizeof authority.key) == 0
+                      : !file_exists(path))
+        return true;
+    log_error(
+        "%s holds another cluster, whose data cannot be merged into this one. Choose an empty "
+        "directory with --data.",
+        join->deployment.directory);
+    return false;
+}
+
+/* Sizes the host for this machine. */
+static void join_choose_layout(struct join_call *join) {
+    struct deployment *deployment = &join->deployment;
+    struct topology topology;
+    struct layout layout;
+    const struct layout_options options = {
+        .storage = join->storage, .sql = join->sql, .memory_bytes = join->memory_bytes};
+    topology_read(&topology);
+    layout_make(&topology, &options, &layout);
+    deployment->storage = join->is_witness ? 0 : layout.storage;
+    deployment->sql = join->is_witness ? 0 : layout.sql;
+    deployment->memory_bytes = layout.memory_bytes;
+    deployment->is_bound = layout.placement == LAYOUT_BOUND && !join->is_witness;
+}
+
+static void join_adopt_grant(struct join_call *join, const struct join_grant *grant) {
+    struct deployment *deployment = &join->deployment;
+    struct deployment_host *host = &deployment->host;
+    const struct host_nodes *nodes = &grant->host.nodes;
+    uint64_t port = join->up.port != 0 ? join->up.port : UP_PORT_DEFAULT;
+    host->is_joined = true;
+    host->first_meta = nodes->controller;
+    host->first_storage = nodes->storage_first;
+    host->first_sql = nodes->sql_first;
+    snprintf(host->controllers, sizeof host->controllers, "%s",
+             arena_text(&join->arena, grant->controllers));
+    deployment->meta = nodes->controller != 0;
+    deployment->storage = nodes->storage_count;
+    deployment->sql = MIN(nodes->sql_count, DEPLOYMENT_SQL_MAX);
+    deployment->replicas = deployment->shards = grant->replicas;
+    deployment->durability = grant->durability;
+    /* cluster.conf must name ports. With --port 0, the start replaces them by free ones. */
+    deployment->port = deployment->sql > 1 ? port : 0;
+    for (uint64_t i = 0; i < deployment->sql; i++)
+        deployment->ports[i] = MIN(port + (deployment->sql > 1) + i, (uint64_t)UINT16_MAX);
+    join->up.gave_port = true;
+}
+
+/* Takes the location of the operator's etcd from the cluster, and the files from the options. */
+static bool join_adopt_etcd(struct join_call *join, const struct join_access *access) {
+    struct etcd_options *etcd = &join->deployment.etcd;
+    snprintf(etcd->urls, sizeof etcd->urls, "%s", arena_text(&join->arena, access->etcd_urls));
+    snprintf(etcd->prefix, sizeof etcd->prefix, "%s",
+             arena_text(&join->arena, access->etcd_prefix));
+    return etcd_options_update(etcd, join->up.etcd);
+}
+
+static bool join_store(const struct join_call *join, const struct join_grant *grant) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
+    enum status status = certificate_authority_import(path, grant->access.authority);
+    if (status == STATUS_OK) status = peer_keys_save_first(path, grant->hosts);
+    if (status != STATUS_OK) {
+        log_error("cannot store the cluster's keys in %s: %s", path,
+                  certificate_status_text(status));
+        return false;
+    }
+    if (!host_sign(&join->deployment)) return false;
+    deployment_path(&join->deployment, NULL, "secret", path);
+    status = file_write(path, grant->access.secret);
+    if (status == STATUS_OK) status = deployment_write(&join->deployment); /* TOOL-JOIN-1 */
+    if (status != STATUS_OK)
+        log_error("cannot write to %s: %s", join->deployment.directory, file_status_text(status));
+    return status == STATUS_OK;
+}
+
+/* Gets this host admitted, and writes its files. The caller holds the directory's lock. */
+static bool join_enter(struct join_call *join) {
+    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+    struct fingerprint key;
+    struct join_grant grant;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, folder);
+    bool is_key_new = !file_exists(folder);
+    if (!join_check_directory(join) || !host_make_key(&join->deployment, &key)) return false;
+    struct host_record host = deployment_host_record(&join->deployment);
+    if (!host_get_public_key(&join->deployment, &host)) return false;
+    host.is_witness = join->is_witness;
+    host.zone = slice_of_text(join->given.zone);
+    memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
+    const struct join_request request = {.host = host,
+                                         .has_etcd_options = etcd_options_are_given(&join->up.etcd),
+                                         .etcd_prefix = slice_of_text(join->up.etcd.prefix)};
+    enum join_outcome outcome =
+        join_client_ask(join_endpoint(join), &join->token, &request, &join->arena, &grant);
+    if (outcome == JOIN_REFUSED && is_key_new) up_remove_tree(folder); /* TOOL-JOIN-3 */
+    if (outcome != JOIN_ADMITTED) return false;
+    join_adopt_grant(join, &grant);
+    if (!join_adopt_etcd(join, &grant.access) || !join_store(join, &grant)) {
+        log_error("the cluster has admitted this host. Correct that, and run this command again. "
+                  "To give up, run `tessera leave %s` on a host of the cluster.",
+                  join->deployment.host.name);
+        return false;
+    }
+    printf("the cluster has admitted this machine as the %s %s\n",
+           grant.host.is_witness ? "witness" : "host", join->deployment.host.name);
+    return true;
+}
+
+/* Returns whether this host is the third that votes, and the cluster runs its own etcd. */
+static bool join_completes_etcd(const struct deployment *deployment) {
+    char list[HOST_CONTROLLERS_BYTES];
+    if (deployment->meta == 0 || !deployment_controllers(deployment, list)) return false;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
+        if (host_controllers_entry(slice_of_text(list), node).size == 0) return false;
+    return deployment->etcd.urls[0] == '\0';
+}
+
+/* Waits until the placement is in etcd, and all members work. Warns if a member does not. */
+static void join_await_etcd(struct join_call *join) {
+    uint64_t until_us = clock_monotonic_us() + ETCD_WAIT_US;
+    for (bool is_last = false; !is_last; usleep(LOOK_US)) {
+        struct status_report *report = report_survey_directory(&join->deployment);
+        const struct node_state *leader = report_controller(report);
+        const struct json *reply = leader == NULL ? NULL : leader->reply;
+        const struct json *is_shared = json_get(json_get(reply, "meta"), "store_is_shared");
+        const char *note = etcd_note_of(reply, &report->arena);
+        is_last =
+            (etcd_note_is_whole(reply) && is_shared != NULL && is_shared->kind == JSON_TRUE) ||
+            clock_monotonic_us() >= until_us;
+        if (is_last && note != NULL)
+            printf(
+                "warning: %s %s\n"
+                "         Until that member works, the loss of another host stops all failovers.\n"
+                "         `tessera status` on the member's host says why.\n",
+                leader->name, note);
+        report_free(report);
+    }
+}
+
+/* Starts the host, and then says whether the cluster still depends on a single one. */
+static int join_start(struct join_call *join) {
+    if (join->is_not_started) {
+        printf("no daemon was started. Start this host's service, or run `tessera up`.\n");
+        return 0;
+    }
+    int exit_status = up_existing(&join->up);
+    if (exit_status != 0) return exit_status;
+    starts_release_signals();
+    if (join_completes_etcd(&join->deployment) && etcd_member_is_installed(&join->arena))
+        join_await_etcd(join);
+    tool_print_hosts_warning(&join->deployment);
+    return 0;
+}
+
+/* Returns whether the ports for other hosts and for clients are free (TOOL-JOIN-4). */
+static bool join_check_ports(const struct join_call *join) {
+    const struct deployment *deployment = &join->deployment;
+    uint64_t node_count = deployment->storage + deployment->sql;
+    if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
+        return false;
+    uint64_t client_count = join->up.port == 0 ? 0 : deployment->sql + (deployment->sql > 1);
+    for (uint64_t i = 0; i < client_count; i++) {
+        uint64_t port = join->up.port + i;
+        int fd = up_port_bind(deployment, &port);
+        if (fd < 0) return false;
+        close(fd);
+    }
+    return true;
+}
+
+static int join_first(struct join_call *join, const char *directory) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment *deployment = &join->deployment;
+    int lock_fd = -1;
+    *deployment = (struct deployment){.hosts = 1};
+    deployment->host = host_options_apply(&join->given, &(struct deployment_host){0});
+    join_choose_layout(join);
+    (void)host_open_to_clients(&deployment->host, &join->up.clients);
+    deployment->clients = join->up.clients.options;
+    if (!join_check_ports(join)) return 1;
+    bool is_directory_new = !file_exists(directory);
+    if (!up_make_directory(deployment, directory)) return 1;
+    if (!ownership_check_entries(deployment->directory) || !up_lock_directory(deployment, &lock_fd))
+        return 1;
+    bool has_entered = join_enter(join);
+    deployment_path(deployment, NULL, UP_LOCK, path);
+    if (!has_entered && is_directory_new) (void)unlink(path);
+    if (!has_entered && is_directory_new) (void)rmdir(deployment->directory);
+    file_unlock(lock_fd);
+    return has_entered ? join_start(join) : 1;
+}
+
+/* Continues in a directory that has a cluster.conf. */
+static int join_again(struct join_call *join) {
+    const struct deployment *kept = &join->deployment;
+    const struct deployment_host wanted = host_options_apply(&join->given, &kept->host);
+    if (!join_check_directory(join)) return 1;
+    if (deployment_is_removed(kept)) {
+        log_error("this host has left the cluster. To add the machine again, empty %s first.",
+                  kept->directory);
+        return 1;
+    }
+    if (host_options_differ(&wanted, &kept->host) || join->is_witness != (kept->storage == 0) ||
+        (join->storage != 0 && join->storage != kept->storage) ||
+        (join->sql != 0 && join->sql != kept->sql) ||
+        (join->memory_bytes != 0 && join->memory_bytes != kept->memory_bytes)) {
+        log_error("%s is already the host %s of this cluster, with other options, which its "
+                  "cluster.conf lists. Start it with `tessera up`, or choose another --data.",
+                  kept->directory, kept->host.name);
+        return 1;
+    }
+    printf("this machine is already the host %s of the cluster\n", kept->host.name);
+    int exit_status = join_start(join);
+    if (exit_status != 0 || join->given.zone[0] == '\0') return exit_status;
+    return host_label_zone(kept, kept->host.name, join->given.zone) ? 0 : 1;
+}
+
+static int join_run(struct join_call *join) {
+    const char *directory = tool_data_directory(join->up.given_directory);
+    if (!ownership_adopt(directory)) return 1;
+    switch ((int)deployment_read(directory, &join->deployment)) {
+    case STATUS_OK: return join_again(join);
+    case STATUS_NOT_FOUND: return join_first(join, directory);
+    case STATUS_DENIED: return 1;
+    }
+    log_error("the directory has a damaged cluster.conf. Correct it, or choose another --data.");
+    return 1;
+}
+
+int tool_join(int argument_count, char **arguments) {
+    struct setting settings[JOIN_SETTING_COUNT];
+    struct join_call *join = calloc(1, sizeof *join);
+    if (join == NULL) die_no_memory("the command");
+    join->up.port = UP_PORT_DEFAULT;
+    heap_open(&join->heap);
+    arena_open(&join->arena, &join->heap.source, 0);
+    join_settings(join, settings);
+    struct program_options program = {.name = "tessera join",
+                                      .group = "join",
+                                      .usage = usage,
+                                      .settings = settings,
+                                      .setting_count = JOIN_SETTING_COUNT,
+                                      .words = &join->contact,
+                                      .word_count_max = 1};
+    enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
+    int result = outcome == SETTING_SHOWN ? 0 : 1;
+    if (outcome == SETTING_RUN && join_check(join)) result = join_run(join);
+    setting_close(&program);
+    arena_close(&join->arena);
+    heap_close(&join->heap);
+    free(join);
+    return result;
+}

@@ -1,0 +1,148 @@
+/* upgrade.c: `tessera upgrade`, which restarts the daemons into the installed programs, and
+ * with --finish raises the cluster's format level (E7).
+ *
+ * The command stores no progress. Each daemon says whether its program has been replaced, so a
+ * repeated command skips the daemons that are done. It cannot tell an upgrade from going back.
+ */
+#include <stdio.h>
+
+#include "base/version.h"
+#include "tool/host/console_node.h"
+#include "tool/link/admin_request.h"
+#include "tool/members/rolling.h"
+#include "tool/members/stop_wait.h"
+#include "tool/status/status_report.h"
+#include "tool/tool.h"
+
+static const char usage[] =
+    "tessera upgrade [--finish] [--data DIR]\n\n"
+    "Restarts the daemons of all hosts into the installed programs, one at a time, while the\n"
+    "cluster serves. Install the new programs on every host first. The command skips daemons that\n"
+    "already run them, so it can be interrupted and repeated. To go back, install the old "
+    "programs\n"
+    "and run it again. That is possible until --finish has raised the format level.";
+
+static bool node_is_silent(const struct node_state *node) { return node->reply == NULL; }
+
+static bool upgrade_choose(const struct deployment *deployment, struct rolling_choice *choice) {
+    struct status_report *report = report_survey_directory(deployment);
+    const char *silent = report_names(report, node_is_silent);
+    bool is_known = silent[0] == '\0';
+    if (!is_known)
+        log_error("nothing was restarted, because these daemons do not answer: %s. See `tessera "
+                  "status`.",
+                  silent);
+    for (uint32_t i = 0; i < report->count && is_known; i++) {
+        const struct node_state *node = &report->nodes[i];
+        if (node_needs_upgrade(node))
+            choice->is_chosen[node->node.node % ARRAY_COUNT(choice->is_chosen)] = true;
+        else
+            printf("  %s already runs the installed program\n", node->name);
+    }
+    report_free(report);
+    return is_known;
+}
+
+static bool node_is_behind(const struct node_state *node) {
+    return node_needs_upgrade(node) || node_has_other_release(node);
+}
+
+/* Says what the daemons run now, and what to do next. Returns the exit status. */
+static int upgrade_conclude(const struct deployment *deployment) {
+    struct status_report *report = report_survey_directory(deployment);
+    const char *behind = report_names(report, node_is_behind);
+    unsigned level = (unsigned)report_format_level(report);
+    unsigned highest = format_range_of_program().highest;
+    int exit_status = behind[0] == '\0' ? 0 : 1;
+    if (exit_status != 0)
+        log_error("these daemons still run other programs than this command: %s. Install the "
+                  "programs on their hosts in place of the old ones, and run `tessera upgrade` "
+                  "again.",
+                  behind);
+    else
+        printf("all daemons run release " TESSERA_VERSION ", and the format level is %u\n", level);
+    if (exit_status == 0 && level < highest)
+        printf("To go back, install the old programs and run `tessera upgrade` again.\n"
+               "To stay, run `tessera upgrade --finish`, which raises the format level to %u.\n",
+               highest);
+    report_free(report);
+    return exit_status;
+}
+
+static unsigned level_now(const struct deployment *deployment, struct arena *arena) {
+    return (unsigned)json_as_number(json_get(admin_describe(deployment, arena), "format_level"));
+}
+
+static bool level_raise(const struct deployment *deployment, struct arena *arena) {
+    unsigned before = level_now(deployment, arena);
+    const struct admin request = {.command = ADMIN_RAISE_LEVEL};
+    const struct admin_result result = admin_request(deployment, &request, arena);
+    if (result.status != STATUS_OK) {
+        log_error("%s", result.reason);
+        return false;
+    }
+    unsigned level = level_now(deployment, arena);
+    if (level != 0 && level < format_range_of_program().highest) {
+        log_error("the format level stays %u, because no daemon runs the new programs yet. Run "
+                  "`tessera upgrade` first.",
+                  level);
+        return false;
+    }
+    if (level == before)
+        printf("the format level is already %u\n", level);
+    else
+        printf("the format level is now %u, and older programs are refused\n", level);
+    return true;
+}
+
+static int upgrade_finish(const struct deployment *deployment) {
+    struct heap heap;
+    struct arena arena;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    bool is_done = level_raise(deployment, &arena);
+    arena_close(&arena);
+    heap_close(&heap);
+    return is_done ? 0 : 1;
+}
+
+/* Returns whether every daemon answers, and none would change by a restart. */
+static bool upgrade_is_needless(const struct deployment *deployment) {
+    struct status_report *report = report_survey_directory(deployment);
+    bool is_needless = report_names(report, node_needs_upgrade)[0] == '\0' &&
+                       report_names(report, node_is_silent)[0] == '\0';
+    report_free(report);
+    return is_needless;
+}
+
+int tool_upgrade(int argument_count, char **arguments) {
+    bool finishes = false, is_forced = false;
+    uint64_t timeout_s = 0;
+    struct node_call call = {
+        .name = "tessera upgrade",
+        .usage = usage,
+        .takes = CALL_WITHOUT_NODE,
+        .own = {{.name = "finish",
+                 .kind = SETTING_FLAG,
+                 .value = &finishes,
+                 .help = "Restart nothing, and raise the format level. All daemons must be up and "
+                         "run the new programs. The old programs are refused afterwards."},
+                tool_timeout_setting(&timeout_s),
+                stop_wait_force_setting(&is_forced)}};
+    call.own[1].help = "Stop waiting for a daemon after this long. Default: 600.";
+    if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (finishes && is_forced) {
+        log_error(
+            "--finish restarts nothing, so it takes no --force. See `tessera upgrade --help`.");
+        return 1;
+    }
+    if (finishes) return upgrade_finish(&call.deployment);
+    if (!deployment_check_for_start(&call.deployment)) return 1;
+    call.deployment.start_timeout_s = timeout_s;
+    if (!upgrade_is_needless(&call.deployment) &&
+        rolling_upgrade(&call.deployment, is_forced ? ROLLING_FORCES : ROLLING_WAITS,
+                        upgrade_choose) != 0)
+        return 1;
+    console_node_renew(&call.deployment);
+    return upgrade_conclude(&call.deployment);
+}

@@ -1,0 +1,43 @@
+/* disk_note.c: turns the status of a store into a note on its disk or its replicas. */
+#include "tool/status/disk_note.h"
+
+#include "row/json/json_build.h"
+
+static const char *text_of(const struct json *object, const char *key, struct arena *arena) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "?";
+}
+
+static const char *difference_note(const struct json *store, struct arena *arena) {
+    const struct json *shards = json_get(store, "shards");
+    for (uint32_t i = 0; i < json_array_length(shards); i++) {
+        const struct json *differences = json_get(&shards->items[i], "differences");
+        if (json_array_length(differences) == 0) continue;
+        return arena_printf(arena,
+                            "differs from its backup %s in %s of shard %lu. Rebuild the wrong "
+                            "replica: see docs/operating/disks.md.",
+                            text_of(&differences->items[0], "backup", arena),
+                            text_of(&differences->items[0], "table", arena),
+                            (unsigned long)json_as_number(json_get(&shards->items[i], "id")));
+    }
+    return NULL;
+}
+
+bool disk_note_is_full(const struct json *store) {
+    const struct json *space = json_get(store, "disk_space");
+    return space != NULL && !json_is_text(space, "ample");
+}
+
+bool disk_note_is_stalled(const struct json *store) {
+    const struct json *is_stalled = json_get(store, "disk_stalled");
+    return is_stalled != NULL && is_stalled->kind == JSON_TRUE;
+}
+
+const char *disk_note_of(const struct json *store, struct arena *arena) {
+    if (disk_note_is_stalled(store))
+        return "has a stalled disk, which does not complete writes. Check that disk.";
+    if (disk_note_is_full(store))
+        return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
+               "delete rows or drop tables.";
+    return difference_note(store, arena);
+}

@@ -1,0 +1,27 @@
+/* sample.c: extracts the figures of the console's charts from a daemon's status. */
+#include "row/json/json_histogram.h"
+#include "tool/status/metrics/metrics.h"
+
+static uint32_t member_count(const struct json *object) {
+    return object != NULL && object->kind == JSON_OBJECT ? object->count : 0;
+}
+
+struct metrics_sample metrics_sample_of(const struct node_state *node) {
+    const struct json *sql = json_get(node->reply, "sql");
+    const struct json *times = json_get(sql, "statement_times"), *errors = json_get(sql, "errors");
+    struct metrics_sample sample = {
+        .connection_count = json_as_number(json_get(sql, "connections")),
+        .memory_used_bytes = node_store_number(node, "memory_used"),
+        .memory_limit_bytes = node_store_number(node, "memory_bytes"),
+        .resident_bytes = node_number(node, "resident_bytes"),
+        .cpu_us = node_number(node, "cpu_us"),
+        .uptime_s = node_number(node, "uptime_seconds"),
+        .started_wall_us = node_number(node, "started_wall_us"),
+    };
+    for (uint32_t i = 0; i < member_count(times); i++)
+        json_merge_histogram(&times->items[i], &sample.statement_times);
+    for (uint32_t i = 0; i < member_count(errors); i++)
+        sample.error_count += json_as_number(&errors->items[i]);
+    sample.statement_count = histogram_count(&sample.statement_times);
+    return sample;
+}

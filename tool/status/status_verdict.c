@@ -1,0 +1,322 @@
+/* status_verdict.c: judges the health of a cluster, and chooses the next command.
+ *
+ *   (STATUS-VERDICT-1) A shard is available if its primary says that it serves, and if its commits
+ *       do not wait for good. They do so if an in-sync backup has failed and the controller, which
+ *       alone can remove that backup from the in-sync set, has failed too (R1).
+ *   (STATUS-VERDICT-2) The cluster is unavailable if a shard is, or if no SQL daemon serves.
+ *       Otherwise it is degraded if a shard lacks a copy or any daemon needs attention.
+ *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
+ *       with the first problem in enum problem. A daemon that only waits for them is not named.
+ */
+#include "tool/host/foreground.h"
+#include "tool/status/disk_note.h"
+#include "tool/status/etcd_note.h"
+#include "tool/status/status_report.h"
+
+enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 89, DISK_FREE_BYTES_MIN = 1 << 20 };
+
+enum problem {
+    PROBLEM_DISK_FULL,
+    PROBLEM_DISK_STALLED,
+    PROBLEM_MISMATCH,
+    PROBLEM_EXITED,
+    PROBLEM_DOWN,
+    PROBLEM_PAUSED,
+    PROBLEM_SILENT,
+    PROBLEM_CUT_OFF,
+    PROBLEM_STOPPING,
+    PROBLEM_NOT_READY,
+    PROBLEM_MEMORY_FULL,
+    PROBLEM_CONNECTIONS_FULL,
+    PROBLEM_UNSUPERVISED,
+    PROBLEM_ETCD,
+    PROBLEM_NOTED, /* The daemon serves, and its note describes another problem. */
+    PROBLEM_NONE,
+};
+
+static const struct {
+    const char *of_one, *of_several; /* The predicate that follows the daemons' names. */
+    /* The command of `tessera` that helps, and the instruction for daemons that it does not manage.
+     */
+    const char *command, *instruction;
+} problems[] = {
+    [PROBLEM_DISK_FULL] = {"has a full disk", "have a full disk", NULL,
+                           "free space on the disk of"},
+    [PROBLEM_DISK_STALLED] = {"has a stalled disk", "have a stalled disk", NULL,
+                              "check the disk of"},
+    [PROBLEM_MISMATCH] = {"has another secret or release", "have another secret or release", "logs",
+                          "check the secret and the release of"},
+    [PROBLEM_EXITED] = {"has exited", "have exited", "logs", "read the log of"},
+    [PROBLEM_DOWN] = {"is down", "are down", "start", "start"},
+    [PROBLEM_PAUSED] = {"is paused", "are paused", "resume", "resume"},
+    [PROBLEM_SILENT] = {"does not answer", "do not answer", "logs", "check the network path to"},
+    [PROBLEM_CUT_OFF] = {"is cut off", "are cut off", "logs",
+                         "check the network path between the controller and"},
+    [PROBLEM_STOPPING] = {"is stopping", "are stopping", NULL, "end the open transactions of"},
+    [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
+    [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
+                             NULL, "delete rows, or raise --memory and restart"},
+    [PROBLEM_CONNECTIONS_FULL] = {"has reached max_connections", "have reached max_connections",
+                                  NULL, "raise max_connections, or KILL connections of"},
+    [PROBLEM_UNSUPERVISED] = {"has no supervisor", "have no supervisor", "start", "supervise"},
+    [PROBLEM_ETCD] = {"misses a member of etcd", "miss a member of etcd", NULL,
+                      "check the member of etcd that is named in the note on"},
+    [PROBLEM_NOTED] = {"needs attention", "need attention", "logs", "read the log of"},
+};
+
+const char *health_name(enum health health) {
+    switch (health) {
+    case HEALTH_HEALTHY: return "healthy";
+    case HEALTH_DEGRADED: return "degraded";
+    case HEALTH_UNAVAILABLE: return "unavailable";
+    }
+    UNREACHABLE();
+}
+
+static bool node_is_serving(const struct node_state *node) {
+    return strcmp(node->state, "serving") == 0;
+}
+
+static bool node_has_full_disk(const struct status_report *report, const struct node_state *node) {
+    const struct json *free_bytes = json_get(node->reply, "disk_free_bytes");
+    if (free_bytes != NULL) return json_as_number(free_bytes) < DISK_FREE_BYTES_MIN;
+    return !node->is_remote && file_disk_is_full(report->deployment.directory);
+}
+
+/* Returns whether the node's host is leaving, and its daemons have been told to exit. */
+static bool node_is_told_to_exit(const struct status_report *report,
+                                 const struct node_state *node) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *moves = json_get(json_get(report->nodes[i].reply, "meta"), "moves");
+        const struct json *hosts = json_get(moves, "exiting");
+        for (uint32_t k = 0; k < json_array_length(hosts); k++)
+            if (json_is_text(&hosts->items[k], node->host)) return true;
+    }
+    return false;
+}
+
+static uint64_t node_sql_number(const struct node_state *node, const char *key) {
+    return json_as_number(json_get(json_get(node->reply, "sql"), key));
+}
+
+/* max_connections applies to all SQL daemons of a host together. */
+static bool node_refuses_clients(const struct status_report *report,
+                                 const struct node_state *node) {
+    const uint64_t limit = node_sql_number(node, "connections_max");
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < report->count && limit != 0; i++)
+        if (strcmp(report->nodes[i].host, node->host) == 0)
+            count += node_sql_number(&report->nodes[i], "connections");
+    return limit != 0 && count >= limit;
+}
+
+static enum problem problem_of(const struct status_report *report, const struct node_state *node) {
+    const struct json *store = json_get(node->reply, "store");
+    if (node->reply == NULL && node_is_told_to_exit(report, node)) return PROBLEM_NONE;
+    if (node_has_full_disk(report, node) || disk_note_is_full(store)) return PROBLEM_DISK_FULL;
+    if (disk_note_is_stalled(store)) return PROBLEM_DISK_STALLED;
+    if (node->mismatch != NULL) return PROBLEM_MISMATCH;
+    if (!node->is_running)
+        return node->supervisor.last_exit[0] != '\0' ? PROBLEM_EXITED : PROBLEM_DOWN;
+    if (node->is_paused) return PROBLEM_PAUSED;
+    if (node->reply == NULL && node->serves && !node->is_out_of_reach) return PROBLEM_SILENT;
+    if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
+    if (strcmp(node->state, "stopping") == 0) return PROBLEM_STOPPING;
+    if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
+    /* Writes fail at 90%, so the memory in use stays just below that. */
+    if (node_store_number(node, "memory_used") >
+        node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)
+        return PROBLEM_MEMORY_FULL;
+    if (node_refuses_clients(report, node)) return PROBLEM_CONNECTIONS_FULL;
+    if (!node->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;
+    if (etcd_note_is_due(node->reply)) return PROBLEM_ETCD;
+    return node->note[0] != '\0' ? PROBLEM_NOTED : PROBLEM_NONE;
+}
+
+/* The daemons that have the first problem (STATUS-VERDICT-3). */
+struct cause {
+    enum problem problem;
+    uint32_t count;
+    const struct node_state *nodes[NAMES_MAX];
+};
+
+static struct cause cause_of(const struct status_report *report) {
+    struct cause cause = {.problem = PROBLEM_NONE};
+    for (uint32_t i = 0; i < report->count; i++) {
+        enum problem problem = problem_of(report, &report->nodes[i]);
+        if (problem < cause.problem) cause = (struct cause){.problem = problem};
+        if (problem != cause.problem) continue;
+        if (cause.count < NAMES_MAX) cause.nodes[cause.count] = &report->nodes[i];
+        cause.count++;
+    }
+    return cause;
+}
+
+/* Returns a text such as "store1, store2 and sql1", or "store1, store2 and 5 more daemons". */
+static const char *cause_names(struct arena *arena, const struct cause *cause) {
+    const struct node_state *const *nodes = cause->nodes;
+    if (cause->count == 1) return nodes[0]->name;
+    if (cause->count == 2) return arena_printf(arena, "%s and %s", nodes[0]->name, nodes[1]->name);
+    const char *last = cause->count == NAMES_MAX
+                           ? nodes[2]->name
+                           : arena_printf(arena, "%u more daemons", cause->count - 2);
+    return arena_printf(arena, "%s, %s and %s", nodes[0]->name, nodes[1]->name, last);
+}
+
+/* Returns a clause such as "store1 is down". It names a host in place of all of its daemons. */
+static const char *cause_text(struct status_report *report, const struct cause *cause) {
+    const struct node_state *first = cause->nodes[0];
+    uint32_t count_on_host = 0;
+    for (uint32_t i = 0; i < report->count; i++)
+        count_on_host += strcmp(report->nodes[i].host, first->host) == 0 &&
+                         problem_of(report, &report->nodes[i]) == cause->problem;
+    const char *state = report_host_state(report, first->host);
+    if (json_array_length(json_get(report->newest, "hosts")) > 1 &&
+        cause->problem == PROBLEM_DOWN && count_on_host == cause->count &&
+        (strcmp(state, "down") == 0 || strcmp(state, "unreachable") == 0))
+        return arena_printf(&report->arena, "the host %s is %s", first->host, state);
+    return arena_printf(&report->arena, "%s %s", cause_names(&report->arena, cause),
+                        cause->count == 1 ? problems[cause->problem].of_one
+                                          : problems[cause->problem].of_several);
+}
+
+static const char *next_of(struct status_report *report, const struct cause *cause,
+                           const char *data_option) {
+    struct arena *arena = &report->arena;
+    const char *command = problems[cause->problem].command;
+    if (report->is_remote || command == NULL)
+        return arena_printf(arena, "%s %s", problems[cause->problem].instruction,
+                            cause_names(arena, cause));
+    bool is_for_all = cause->count > 1 && cause->problem != PROBLEM_PAUSED;
+    if (cause->nodes[0]->is_remote)
+        return arena_printf(arena, "on the host %s, run tessera %s", cause->nodes[0]->host,
+                            cause->problem == PROBLEM_DOWN ? "up --background" : "status");
+    return arena_printf(arena, "tessera %s%s%s%s", command, is_for_all ? "" : " ",
+                        is_for_all ? "" : cause->nodes[0]->name, data_option);
+}
+
+/* ---- shards ---- */
+
+/* Returns whether the node holds a replica of the shard in this role. */
+static bool replica_is(const struct node_state *node, const struct json *shard, const char *role) {
+    if (node != NULL && node->is_out_of_reach) return true;
+    return json_is_text(json_get(node_replica(node, shard), "role"), role);
+}
+
+static bool report_has_controller(const struct status_report *report) {
+    const struct node_state *controller = report_controller(report);
+    if (controller == NULL) return report->deployment.is_embedded;
+    return node_is_serving(controller) &&
+           !json_is_text(json_get(json_get(controller->reply, "meta"), "state"), "standby");
+}
+
+/* STATUS-VERDICT-1 */
+uint32_t shard_copy_count(const struct status_report *report, const struct json *shard) {
+    const struct json *in_sync = json_get(shard, "in_sync");
+    uint64_t primary = json_as_number(json_get(shard, "primary"));
+    uint32_t count = 1;
+    if (!replica_is(report_find(report, primary), shard, "primary")) return 0;
+    for (uint32_t i = 0; i < json_array_length(in_sync); i++) {
+        uint64_t number = json_as_number(&in_sync->items[i]);
+        if (number != primary) count += replica_is(report_find(report, number), shard, "backup");
+    }
+    return count < json_array_length(in_sync) && !report_has_controller(report) ? 0 : count;
+}
+
+static bool report_has_sql(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++)
+        if (report->nodes[i].node.role == ROLE_SQL && node_is_serving(&report->nodes[i]))
+            return true;
+    return false;
+}
+
+/* Judges the rows and the way to them, without looking for a cause (STATUS-VERDICT-2). */
+static struct verdict verdict_of_rows(struct status_report *report) {
+    struct arena *arena = &report->arena;
+    uint32_t shard_count = json_array_length(report->shards), lost_count = 0, copies = UINT32_MAX;
+    unsigned long wanted = json_as_number(json_get(report->newest, "replicas")), lost_shard = 0;
+    for (uint32_t i = 0; i < shard_count; i++) {
+        uint32_t count = shard_copy_count(report, &report->shards->items[i]);
+        copies = MIN(copies, count);
+        if (count == 0) lost_shard = json_as_number(json_get(&report->shards->items[i], "shard"));
+        lost_count += count == 0;
+    }
+    struct verdict verdict = {.health = HEALTH_UNAVAILABLE};
+    if (lost_count == shard_count)
+        verdict.reason = "no shard serves";
+    else if (lost_count == 1)
+        verdict.reason = arena_printf(arena, "shard %lu does not serve", lost_shard);
+    else if (lost_count > 1)
+        verdict.reason =
+            arena_printf(arena, "%u of %u shards do not serve", lost_count, shard_count);
+    else if (!report_has_sql(report))
+        verdict.reason = "no SQL daemon accepts clients";
+    if (verdict.reason != NULL) return verdict;
+    verdict.health = copies < wanted ? HEALTH_DEGRADED : HEALTH_HEALTHY;
+    if (copies < wanted)
+        verdict.reason = arena_printf(arena, "rows have only %u of %lu copies", copies, wanted);
+    else
+        verdict.reason =
+            arena_printf(arena, "all rows have %u cop%s", copies, copies == 1 ? "y" : "ies");
+    return verdict;
+}
+
+/* Names this host's member of etcd as the cause. */
+static struct verdict verdict_of_etcd(struct status_report *report, struct verdict of_rows,
+                                      const char *data_option) {
+    struct arena *arena = &report->arena;
+    struct deployment_node node = {0};
+    (void)deployment_etcd_node(&report->deployment, &node);
+    bool is_down = deployment_node_pid(&report->deployment, &node) == 0;
+    return (struct verdict){
+        HEALTH_DEGRADED,
+        arena_printf(arena, "%s does not serve, %s %s", node.name,
+                     of_rows.health == HEALTH_HEALTHY ? "but" : "and", of_rows.reason),
+        arena_printf(arena, "tessera %s %s%s", is_down ? "start" : "logs", node.name, data_option)};
+}
+
+static const char *next_of_removed_host(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++)
+        if (!report->nodes[i].is_remote && strcmp(report->nodes[i].state, "stopping") == 0)
+            return "end the open transactions of its SQL daemons, and then delete this directory";
+    return "ask another host for the cluster's status, and delete this directory";
+}
+
+struct verdict status_verdict_of(struct status_report *report, const char *data_option) {
+    struct arena *arena = &report->arena;
+    struct cause cause = cause_of(report);
+    struct verdict verdict = verdict_of_rows(report);
+    if (!report->is_remote && deployment_is_removed(&report->deployment))
+        return (struct verdict){HEALTH_UNAVAILABLE, "this host has left it",
+                                next_of_removed_host(report)};
+    if (cause.problem == PROBLEM_DOWN && cause.count == report->count && !report->is_remote) {
+        const char *command =
+            foreground_pid(&report->deployment) != 0 ? "start" : "up --background";
+        return (struct verdict){HEALTH_UNAVAILABLE, "no daemon is running",
+                                arena_printf(arena, "tessera %s%s", command, data_option)};
+    }
+    if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
+        verdict.health != HEALTH_UNAVAILABLE)
+        return verdict_of_etcd(report, verdict, data_option);
+    if (cause.problem == PROBLEM_NONE && verdict.health == HEALTH_HEALTHY &&
+        report_binlog_problem(report) != NULL)
+        return (struct verdict){
+            HEALTH_DEGRADED,
+            arena_printf(arena, "%s, but %s", report_binlog_problem(report), verdict.reason),
+            arena_printf(arena, "tessera binlog status%s", data_option)};
+    if (cause.problem == PROBLEM_NONE) {
+        bool is_healthy = verdict.health == HEALTH_HEALTHY;
+        if (report->is_remote)
+            verdict.next = is_healthy ? "nothing needs to be done" : "read the controller's log";
+        else
+            verdict.next =
+                arena_printf(arena, "tessera %s%s", is_healthy ? "sql" : "logs", data_option);
+        return verdict;
+    }
+    bool has_all_copies = verdict.health == HEALTH_HEALTHY;
+    verdict.reason = arena_printf(arena, "%s, %s %s", cause_text(report, &cause),
+                                  has_all_copies ? "but" : "and", verdict.reason);
+    if (has_all_copies) verdict.health = HEALTH_DEGRADED;
+    verdict.next = next_of(report, &cause, data_option);
+    return verdict;
+}
