@@ -9,26 +9,13 @@
 
 #include "base/bytes.h"
 
-#define XXH_INLINE_ALL
-#define XXH_NO_STREAM
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wconversion"
-#pragma GCC diagnostic ignored "-Wshadow"
-#include <xxhash.h>
-#pragma GCC diagnostic pop
+#define HASH_PURE __attribute__((pure))
 
-static inline uint64_t hash_bytes(struct slice bytes) {
-    return XXH3_64bits(bytes.data, bytes.size);
-}
-static inline uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed) {
-    return XXH3_64bits_withSeed(bytes.data, bytes.size, seed);
-}
+HASH_PURE uint64_t hash_bytes(struct slice bytes);
+HASH_PURE uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed);
 /* Hashes the 8 little-endian bytes of the value. */
-static inline uint64_t hash_u64(uint64_t value) { return XXH3_64bits(&value, sizeof(value)); }
+HASH_PURE uint64_t hash_u64(uint64_t value);
 /* Combines two hashes into one. The order of the two matters. */
-static inline uint64_t hash_pair(uint64_t first, uint64_t second) {
-    uint64_t both[2] = {first, second};
-    return XXH3_64bits(both, sizeof(both));
-}
+HASH_PURE uint64_t hash_pair(uint64_t first, uint64_t second);
 
 #endif

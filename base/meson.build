@@ -12,6 +12,7 @@ base_sources = files(
     'fiber.c',
     'fiber_switch.S',
     'float_digits.c',
+    'hash.c',
     'hash_index.c',
     'histogram.c',
     'abbreviated_sort.c',
