@@ -4,7 +4,7 @@
  *
  *   (IO-MEMORY-1) Row memory is reserved with MAP_NORESERVE and MADV_HUGEPAGE. With huge pages the
  *       kernel frees a killed process much faster (see "Failover within 50 ms" in
- *       docs/internals/protocol.md).
+ *       docs/internals/protocol/).
  *   (IO-MEMORY-2) The first STACKS_WARM free stacks keep their pages. Further ones return their
  *       pages to the kernel, so the memory of a burst of statements does not stay allocated.
  *   (IO-MEMORY-3) Freed chunks stay with malloc until the usage has fallen to a quarter of a large

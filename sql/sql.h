@@ -76,7 +76,7 @@ struct sql_server_options {
     void (*log)(const char *line);
     /* A fault that the simulator injects to test its own checkers. Table locks then do not wait for
      * the open transactions that use the table, so a schema change can overtake such a transaction.
-     * That breaks rule V4 of docs/internals/protocol.md. */
+     * That breaks rule V4 of docs/internals/protocol/. */
     uint8_t ignores_table_uses;
     /* Enables a deliberate bug that the simulator must detect: DDL that waits for LOCK TABLES does
      * not reserve its tables (V4). */

@@ -21,7 +21,7 @@ struct json_builder;
 struct store;
 
 /* Deliberate bugs that the simulator enables to prove that its checkers detect them
- * (docs/internals/protocol.md, "Planted faults"). A real daemon always uses FAULT_NONE. */
+ * (docs/internals/protocol/, "Planted faults"). A real daemon always uses FAULT_NONE. */
 enum planted_fault {
     FAULT_NONE = 0,
     FAULT_SKIP_SYNC,          /* a replica confirms records before they are synced */

@@ -1,6 +1,6 @@
 /* cluster/scan/index_lookup.h: finds the shards that have the rows with given keys of an index.
  *
- * index_lookup.c describes the method, which is rule K3 of docs/internals/protocol.md.
+ * index_lookup.c describes the method, which is rule K3 of docs/internals/protocol/.
  */
 #ifndef CLUSTER_SCAN_INDEX_LOOKUP_H
 #define CLUSTER_SCAN_INDEX_LOOKUP_H

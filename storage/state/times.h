@@ -1,4 +1,4 @@
-/* storage/state/times.h: the logical timestamps of a shard (docs/internals/protocol.md, "Terms").
+/* storage/state/times.h: the logical timestamps of a shard (docs/internals/protocol/, "Terms").
  *
  * Only reads and failovers raise the max read timestamp, and only commits raise the max commit
  * timestamp (T2, T3). No value ever decreases, except that the history start is reset when the rows

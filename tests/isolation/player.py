@@ -162,7 +162,7 @@ class Player:
 def play(server, case, expected=None, patience=1):
     """Plays the case on the server, and returns the trace. `expected` is MySQL's trace, if the server is Tessera.
 
-    Tessera may abort a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol.md). That
+    Tessera may abort a commit if one of its shards is silent for 200 ms (X4 in docs/internals/protocol/). That
     happens on an overloaded machine, so the case is then played once more.
     """
     trace = Player(server, case, expected, patience).play()

@@ -4,10 +4,12 @@ Each check takes a path and its text, and yields (place in the text, rule, what 
 CONTRIBUTING.md explains the style that these rules guard.
 """
 import os
+import pathlib
 import re
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PROTOCOL = "docs/internals/protocol.md"
+PROTOCOL = "docs/internals/protocol/"
+RULE_HEADING = re.compile(r"^## (\w+):", re.MULTILINE)
 GENERATED = {"sql/parse/grammar.h"}
 
 RULES = {
@@ -183,8 +185,8 @@ class Checker:
     def __init__(self):
         self.paths = tree_paths()
         self.tails = {path.split("/", skipped)[-1] for path in self.paths for skipped in range(path.count("/"))} | GENERATED
-        with open(os.path.join(ROOT, PROTOCOL), encoding="utf-8") as file:
-            self.rules = set(re.findall(r"^### (\w+):", file.read(), re.MULTILINE))
+        self.rules = {rule for page in pathlib.Path(ROOT, PROTOCOL).glob("*.md")
+                      for rule in RULE_HEADING.findall(page.read_text(encoding="utf-8"))}
 
     def check(self, path, text):
         """Returns (line, rule, what was found) for one file."""

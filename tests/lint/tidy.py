@@ -119,7 +119,7 @@ PARTS = {"storage/state/times.h": re.compile(r"\btimes(?:\.|->)\w+\s*(?:[-+|&]?=
 # A rule of one file: " *   (REDO-1) Lsns grow by one." in an essay, REDO-1 wherever it is cited.
 LABEL = re.compile(r"(?<![\w-])([A-Z][A-Z0-9]*(?:-[A-Z][A-Z0-9]*)*)-(\d+)(?![\w-])")
 LABEL_DEFINED = re.compile(r"^ \*  +\(([A-Z][A-Z0-9-]*-\d+)\) ", re.MULTILINE)
-LABEL_NAMELESS = re.compile(r"(^ \*  +)?\(([A-Z]{1,3}\d{1,2})\)", re.MULTILINE)  # unless docs/internals/protocol.md has it
+LABEL_NAMELESS = re.compile(r"(^ \*  +)?\(([A-Z]{1,3}\d{1,2})\)", re.MULTILINE)  # unless docs/internals/protocol/ has it
 STANDARDS = {"AES", "CRC", "HMAC-SHA", "P", "SHA", "UCS", "UTF"}  # look like labels and are none
 
 # In a document: `storage/log/redo.c` (`redo_append`, `redo_flush`).
@@ -425,7 +425,8 @@ def check_source(source, table):
 
 def check_labels(texts):
     """Findings in {path: text}: every label that a comment or document cites is defined once."""
-    core = re.findall(r"^### (\w+):", texts.get("docs/internals/protocol.md", ""), re.MULTILINE)
+    core = {rule for path, text in texts.items() if path.startswith(prose.PROTOCOL)
+            for rule in prose.RULE_HEADING.findall(text)}
     defined, cited = {}, []
     for path, text in texts.items():
         name = label_name(path)

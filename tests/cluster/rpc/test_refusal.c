@@ -1,4 +1,4 @@
-/* test_refusal.c: checks the classification of refusals against docs/internals/protocol.md. */
+/* test_refusal.c: checks the classification of refusals against docs/internals/protocol/. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
