@@ -17,7 +17,7 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/participant.h"
 
-/* A follower waits while its fetch is unanswered, for a durable record or for the disk. */
+/* A stream node is WAITING while its fetch awaits a new durable record or a disk read. */
 enum follower_state { FOLLOWER_IDLE, FOLLOWER_WAITING };
 
 static const struct machine_state states[] = {
@@ -28,7 +28,7 @@ static const struct machine_state states[] = {
 /* One stream node that reads from this replica. */
 struct follower {
     struct machine machine; /* enum follower_state */
-    struct message request; /* Its last LOG_FETCH, which has no slices. */
+    struct message request; /* its last LOG_FETCH; it has no pointers, so a plain copy is safe */
     uint64_t asked_us;
     struct feed_disk disk;
 };
@@ -64,7 +64,8 @@ static enum status fetch_admit(const struct shard *shard, const struct log_fetch
     if (shard_is_primary(shard)) return STATUS_OK;
     bool agrees = fetch->durable_position <= shard->log.appended &&
                   shard_log_term(shard, fetch->durable_position) == fetch->durable_term;
-    return agrees ? STATUS_OK : STATUS_BUSY; /* FEED-2 */
+    /* An equal term proves equal logs up to there (FEED-2). */
+    return agrees ? STATUS_OK : STATUS_BUSY;
 }
 
 static struct feed_range fetch_range(const struct shard *shard, const struct log_fetch *fetch) {
@@ -212,7 +213,7 @@ bool feed_is_at_rest(const struct shard *shard) {
     return true;
 }
 
-/* ---- covering (S2) ---- */
+/* ---- closing a timestamp against later commits (S2) ---- */
 
 void feed_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
     CHECK(shard_is_primary(shard));
@@ -232,7 +233,7 @@ void feed_on_cover(struct shard *shard, const struct message *message, struct ef
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_LOG_COVERED, &answer);
     answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended};
-    /* A primary that has been replaced knows nothing of its successor's commits (T10). */
+    /* The reply needs a leader check, because a deposed primary would miss newer commits (T10). */
     bool is_unchecked = store_has_fault(shard->store, FAULT_COVER_UNCHECKED);
     durable_send(shard, &answer, shard->log.appended,
                  is_unchecked ? ANSWER_NOW : ANSWER_AFTER_CHECK, out);

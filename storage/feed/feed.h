@@ -18,11 +18,11 @@ struct json_builder;
 
 /* ---- switch.c: the BINLOG records ---- */
 
-/* Makes a primary log the records that bring the shard in line with the configuration. A new
- * primary must call it before it runs any request (LOG-FEED-2). */
+/* Logs the BINLOG records that turn the binlog on or off as the configuration demands. A new
+ * primary must call it before any request, so that no commit lacks before-images (LOG-FEED-2). */
 void feed_switch(struct shard *shard, struct effects *out);
 void feed_apply_record(struct shard *shard, const struct record *record);
-/* These two save and restore the result of the applied records, in a checkpoint or a copy. */
+/* These save and restore the shard's binlog state in a checkpoint or a full copy. */
 void feed_items(const struct shard *shard, struct buffer *items);
 MUST_USE enum status feed_apply_item(struct shard *shard, const struct item_binlog *item);
 /* Adds the shard's part in the binlog to a JSON object, unless the binlog is off. */
@@ -35,7 +35,8 @@ void feed_close(struct shard *shard);
 /* Refuses the held requests, because this replica steps down as the primary. */
 void feed_step_down(struct shard *shard, struct effects *out);
 void feed_on_fetch(struct shard *shard, const struct message *message, struct effects *out);
-/* Handles LOG_COVER. This replica must be the primary. */
+/* Handles LOG_COVER on a primary. It forces later transactions to commit above the given timestamp,
+ * and replies with the end of the log, up to which the stream node must read (S2). */
 void feed_on_cover(struct shard *shard, const struct message *message, struct effects *out);
 /* The following functions require that shard->feed is not NULL. feed_serve answers the held
  * requests that can be answered. Call it when the log has become more durable, after each event of

@@ -63,7 +63,7 @@ static enum status disk_fail(struct shard *shard, struct feed_disk *disk, enum s
     bool has_read = disk->has_read;
     feed_disk_close(shard, disk);
     if (status == STATUS_END) return STATUS_BUSY;
-    /* The log has been trimmed or truncated under the reader, perhaps only beside the records. */
+    /* The log was trimmed or truncated during the read, but the wanted records may remain. */
     if (status == STATUS_NOT_FOUND) return has_read ? STATUS_OK : STATUS_NOT_FOUND;
     effects_log(out, LOG_LEVEL_ERROR,
                 SLICE_LITERAL("a part of the redo log cannot be read back, so the binlog must get "
@@ -81,7 +81,7 @@ static enum status disk_take(struct shard *shard, struct feed_disk *disk, struct
     disk->has_read = true;
     if (piece.record_count == 0) return STATUS_OK;
     CHECK(piece.first_position == disk->next);
-    /* Later records are dropped, because a new primary may yet replace them (LOG-FEED-1). */
+    /* Drop records that are not durable, because a new primary may replace them (LOG-FEED-1). */
     const struct feed_range range = {piece.first_position, disk->durable, SIZE_MAX};
     uint32_t count;
     arena_reset(&disk->unsent_arena);

@@ -1,4 +1,4 @@
-/* storage/feed/private.h: the source of the records that have left a shard's memory. */
+/* storage/feed/private.h: reads log records from disk for a stream node that lags. */
 #ifndef STORAGE_FEED_PRIVATE_H
 #define STORAGE_FEED_PRIVATE_H
 
@@ -14,7 +14,7 @@ struct feed_disk {
     struct machine machine; /* enum feed_disk_state */
     uint32_t reader;
     uint64_t next;
-    uint64_t durable; /* The last durable position, as of the latest request. */
+    uint64_t durable; /* the shard's last durable log position, as of the latest fetch */
     bool has_read;    /* Whether a read has succeeded since the reader was opened. */
     /* The durable records of the last read that are not sent yet. They begin at unsent_position. */
     struct slice unsent;

@@ -1,7 +1,7 @@
 /* switch.c: turns a shard's before-images on and off through its log (S3).
  *
  * The switch is a log record, so a failover, a restart and a full copy all preserve it, and a
- * backup keeps its log for the stream nodes even if the configuration reaches it late.
+ * backup replica keeps its log for the stream nodes even if the configuration reaches it late.
  * storage/state/binlog.h draws the stages.
  */
 #include "storage/feed/feed.h"
@@ -42,7 +42,7 @@ static uint64_t txn_first_position(const struct shard_txn *txn) {
     return txn->chain_first != 0 ? txn->chain_first : txn->position;
 }
 
-/* Returns an undecided transaction that began to log before the record `on`, or NULL. */
+/* Returns an undecided transaction that began to log before the binlog was turned on, or NULL. */
 static const struct shard_txn *earlier_transaction(const struct shard *shard) {
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);

@@ -18,7 +18,7 @@
 #include "storage/txn/inherited_range.h"
 
 #define FETCH_RETRY_US 20000
-/* The ids of this module's requests for the counter. Those of commits count up from 0. */
+/* Requests for the snapshot counter use ids from here on, to differ from those of commits. */
 #define FETCH_ID_FIRST ((uint64_t)1 << 63)
 
 static const struct machine_state states[] = {
@@ -51,7 +51,8 @@ static void adopt_confirm(struct shard *shard, uint16_t source, uint64_t round,
     if (message != NULL) message->cession_taken = (struct cession_taken){shard->id, round};
 }
 
-/* Ends the round that the ledger has left, and begins the one that it has entered. */
+/* Aligns the state machine with the applied MOVE records: ends a transfer round that they have
+ * decided, and begins to wait for the source's decision after a new READY vote. */
 static void adopt_follow_ledger(struct shard *shard, struct effects *out) {
     struct move_adopt *adopt = &shard->move->adopt;
     const struct move_ledger *ledger = &shard->move->ledger;
@@ -64,7 +65,7 @@ static void adopt_follow_ledger(struct shard *shard, struct effects *out) {
     machine_move(&adopt->machine, ADOPT_ASKING);
     adopt->source = ledger->source;
     adopt->round = ledger->ready_round;
-    /* The source announces its decision unasked, but a new primary may have missed that. */
+    /* The source sends its decision by itself. A new primary may have missed it, so asks now. */
     adopt->ask_us = shard->store->now_us + (shard->move->import.is_open ? MOVE_REPEAT_US : 0);
     ownership_set_arriving(shard, &ledger->ready);
 }
@@ -82,7 +83,8 @@ void adopt_on_cession(struct shard *shard, const struct cession *cession, struct
     adopt_follow_ledger(shard, out);
     if (adopt->machine.state == ADOPT_IDLE || cession->from_shard != adopt->source ||
         cession->round != adopt->round) {
-        /* Only OWN can have ended a round that the source has ceded (ADOPT-3). */
+        /* A repeated commit decision. If our READY vote is applied and the round is over, we have
+         * taken the buckets already, so acknowledge again (ADOPT-3). */
         if (cession->is_ceded && shard->log.applied >= cession->ready_position)
             adopt_confirm(shard, cession->from_shard, cession->round, out);
         return;
@@ -91,14 +93,15 @@ void adopt_on_cession(struct shard *shard, const struct cession *cession, struct
     machine_move(&adopt->machine, cession->is_ceded ? ADOPT_FETCHING : ADOPT_REFUSED);
     adopt->cession = *cession;
     adopt->cession.ranges = arena_copy(&adopt->cession_arena, cession->ranges);
-    adopt->request_id += 2; /* An odd id would mean a FENCE. */
+    adopt->request_id += 2; /* stays even, because odd ids mark FENCE requests */
     adopt->ask_us = 0;
 }
 
 /* ---- the snapshot counter (ADOPT-2) ---- */
 
 static void adopt_take_counter(struct shard *shard, uint64_t counter) {
-    /* The counter is the next snapshot, and a commit must not exceed it (T3). */
+    /* Treat all snapshots issued so far as served, because the source may have served them.
+     * `counter` itself is not issued yet, and commit timestamps must not exceed it (T3). */
     if (counter > 0) times_raise_max_read(&shard->times, counter - 1);
     machine_move(&shard->move->adopt.machine, ADOPT_OWNING);
     store_want_turn_end(shard->store);
@@ -130,11 +133,11 @@ static void adopt_fetch(struct shard *shard, struct effects *out) {
     leader_check_confirm_own(shard->store, fetch);
 }
 
-/* ---- the round ---- */
+/* ---- learning and logging the source's decision ---- */
 
 static void adopt_ask(struct shard *shard, struct effects *out) {
     struct move_adopt *adopt = &shard->move->adopt;
-    /* A source with a cession is not settled, so one that has retired has not ceded. */
+    /* A shard cannot retire with an unacknowledged transfer, so a retired source has aborted. */
     if (configuration_shard_is_retired(shard->store->configuration, adopt->source)) {
         machine_move(&adopt->machine, ADOPT_REFUSED);
         return;
@@ -165,6 +168,6 @@ void adopt_work(struct shard *shard, struct effects *out) {
     if (machine->state == ADOPT_ASKING) adopt_ask(shard, out);
     if (machine->state == ADOPT_FETCHING) adopt_fetch(shard, out);
     bool is_decided = machine->state == ADOPT_REFUSED || machine->state == ADOPT_OWNING;
-    /* Once that record is applied, the ledger has left the round. So it is appended only once. */
+    /* This logs only once: appending is blocked until the record is applied and ends the round. */
     if (is_decided && ledger_may_append(shard)) adopt_log(shard, out);
 }

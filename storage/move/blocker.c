@@ -19,7 +19,7 @@
 
 enum { LISTED_MAX = 16 };
 
-/* BLOCKER-1 */
+/* Returns whether `obstacle` has blocked the move for long enough to be reported (BLOCKER-1). */
 static bool export_is_stalled_by(const struct shard *shard, enum move_obstacle obstacle) {
     const struct move_export *export = &shard->move->export;
     return export->machine.state >= EXPORT_AGING && export->obstacle == obstacle &&
@@ -50,14 +50,14 @@ static void txn_describe(const struct shard_txn *txn, struct json_builder *list)
     json_add(list, NULL, &json.value);
 }
 
-/* `stalled` has the buckets that wait for transactions. */
+/* Lists the transactions that block the move of the `stalled` buckets, or else a retirement. */
 static void txns_describe(const struct shard *shard, const struct bucket_set *stalled,
                           struct json_builder *list) {
     const bool is_stalled = !bucket_set_is_empty(stalled);
     if (!is_stalled && !shard->configured.is_retiring) return;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (json_array_length(&list->value) == LISTED_MAX) return; /* BLOCKER-2 */
+        if (json_array_length(&list->value) == LISTED_MAX) return;
         if (txn->machine.state == TXN_STAMPING) continue;
         if (!is_stalled || bucket_use_has_any(txn, stalled) ||
             inherited_range_is_oversized(shard, txn))

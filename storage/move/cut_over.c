@@ -26,17 +26,17 @@
 #define PROMISE_US            50000u
 #define PROMISE_SHORT_COUNT   3u
 #define PROMISE_DOUBLINGS_MAX 5u
-/* After this long, a draining is content with the buckets that have become free. Each round costs
- * the SQL daemons a refusal, so it does not take the first one. */
+/* How long to wait for all buckets to become unused before transferring only some. Fewer transfers
+ * are better, because each makes the SQL daemons retry a request with a new map. */
 #define DRAIN_SHORT_US 5000
-/* The pause after a draining or a round that has failed. It doubles with each failed draining. */
+/* The backoff after a failed transfer attempt. It doubles each time that all buckets stay busy. */
 #define REST_US            100000u
 #define REST_DOUBLINGS_MAX 4u
 #define POLL_US            10000
-/* A wait for snapshots is reported once it is longer than the horizon normally lags. */
+/* Old snapshots are reported as an obstacle after this long; the GC horizon normally lags less. */
 #define AGING_QUIET_US 500000
 
-/* ---- before a round ---- */
+/* ---- waiting for old snapshots and open transactions ---- */
 
 /* Returns whether every snapshot that can still read is at or above `timestamp` (V1). */
 static bool snapshots_have_reached(const struct shard *shard, uint64_t timestamp) {
@@ -57,7 +57,7 @@ static void cut_over_age(struct shard *shard) {
 }
 
 static bool target_awaits_schema(const struct move_export *export) {
-    return export->stream.stored < export->stream.refused; /* CUT-OVER-4 */
+    return export->stream.stored < export->stream.refused;
 }
 
 static void round_begin(struct shard *shard, const struct bucket_set *free_buckets,
@@ -72,7 +72,7 @@ static void round_begin(struct shard *shard, const struct bucket_set *free_bucke
     const struct import ready = {.step = IMPORT_READY,
                                  .buckets = bucket_set_encode(out->arena, free_buckets),
                                  .round = export->round};
-    export->ready_step = stream_add_step(shard, &ready); /* CUT-OVER-1 */
+    export->ready_step = stream_add_step(shard, &ready); /* follows all changes (CUT-OVER-1) */
 }
 
 static void cut_over_follow(struct shard *shard, struct effects *out) {
@@ -94,7 +94,7 @@ static void cut_over_follow(struct shard *shard, struct effects *out) {
     }
 }
 
-/* Returns whether some ordered bucket outside the present portion could move. */
+/* Returns whether another bucket that must move, outside the current move, has no transaction. */
 static bool order_has_free_bucket(const struct shard *shard) {
     struct bucket_set others = export_wanted(shard);
     bucket_set_subtract(&others, &shard->move->export.remaining);
@@ -111,7 +111,7 @@ static void drain_fail(struct shard *shard, struct effects *out) {
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     store_want_turn_end(shard->store);
-    /* A long transaction delays only its own buckets, which a later portion copies again. */
+    /* Abort and move other buckets first, so that a long transaction delays only its own. */
     if (doublings == REST_DOUBLINGS_MAX && order_has_free_bucket(shard)) export_end(shard, out);
 }
 
@@ -127,7 +127,7 @@ static void cut_over_drain(struct shard *shard, struct effects *out) {
         drain_fail(shard, out);
 }
 
-/* ---- a round ---- */
+/* ---- one round of the two-phase transfer ---- */
 
 static void round_refuse(struct shard *shard, uint16_t target, uint64_t round,
                          struct effects *out) {
@@ -142,7 +142,7 @@ static void round_give_up(struct shard *shard, enum move_obstacle obstacle, stru
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     export->obstacle = obstacle;
-    /* The buckets are open for longer than they were closed, however often the rounds fail. */
+    /* Back off for twice as long as requests were blocked, so that retries cannot starve them. */
     export->not_before_us = now_us + MAX(2 * (now_us - export->since_us), (uint64_t)REST_US);
     round_refuse(shard, export->target, export->round, out);
     store_want_turn_end(shard->store);
@@ -171,14 +171,14 @@ static void cut_over_promise(struct shard *shard, struct effects *out) {
     uint32_t doublings = MIN(failures - MIN(failures, PROMISE_SHORT_COUNT), PROMISE_DOUBLINGS_MAX);
     bool is_answered = export->stream.stored >= export->ready_step;
     if (is_answered && export->stream.ready_position == 0) {
-        /* The target still enforces too many range locks of earlier rounds (E6). */
+        /* The target voted no, because it has no room for more transferred range locks (E6). */
         round_give_up(shard, MOVE_OBSTACLE_TRANSACTION, out);
     } else if (is_answered && ledger_may_append(shard)) {
         round_cede(shard, out);
     } else if (target_awaits_schema(export)) {
         round_give_up(shard, MOVE_OBSTACLE_TARGET, out);
     } else if (move_is_due(shard, export->since_us + (PROMISE_US << doublings))) {
-        export->promise_failure_count++; /* CUT-OVER-3 */
+        export->promise_failure_count++; /* repeated timeouts lengthen the limit (CUT-OVER-3) */
         round_give_up(shard, MOVE_OBSTACLE_TARGET, out);
     }
 }
@@ -189,7 +189,7 @@ static void cut_over_finish_round(struct shard *shard, struct effects *out) {
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     bucket_set_subtract(&export->remaining, &export->closed);
-    /* The order may outlive the controller's wish, and must not concern buckets that return. */
+    /* Otherwise a stale command would move these buckets again if they came back here. */
     bucket_set_subtract(&export->ordered, &export->closed);
     export->ceded_count += bucket_set_count(&export->closed);
     export->advanced_us = shard->store->now_us;
@@ -207,7 +207,7 @@ void cut_over_work(struct shard *shard, struct effects *out) {
     if (machine->state == EXPORT_CEDING) cut_over_finish_round(shard, out);
 }
 
-/* ---- after CEDE, in this term or a later one ---- */
+/* ---- delivering the commit decision, also after a failover ---- */
 
 static void cession_send(struct shard *shard, struct effects *out) {
     const struct record_move *cede = &shard->move->ledger.cession;
@@ -225,7 +225,7 @@ static void cession_send(struct shard *shard, struct effects *out) {
 void cut_over_announce(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
     const struct record_move *cede = &shard->move->ledger.cession;
-    /* A target that is READY is not settled, so it can have retired only after its OWN. */
+    /* A target cannot retire while it is in doubt, so a retired one has taken the buckets. */
     if (export->taken_round == cede->round ||
         configuration_shard_is_retired(shard->store->configuration, cede->peer)) {
         if (!ledger_may_append(shard)) return;
@@ -252,7 +252,8 @@ void cut_over_on_query(struct shard *shard, const struct query_cession *query,
     }
     bool is_open = export->machine.state >= EXPORT_PROMISING && query->round == export->round;
     bool is_later = query->round >> 32 > shard->term;
-    /* CUT-OVER-2 */
+    /* Presume abort only once our TERM record is durable. Until then, a failover could still bring
+     * back an earlier primary's commit of this round (CUT-OVER-2). */
     if (!is_open && !is_later && durable_covers(shard, shard->term_position))
         round_refuse(shard, query->from_shard, query->round, out);
 }

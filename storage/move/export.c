@@ -1,8 +1,9 @@
 /* export.c: the source's primary from the controller's order to the end of the copy (E4).
  *
- * move.h has the states. The source divides an order into portions, and moves one at a time. It
- * offers a portion to the target, copies its rows with a fuzzy scan, and follows with every change
- * that it stamps from the beginning of that scan. cut_over.c then transfers the ownership.
+ * move.h has the states. The source divides the buckets to move into portions, and moves one at a
+ * time. It offers a portion to the target, copies its rows with a fuzzy scan, and follows with
+ * every change that it commits from the beginning of that scan. cut_over.c then transfers the
+ * ownership.
  *
  *   (EXPORT-1) Nothing of a move is logged in the source before CEDE, so a failover or any doubt
  *       simply ends it. The controller repeats its order, and the portion starts again.
@@ -18,7 +19,7 @@
 
 #define RETRY_US        100000
 #define RETRY_FULL_US   1000000
-#define SKIPPED_DIVISOR 16 /* A slice without copied rows gets this fraction of the pause. */
+#define SKIPPED_DIVISOR 16 /* for throttling, 16 skipped rows count as one copied row */
 /* The memory that a row takes besides its key and its bytes, without secondary indexes. */
 #define ROW_OVERHEAD_BYTES 48
 
@@ -31,7 +32,7 @@ static const struct machine_state states[] = {
                           TO(EXPORT_DRAINING) | TO(EXPORT_PROMISING) | TO(EXPORT_IDLE)},
     [EXPORT_DRAINING] = {"draining", TO(EXPORT_PROMISING) | TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
     [EXPORT_PROMISING] = {"promising", TO(EXPORT_CEDING) | TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
-    /* Only a step down leads to `idle`. The log tells the next primary what was decided. */
+    /* The transfer is logged and cannot be aborted, so only a deposed primary goes to `idle`. */
     [EXPORT_CEDING] = {"ceding", TO(EXPORT_FOLLOWING) | TO(EXPORT_IDLE)},
 };
 
@@ -69,7 +70,7 @@ void export_open(struct shard *shard) {
     stream_open(shard);
 }
 
-/* ---- the order ---- */
+/* ---- the controller's command ---- */
 
 void export_on_order(struct shard *shard, const struct move_buckets *order) {
     struct move_export *export = &shard->move->export;
@@ -82,7 +83,7 @@ void export_on_order(struct shard *shard, const struct move_buckets *order) {
     export->ordered = buckets;
     export->order_until_us = shard->store->now_us + MOVE_ORDER_US;
     const struct bucket_set wanted = export_wanted(shard);
-    /* The watch outlasts the portions, so that a long transaction blocks only its own buckets. */
+    /* Track the transactions' buckets from now on. An untracked one would block all buckets. */
     if (!bucket_set_is_empty(&wanted)) bucket_use_watch(shard);
     if (export->machine.state == EXPORT_IDLE) return;
     if (order->target != export->target || !bucket_set_contains(&buckets, &export->remaining))
@@ -101,7 +102,7 @@ uint64_t export_next_id(struct shard *shard) {
     return (uint64_t)shard->term << 32 | ++shard->move->export.id_count;
 }
 
-/* ---- a portion ---- */
+/* ---- moving one portion of the buckets ---- */
 
 static uint64_t portion_bytes_max(const struct shard *shard) {
     return shard->store->options.memory_bytes / MOVE_MEMORY_SHARE;
@@ -175,7 +176,7 @@ void export_on_imported(struct shard *shard, const struct imported *reply) {
     if (export->stream.stored == 1) export_begin_copy(shard, reply->buckets);
 }
 
-/* Copies one slice of rows. Returns whether that was the last. */
+/* Copies rows until the work budget is used up. Returns whether the copy is complete. */
 static bool export_copy_slice(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     const struct fragment_listener listener = {&export->remaining, shard, export_on_copied};
@@ -195,11 +196,11 @@ static void export_copy(struct shard *shard) {
     const uint32_t slice_rows = walk_renew(shard, &export->walk);
     export->copied_rows = 0;
     bool is_complete = export_copy_slice(shard);
-    /* Most keys of a pass belong to other buckets. They cost no log, so they earn little pause. */
+    /* Throttle mainly by copied rows. Skipped rows of other buckets cause no log writes. */
     uint32_t row_count = MIN(slice_rows, export->copied_rows + slice_rows / SKIPPED_DIVISOR);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
     if (export->copied_bytes > portion_bytes_max(shard) && bucket_count > 1) {
-        export->portion_max = bucket_count / 2; /* EXPORT-3 */
+        export->portion_max = bucket_count / 2; /* retry with half as many buckets (EXPORT-3) */
         export->stream.failure = STATUS_TOO_LARGE;
     } else if (is_complete) {
         machine_move(&export->machine, EXPORT_AGING);
@@ -269,7 +270,7 @@ void export_work(struct shard *shard, struct effects *out) {
         return;
     }
     if (machine->state == EXPORT_IDLE) export_offer(shard, out);
-    /* A stream that has failed may lack changes, so no round may begin or end with CEDE. */
+    /* After a stream failure the target may lack changes, so no new transfer may be committed. */
     bool is_intact = export->stream.failure == STATUS_OK;
     if (machine->state == EXPORT_COPYING && is_intact) export_copy(shard);
     is_intact = export->stream.failure == STATUS_OK;

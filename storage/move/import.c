@@ -18,7 +18,7 @@
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
-/* An import leaves this share of the memory to clients. */
+/* An import leaves 1/32 of the node's memory free for clients' writes. */
 #define HEADROOM_SHARE 32
 /* How many times its size a record is assumed to take in rows and indexes. */
 #define GROWTH_FACTOR 3
@@ -35,7 +35,7 @@ void import_close(struct shard *shard) {
     import_release(shard, UINT64_MAX);
 }
 
-/* Tells a source how far its move has come. */
+/* Acknowledges to the source which of its IMPORT messages are logged and which are applied. */
 static void import_reply(struct shard *shard, uint16_t source, uint64_t move_id, enum status status,
                          struct effects *out) {
     const struct move_import *import = &shard->move->import;
@@ -53,7 +53,7 @@ static void import_reply(struct shard *shard, uint16_t source, uint64_t move_id,
     if (import->stored == 1) reply->buckets = bucket_set_encode(out->arena, &import->buckets);
 }
 
-/* Notes that the next step has been logged, as the last record so far. */
+/* Records the log position of the IMPORT message just logged, to acknowledge it once applied. */
 static void import_accept(struct shard *shard, size_t bytes) {
     struct move_import *import = &shard->move->import;
     import->accepted++;
@@ -79,7 +79,7 @@ static enum status import_choose(const struct shard *shard, uint64_t bucket_byte
     const struct bucket_set owned = ownership_owned(shard);
     bucket_set_subtract(buckets_io, &owned);
     if (!store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS))
-        bucket_set_subtract(buckets_io, &shard->move->purge.stale); /* PURGE-1 */
+        bucket_set_subtract(buckets_io, &shard->move->purge.stale); /* old rows remain (PURGE-1) */
     if (bucket_set_is_empty(buckets_io)) return STATUS_BUSY;
     uint64_t room = import_room(shard, bucket_bytes);
     if (room == 0) return STATUS_FULL;
@@ -163,8 +163,8 @@ static enum status import_check_room(const struct shard *shard, size_t bytes) {
     const struct memory *memory = &shard->store->memory;
     size_t pending_bytes = shard->move->import.pending_bytes;
     if (shard->store->disks.is_any_full) return STATUS_DISK_FULL;
-    /* The records that are not applied yet must fit too. Alone, a record may use the reserve for
-     * its index entries, as a replicated commit does. */
+    /* Allow for unapplied records and their index entries. If none is pending, only the rows must
+     * fit, because index entries may use the memory reserve as in a replicated commit. */
     size_t needed_bytes = pending_bytes == 0 ? bytes : GROWTH_FACTOR * (pending_bytes + bytes);
     uint32_t page_count = (uint32_t)(needed_bytes / MEMORY_PAGE_BYTES + 1);
     if (memory_has_share(memory) && memory_has_pages(memory, page_count, MEMORY_GROW))
@@ -196,10 +196,10 @@ static enum status import_ready(struct shard *shard, const struct import *ready,
         ready->round <= MAX(import->move_id, shard->move->ledger.ready_round))
         return STATUS_INVALID;
     if (shard_is_retiring(shard)) return STATUS_UNAVAILABLE;
-    import_release(shard, UINT64_MAX); /* The copy is complete. */
+    import_release(shard, UINT64_MAX); /* the copy is complete, so free its memory reservation */
     import->ready_position = 0;
     if (inherited_range_has_room(shard)) {
-        /* This ends an earlier round too, which the source must have given up. */
+        /* This vote replaces an undecided earlier one, whose round the source has aborted. */
         const struct record_move step = {
             .step = MOVE_STEP_READY, .peer = import->source, .round = ready->round};
         ledger_append(shard, step, &buckets, out);
@@ -211,8 +211,8 @@ static enum status import_ready(struct shard *shard, const struct import *ready,
 
 /* ---- the stream ---- */
 
-/* Handles a step of the open move. Returns END if it has logged the step, which is answered later.
- */
+/* Handles an IMPORT message of the running move. Returns END if it was logged, in which case the
+ * reply is sent when the record is applied. */
 static enum status import_continue(struct shard *shard, const struct import *step,
                                    struct effects *out) {
     struct move_import *import = &shard->move->import;
@@ -234,7 +234,7 @@ void import_on_step(struct shard *shard, const struct message *message, struct e
     const struct import *step = &message->import;
     const struct move_import *import = &shard->move->import;
     const struct cluster_configuration *configuration = shard->store->configuration;
-    /* The source may know a later configuration. It sends the step again. */
+    /* Ignore an unknown source. Our configuration may be outdated, and the source will retry. */
     if (configuration->format_level < FORMAT_LEVEL_ELASTIC || step->from_shard == shard->id ||
         configuration_shard_find(configuration, step->from_shard) == NULL)
         return;
@@ -279,7 +279,7 @@ void import_work(struct shard *shard, struct effects *out) {
     }
     if (import->is_open || !move_is_importing(shard) || !ledger_may_append(shard)) return;
     if (ledger->ready_round != 0 && !store_has_fault(shard->store, FAULT_FORGET_READY)) return;
-    /* IMPORT-1 */
+    /* The stream has ended, or belonged to an earlier primary, and cannot resume (IMPORT-1). */
     ledger_append(shard, (struct record_move){.step = MOVE_STEP_ABANDON, .peer = ledger->source},
                   &ledger->importing, out);
 }

@@ -37,7 +37,7 @@ void ledger_hide(struct shard *shard) {
 /* ---- appending ---- */
 
 bool ledger_may_append(const struct shard *shard) {
-    /* A primary that hands over keeps its log short, because its requests wait for it (E2). */
+    /* Log nothing during a planned primary change: clients wait until the log has drained (E2). */
     return shard->log.applied >= shard->move->position && !shard->participants->is_frozen;
 }
 
@@ -86,16 +86,17 @@ static enum status ledger_own(struct shard *shard, const struct record_move *ste
     enum status status = inherited_range_add(shard, &inheritance);
     if (status != STATUS_OK) return status;
     times_raise_max_commit(&shard->times, step->max_commit_timestamp);
-    /* No live snapshot is older than the copy. One of a SQL daemon that was declared dead may be,
-     * and must fail instead of missing rows. */
+    /* The copy has no old row versions. Only a SQL daemon that was declared dead can still have a
+     * snapshot that needs them, and its reads must fail instead of missing rows. */
     times_raise_history(&shard->times, step->history_start);
     ledger_end_round(&shard->move->ledger, buckets);
     return STATUS_OK;
 }
 
-/* A shard whose log has never named a set does not know of which other buckets it has rows. */
+/* Applies the controller's assignment of exactly these buckets. All others are purged, because the
+ * shard may not know which buckets it owned before. */
 static enum status ledger_assign(struct shard *shard, const struct bucket_set *buckets) {
-    enum status status = purge_finish(shard, buckets); /* PURGE-1 */
+    enum status status = purge_finish(shard, buckets); /* delete leftover rows first (PURGE-1) */
     if (status != STATUS_OK) return status;
     struct bucket_set others;
     memset(&others, 0xff, sizeof others);
@@ -110,7 +111,7 @@ static enum status ledger_take_step(struct shard *shard, const struct record_mov
     enum status status;
     switch ((enum record_move_step)step->step) {
     case MOVE_STEP_BEGIN:
-        status = purge_finish(shard, buckets); /* PURGE-1 */
+        status = purge_finish(shard, buckets); /* delete leftover rows first (PURGE-1) */
         if (status != STATUS_OK) return status;
         ledger->source = step->peer;
         ledger->importing = *buckets;
@@ -163,7 +164,8 @@ enum status move_apply_import(struct shard *shard, const struct record *record) 
         const struct fragment_image image = {.key = fragment_key_of(row.key),
                                              .row = row.row,
                                              .is_delete = row.row.size == 0,
-                                             .wins_tie = true, /* LEDGER-2 */
+                                             /* Versions arrive in order (LEDGER-2). */
+                                             .wins_tie = true,
                                              .timestamp = row.timestamp,
                                              .position = record->position};
         times_raise_max_commit(&shard->times, row.timestamp);

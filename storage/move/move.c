@@ -8,7 +8,7 @@
 #include "storage/move/retirement.h"
 #include "storage/txn/inherited_range.h"
 
-/* Summing the memory of all tables takes a millisecond if there are very many. */
+/* How long move_bucket_bytes caches its result. With many tables, it takes a millisecond. */
 #define MEASURE_US 250000
 
 void move_open(struct shard *shard) {
@@ -108,7 +108,8 @@ bool move_is_settled(const struct shard *shard) {
            shard->log.applied >= move->position && !inherited_range_is_any(shard);
 }
 
-/* Everything in a report comes from applied records, which are durable (STORAGE-MOVE-1). */
+/* Fills in an OWNERSHIP report for the controller. The owned buckets come from applied records,
+ * which are durable, so no crash can undo what it reports (STORAGE-MOVE-1). */
 static void move_fill_report(struct shard *shard, struct message *message, struct effects *out) {
     const struct move_export *export = &shard->move->export;
     const struct bucket_set owned = ownership_owned(shard);
@@ -126,7 +127,7 @@ static void move_fill_report(struct shard *shard, struct message *message, struc
         .is_importing = move_is_importing(shard) || shard->log.applied < shard->move->position};
 }
 
-/* Reports a new ownership version at once, and then until the configuration has it. */
+/* Sends changed bucket ownership to the controller, and repeats until the configuration has it. */
 static void move_report(struct shard *shard, struct effects *out) {
     struct move *move = shard->move;
     const struct cluster_configuration *configuration = shard->store->configuration;

@@ -1,7 +1,7 @@
 /* storage/move/move.h: a shard's part in moves of buckets, as their source or target (E4, E5).
  *
- * README.md describes the design. Messages only note what they say. All decisions are made at the
- * end of a turn, in move_work.
+ * README.md describes the design. Message handlers mostly just record their input. All decisions
+ * are made at the end of a turn, in move_work.
  *
  *   (STORAGE-MOVE-1) A MOVE record counts as stored only once it is synced (REDO-5). A step that a
  *       replica has applied is therefore durable in every durability mode, and may be told to
@@ -22,45 +22,46 @@
 
 struct json_builder;
 
-/* The states of a source's primary. Their order matters, because the code compares them.
+/* The states of a primary that sends buckets. Their order matters, because the code compares them.
  *
  *     idle -> offering -> copying -> aging -> following -> draining -> promising -> ceding
  *                                                 ^            |           |          |
  *                                                 '------------'-----------'----------'
  *
- * Every state but `ceding` may also give the portion up, and return to `idle`.
+ * Every state but `ceding` may also abort the move, and return to `idle`.
  */
 enum export_state {
     EXPORT_IDLE,
     EXPORT_OFFERING,  /* The target has not yet said which buckets it takes. */
-    EXPORT_COPYING,   /* The rows are sent, and from here on also their changes. */
-    EXPORT_AGING,     /* A live snapshot may be older than the copy. */
-    EXPORT_FOLLOWING, /* The next round of the cut-over is not due yet. */
-    EXPORT_DRAINING,  /* Newcomers are held, so that buckets become free. */
-    EXPORT_PROMISING, /* Some buckets are closed, and the target's READY is awaited. */
-    EXPORT_CEDING,    /* CEDE is appended, but not applied yet. */
+    EXPORT_COPYING,   /* Sends the existing rows and, from now on, every committed change. */
+    EXPORT_AGING,     /* Waits for the end of all snapshots that are older than the copy. */
+    EXPORT_FOLLOWING, /* Streams changes until the next attempt to transfer ownership. */
+    EXPORT_DRAINING,  /* Blocks new transactions on the buckets, so that they become unused. */
+    EXPORT_PROMISING, /* Blocks the unused buckets, and waits for the target's READY vote. */
+    EXPORT_CEDING,    /* Has logged the transfer (CEDE), and waits until that is applied. */
 };
 
-/* The states of a target's primary in one round of the cut-over. */
+/* The states of the target's primary during one attempt (a round) to transfer bucket ownership. */
 enum adopt_state {
     ADOPT_IDLE,
-    ADOPT_ASKING,   /* READY is applied, and the source's decision is unknown. */
-    ADOPT_REFUSED,  /* The source has given the round up, which is not logged yet. */
-    ADOPT_FETCHING, /* The source has ceded, and the snapshot counter is awaited. */
-    ADOPT_OWNING,   /* The counter has arrived, and OWN is not applied yet. */
+    ADOPT_ASKING,   /* Has voted READY, and waits for the source's decision. */
+    ADOPT_REFUSED,  /* The source has aborted the transfer, which is not logged here yet. */
+    ADOPT_FETCHING, /* The source has committed the transfer. Waits for the snapshot counter. */
+    ADOPT_OWNING,   /* Has the counter, and waits until its OWN record is applied. */
 };
 
 /* ---- move.c: events and reports ---- */
 
 void move_open(struct shard *shard);
 void move_close(struct shard *shard);
-/* Discards the state that the log has left, before the shard's rows are replaced. */
+/* Discards the state built from MOVE records, before the shard's rows are replaced. */
 void move_forget(struct shard *shard);
 void move_step_down(struct shard *shard, struct effects *out);
 /* Handles the messages of wire/bucket_move.h and wire/bucket_transfer.h. Only a serving primary
  * acts on them. */
 void move_on_message(struct shard *shard, const struct message *message, struct effects *out);
-/* Handles a FENCED message if it answers a request of this module. Returns whether it does. */
+/* Handles the system shard's reply (FENCED) with the snapshot counter. Returns false if another
+ * module sent the request. */
 bool move_on_counter(struct shard *shard, const struct message *message);
 /* Does a bounded amount of all work that is due. Every replica calls it at the end of a turn. */
 void move_work(struct shard *shard, struct effects *out);
@@ -70,7 +71,8 @@ void move_on_confirmed(struct shard *shard);
 bool move_is_at_rest(const struct shard *shard);
 uint64_t move_deadline(const struct shard *shard);
 void move_on_deadline(struct shard *shard);
-/* Returns whether the primary takes part in no move, and owes no other shard an answer. */
+/* Returns whether all moves are finished here: none is ordered or running, the last transfer is
+ * acknowledged, and no range lock that arrived with a bucket is still held. */
 bool move_is_settled(const struct shard *shard);
 enum export_state move_export_state(const struct shard *shard);
 enum adopt_state move_adopt_state(const struct shard *shard);
@@ -89,7 +91,7 @@ MUST_USE enum status move_apply_item(struct shard *shard, const struct item_move
 
 /* ---- purge.c: deleting the rows of buckets that the shard has given up ---- */
 
-/* Purges some rows without a pause. Returns whether more can be purged now. */
+/* Frees memory now by deleting some rows of moved buckets. Returns whether it made progress. */
 bool move_make_room(struct shard *shard);
 /* Returns whether the row with this key is waiting to be purged. Replicas do that at their own
  * pace, so only the other rows are the same on all of them. */

@@ -7,13 +7,13 @@
 #include "storage/state/message.h"
 #include "wire/bucket_set.h"
 
-/* The interval at which unanswered messages are repeated, and a source shows that it is alive. */
+/* The interval of retransmissions, and of the source's keepalive messages. */
 #define MOVE_REPEAT_US 100000
-/* Either side gives a move up when the other has not taken part in it for this long. */
+/* Either shard aborts a move when the other has been silent for this long. */
 #define MOVE_SILENCE_US 3000000
-/* The most steps that the target has not stored yet. */
+/* The send window: the most IMPORT messages (steps) that may be unacknowledged. */
 #define MOVE_WINDOW_STEPS 64
-/* One portion takes at most this share of a node's memory, unless it is a single bucket (E4). */
+/* The buckets that move together take at most 1/16 of a node's memory, unless it is one (E4). */
 #define MOVE_MEMORY_SHARE 16
 
 /* The state from the MOVE records. It is the same on all replicas at one log position. The owned
@@ -21,18 +21,18 @@
 struct move_ledger {
     uint16_t source; /* the shard from which `importing` comes, or 0 if that set is empty */
     struct bucket_set importing;
-    uint64_t ready_round; /* the undecided round for which `ready` is promised, or 0 */
+    uint64_t ready_round; /* the id of the undecided transfer of the `ready` buckets, or 0 */
     struct bucket_set ready;
-    /* The CEDE record whose buckets the target is not known to own. Its bytes are empty if there is
-     * none. */
+    /* The last CEDE record, by which this shard gave buckets away. It is kept for retransmission
+     * until the target confirms that it owns them, and is empty otherwise. */
     struct slice cession_bytes;
     struct record_move cession;
     struct arena cession_arena;
 };
 
-/* A pass over the rows of all tables that move. */
+/* A resumable scan over all tables whose rows are distributed by bucket. */
 struct move_walk {
-    uint32_t table_id; /* the table that is being passed, or a lower bound for the next one */
+    uint32_t table_id; /* the table being scanned, or a lower bound for the next one */
     bool is_done;
     struct fragment_walk rows;
     struct arena walk_arena;
@@ -40,8 +40,8 @@ struct move_walk {
 
 struct move_purge {
     struct machine machine;
-    struct bucket_set stale;   /* Rows of these buckets may be left on this replica. */
-    struct bucket_set passing; /* the part of `stale` that the running pass removes */
+    struct bucket_set stale;   /* buckets no longer owned or imported, but not yet deleted */
+    struct bucket_set passing; /* the subset of `stale` that the running scan deletes */
     struct move_walk walk;
     uint64_t resume_us;
 };
@@ -49,61 +49,61 @@ struct move_purge {
 struct move_throttle {
     /* The log position whose confirmation is being timed, or 0, and when the timing began. */
     uint64_t sample_position, sample_us;
-    uint64_t latency_us, latency_us_min; /* of the last sample and of the fastest, or 0 */
+    uint64_t latency_us, latency_us_min; /* the last and the lowest log latency measured, or 0 */
     uint32_t row_pause_us; /* the pause for each copied row while clients are served */
     uint64_t adjust_us;    /* when row_pause_us may change again */
 };
 
-/* The steps that a source has made and the target has not stored yet. */
+/* The source's queue of numbered IMPORT messages (steps) that the target has not stored yet. */
 struct move_stream {
     struct list steps; /* struct stream_step, in the order of their numbers */
     size_t queued_bytes;
     /* The numbers of the last step that was queued, sent, and stored by the target. */
     uint64_t queued, sent, stored;
-    struct buffer rows; /* the rows of the next step */
+    struct buffer rows; /* rows collected for the next IMPORT message */
     uint32_t row_count;
     struct arena rows_arena;
     uint64_t sent_us;   /* when the last message was sent */
-    uint64_t heard_us;  /* when the target last answered without a complaint */
-    uint64_t resume_us; /* Nothing is sent before this time, because the target has refused. */
+    uint64_t heard_us;  /* when the target last replied OK or acknowledged more steps */
+    uint64_t resume_us; /* the end of the backoff after the target rejected a step */
     /* The last step that the target has refused because it lacks a table's definition, or 0. */
     uint64_t refused;
     enum status failure; /* If it is not OK, the stream is incomplete and the move must end. */
-    enum move_pressure pressure; /* as the target last reported it */
-    uint64_t ready_position;     /* as the target last reported it */
+    enum move_pressure pressure; /* the client load that the target last reported */
+    uint64_t ready_position;     /* of the READY record in the target's log, or 0 if it voted no */
 };
 
 struct move_export {
     struct machine machine; /* enum export_state */
-    /* The controller's order. It has lapsed if order_target is 0. */
+    /* The controller's command to move `ordered` to the shard order_target (0 if none). */
     uint16_t order_target;
     struct bucket_set ordered;
     uint64_t order_until_us;
-    uint32_t id_count;      /* the ids of moves and rounds that this term has used */
-    uint32_t next_bucket;   /* where the choice of the next portion begins */
-    uint32_t portion_max;   /* the most buckets that the next portion may have */
-    uint64_t not_before_us; /* the earliest time for the next portion, slice of rows or round */
+    uint32_t id_count;      /* a counter that generates the ids of moves and transfer rounds */
+    uint32_t next_bucket;   /* the round-robin cursor for choosing the next buckets to move */
+    uint32_t portion_max;   /* the most buckets that the next move may copy together */
+    uint64_t not_before_us; /* delays the next move, chunk of copied rows or transfer round */
     enum move_obstacle obstacle;
     uint64_t bytes_sent;
-    /* The present move. */
+    /* The move in progress, which covers one portion of the ordered buckets. */
     uint16_t target;
     uint64_t move_id;
-    struct bucket_set remaining; /* the buckets of the portion that are not ceded yet */
+    struct bucket_set remaining; /* the buckets of this move that the shard still owns */
     struct move_stream stream;
     struct fragment_listener listener;
     struct move_walk walk;
     uint64_t copied_bytes;
-    uint32_t copied_rows;   /* in the present slice */
+    uint32_t copied_rows;   /* rows sent by the current chunk of the scan */
     uint64_t history_start; /* the max commit timestamp at the end of the copy */
     uint32_t ceded_count;
-    uint64_t advanced_us; /* when the copy or the last round ended */
-    /* The present round of the cut-over. */
-    uint64_t round, ready_step; /* its id, and the number of its READY step */
+    uint64_t advanced_us; /* when the copy or the last transfer finished; detects stalls */
+    /* The current round, which is one attempt to transfer the ownership of `closed`. */
+    uint64_t round, ready_step; /* its id, and the sequence number of its READY message */
     struct bucket_set closed;
-    uint64_t since_us; /* when the draining or the promising began */
-    uint64_t drain_us; /* the earliest time for the next draining */
+    uint64_t since_us; /* when the wait for snapshots, transactions or the vote began */
+    uint64_t drain_us; /* when new transactions may next be blocked to free busy buckets */
     uint32_t drain_failure_count, promise_failure_count;
-    /* The ledger's cession. */
+    /* The delivery of the commit decision (ledger.cession) to the target. */
     uint64_t announce_us; /* when it is sent again, or 0 if it has not been sent */
     uint64_t taken_round; /* the last round that the target has confirmed */
 };
@@ -114,15 +114,15 @@ struct move_import {
     uint64_t move_id;
     bool is_open;
     struct bucket_set buckets;
-    uint64_t accepted, stored; /* as in the message IMPORTED */
-    /* The log position and the size of each step after `stored`, by its number. */
+    uint64_t accepted, stored; /* the last IMPORT message that is logged, and applied */
+    /* The log position and size of each unapplied IMPORT message, by sequence number. */
     struct {
         uint64_t position;
         size_t bytes;
     } steps[MOVE_WINDOW_STEPS];
     size_t pending_bytes;    /* the sum of those sizes */
     uint64_t reserved_bytes; /* this move's part of store->import_reserved_bytes */
-    uint64_t ready_position; /* of the last READY step's record, or 0 if it was refused */
+    uint64_t ready_position; /* the log position of the last READY vote, or 0 after a no */
     uint64_t heard_us;
 };
 
@@ -130,9 +130,9 @@ struct move_adopt {
     struct machine machine; /* enum adopt_state */
     uint16_t source;
     uint64_t round;
-    uint64_t ask_us;        /* when the question or the request for the counter is sent next */
-    uint64_t request_id;    /* of the request for the counter */
-    struct cession cession; /* valid from ADOPT_FETCHING on */
+    uint64_t ask_us;     /* when to ask again for the source's decision or the snapshot counter */
+    uint64_t request_id; /* identifies the pending request for the snapshot counter */
+    struct cession cession; /* the source's commit decision; valid from ADOPT_FETCHING on */
     struct arena cession_arena;
 };
 
@@ -141,20 +141,20 @@ struct move {
     struct move_purge purge;
     uint64_t wake_us; /* when move_work must run again */
     /* Only a primary uses the remaining fields. */
-    uint64_t position; /* of the last MOVE record that it has appended (STORAGE-MOVE-2) */
+    uint64_t position; /* the log position of the last MOVE record appended (STORAGE-MOVE-2) */
     struct move_export export;
     struct move_import import;
     struct move_adopt adopt;
     struct move_throttle throttle;
     uint32_t reported_version;
-    uint64_t report_us;                 /* when reported_version is reported again */
-    uint64_t checked_revision;          /* a configuration that is known to have reported_version */
+    uint64_t report_us;        /* when to resend the ownership version to the controller */
+    uint64_t checked_revision; /* a configuration revision that already shows reported_version */
     uint64_t bucket_bytes, measured_us; /* the last result of move_bucket_bytes, and its time */
 };
 
 /* ---- move.c ---- */
 
-/* Returns whether the time has come. If not, move_work runs again at that time. */
+/* Returns whether `at_us` has passed. If not, it schedules move_work for that time. */
 bool move_is_due(struct shard *shard, uint64_t at_us);
 /* Emits a message to another shard's primary. Returns NULL if that shard has none. */
 struct message *move_message(struct shard *shard, enum message_kind kind, uint16_t to_shard,
@@ -168,23 +168,23 @@ uint64_t move_free_bytes(const struct shard *shard);
 
 void ledger_open(struct shard *shard);
 void ledger_forget(struct shard *shard);
-/* Returns whether the primary may append a MOVE record now (STORAGE-MOVE-2). If not, a turn ends
- * when it may. */
+/* Returns whether the primary may append a MOVE record: the previous one is applied
+ * (STORAGE-MOVE-2), and no hand-over has paused the shard. move_work runs when that changes. */
 bool ledger_may_append(const struct shard *shard);
-/* Appends a MOVE record. It fills in `buckets`, and the ownership after the step. */
+/* Appends `step` as a MOVE record, adding `buckets` and the resulting set of owned buckets. */
 void ledger_append(struct shard *shard, struct record_move step, const struct bucket_set *buckets,
                    struct effects *out);
-/* Hides the rows of the importing and the stale buckets. */
+/* Hides from readers the buckets that are being imported or are waiting to be purged. */
 void ledger_hide(struct shard *shard);
 
 /* ---- walk.c ---- */
 
 void walk_open(struct move_walk *walk, struct chunk_source *source);
-/* Frees the memory of a pass, and returns to the first table. */
+/* Frees the scan's memory, and rewinds it to the first table. */
 void walk_reset(struct move_walk *walk);
-/* Gives the pass the budget for one slice of rows, and returns the number of those rows. */
+/* Refills the scan's work budget for one more chunk, and returns that budget in rows. */
 uint32_t walk_renew(const struct shard *shard, struct move_walk *walk);
-/* Finds the fragment in which the pass continues. Returns END after the last table, and BUSY if the
+/* Finds the fragment in which the scan continues. Returns END after the last table, and BUSY if the
  * budget is used up. */
 MUST_USE enum status walk_fragment(struct shard *shard, struct move_walk *walk,
                                    struct fragment **fragment_out);
@@ -195,31 +195,31 @@ void walk_end_fragment(struct move_walk *walk);
 void purge_open(struct shard *shard);
 void purge_forget(struct shard *shard);
 void purge_add(struct shard *shard, const struct bucket_set *buckets);
-/* Purges some rows, unless it is time to pause. */
+/* Deletes the next chunk of rows of moved buckets, unless the throttling pause is running. */
 void purge_work(struct shard *shard);
-/* Purges some rows if any of these buckets is stale. Returns OK if none is, and otherwise END or
- * FULL. */
+/* Returns OK if no old rows of these buckets remain. Otherwise it deletes a chunk of rows, and
+ * returns END (call again) or FULL (out of memory). */
 MUST_USE enum status purge_finish(struct shard *shard, const struct bucket_set *buckets);
 
 /* ---- throttle.c ---- */
 
 void throttle_begin_sample(struct shard *shard);
 enum move_pressure throttle_pressure(const struct shard *shard);
-/* Returns the pause after a slice of rows, under the higher pressure of the two shards. */
+/* Returns the pause after copying `row_count` rows. `pressure` is the busier shard's load. */
 uint64_t throttle_pause_us(struct move_throttle *throttle, enum move_pressure pressure,
                            uint32_t row_count, uint64_t now_us);
 
 /* ---- stream.c ---- */
 
 void stream_open(struct shard *shard);
-/* Frees all steps, and begins again at number 1. */
+/* Frees all queued messages, and restarts the sequence numbers at 1. */
 void stream_reset(struct shard *shard);
-/* Queues a step after all rows so far, and returns its number. */
+/* Queues the buffered rows and then the message `step`. Returns its sequence number. */
 uint64_t stream_add_step(struct shard *shard, const struct import *step);
 void stream_add_row(struct shard *shard, const struct record_row *row);
 /* Returns whether the copy may add more rows. */
 bool stream_has_room(const struct move_stream *stream);
-/* Returns whether the target would store a further step promptly. */
+/* Returns whether the backlog is so small that the target would store a new message promptly. */
 bool stream_is_short(const struct move_stream *stream);
 void stream_on_imported(struct shard *shard, const struct imported *reply);
 void stream_send(struct shard *shard, struct effects *out);
@@ -233,17 +233,17 @@ void export_step_down(struct shard *shard, struct effects *out);
 void export_on_order(struct shard *shard, const struct move_buckets *order);
 void export_on_imported(struct shard *shard, const struct imported *reply);
 void export_work(struct shard *shard, struct effects *out);
-/* Ends the present move. Its remaining buckets stay, and may be part of a later portion. */
+/* Ends the current move. Buckets that were not transferred stay here, and may be retried. */
 void export_end(struct shard *shard, struct effects *out);
-/* Returns the ordered buckets that the shard still owns. */
+/* Returns the buckets that the controller wants moved and that the shard still owns. */
 struct bucket_set export_wanted(const struct shard *shard);
 uint64_t export_next_id(struct shard *shard);
 
 /* ---- cut_over.c ---- */
 
-/* Takes the next step in the states from EXPORT_AGING on. */
+/* Advances the transfer of ownership, which follows the copy (EXPORT_AGING and later states). */
 void cut_over_work(struct shard *shard, struct effects *out);
-/* Tells the target of the ledger's cession, and logs SETTLE once it has taken the buckets. */
+/* Resends the commit decision until the target confirms it, and then logs SETTLE to forget it. */
 void cut_over_announce(struct shard *shard, struct effects *out);
 void cut_over_on_query(struct shard *shard, const struct query_cession *query, struct effects *out);
 

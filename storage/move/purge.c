@@ -3,7 +3,7 @@
  *     clean -> waiting -> passing -> clean, or waiting if more buckets have become stale
  *
  * No reader sees these rows, so each replica removes them by itself and logs nothing. A pass reads
- * all keys of the shard. It therefore waits briefly, and then serves all rounds of a cut-over.
+ * all keys of the shard. It therefore waits briefly, so that one pass covers several transfers.
  *
  *   (PURGE-1) A replica finishes the purge of a bucket before it applies a BEGIN for it
  *       (STORAGE-MOVE-4). The primary accepts only buckets that it has purged itself, so backups
@@ -15,8 +15,8 @@
 #include "storage/replica/backup.h"
 
 #define PURGE_DELAY_US 100000
-/* The pause for each row of a slice while the node serves clients, and the pause when a row cannot
- * be removed yet. */
+/* The pause for each row while the node serves clients, and the pause when a row cannot be removed
+ * yet. */
 #define PURGE_PAUSE_ROW_US   3u
 #define PURGE_RETRY_US       10000
 #define MEMORY_SHORT_PERCENT 87
@@ -80,7 +80,7 @@ static void purge_end_pass(struct shard *shard) {
         purge_wait(shard);
 }
 
-/* Removes one slice of rows. Returns FULL or BUSY if the next row cannot be removed yet. */
+/* Removes one chunk of rows. Returns FULL or BUSY if the next row cannot be removed yet. */
 static enum status purge_slice(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     if (purge->machine.state == PURGE_WAITING) {
@@ -99,7 +99,7 @@ static enum status purge_slice(struct shard *shard) {
     return STATUS_OK;
 }
 
-/* While a full copy arrives, stale rows could still come after the pass. */
+/* The purge waits while this replica receives a full copy, which may bring more stale rows. */
 static bool purge_may_work(const struct shard *shard) {
     return move_has_stale_rows(shard) && backup_follows_log(shard);
 }
@@ -124,7 +124,7 @@ void purge_work(struct shard *shard) {
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
     enum status status = purge_slice(shard);
     if (purge->machine.state != PURGE_PASSING) return;
-    /* Clients may be waiting for the memory, so a pause would not help them then. */
+    /* Slow down for client traffic, unless memory is short and the clients need it freed. */
     bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE &&
                   !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT);
     uint64_t pause_us = pauses ? (uint64_t)PURGE_PAUSE_ROW_US * (store->step_rows / 2 + 1) : 0;

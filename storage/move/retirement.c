@@ -21,10 +21,10 @@ static const struct machine_state states[] = {
 
 struct retirement {
     struct machine machine;
-    /* The term and the shard's count of commits when it stopped waiting. */
+    /* The term and commit count when the queries began. If either changes, they start again. */
     uint32_t term;
     uint64_t commit_count;
-    /* The shard that is being asked, and the last of its transactions that is of no concern. */
+    /* The cursor of the queries: a shard, and its last undecided transaction already checked. */
     uint16_t asked_shard;
     struct writer_id after;
     uint64_t query_id; /* It changes with each new question, so that late replies are ignored. */
@@ -38,7 +38,8 @@ struct retirement *retirement_open(struct shard *shard) {
 
 /* ---- the shard's own state ---- */
 
-/* Returns whether the shard has a commit of the daemon that no low watermark has passed. */
+/* Returns whether the shard remembers a commit of this SQL daemon whose outcome may still be asked
+ * for, because the daemon is dead or its low watermark has not passed the transaction. */
 static bool daemon_has_commit(const struct shard *shard, const struct outcome_daemon *daemon) {
     LIST_EACH(link, &daemon->outcomes) {
         const struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
@@ -49,7 +50,7 @@ static bool daemon_has_commit(const struct shard *shard, const struct outcome_da
     return false;
 }
 
-/* Returns the next daemon in this state of which the shard has a commit, or NULL. */
+/* Returns the next SQL daemon in `state` for which daemon_has_commit is true, or NULL. */
 static const struct outcome_daemon *daemon_next_with_commit(const struct shard *shard,
                                                             enum outcome_daemon_state state,
                                                             uint64_t *cursor) {
@@ -68,7 +69,7 @@ static bool shard_is_retiring(const struct shard *shard) {
     return shard_is_primary(shard) && shard->configured.is_retiring;
 }
 
-/* Returns what the shard waits for by RETIREMENT-1, RETIREMENT-2 and RETIREMENT-4, or NULL. */
+/* Returns a description of the local condition that prevents retirement, or NULL if none does. */
 static const char *shard_obstacle(const struct shard *shard) {
     if (shard->participants->pool.count > 0) return "open or prepared transactions";
     if (shard_has_commits(shard, OUTCOME_DAEMON_LIVE)) return "the low watermark of a SQL daemon";
@@ -89,7 +90,7 @@ bool retirement_is_ready(const struct shard *shard) {
            shard_obstacle(shard) == NULL;
 }
 
-/* ---- asking (RETIREMENT-3) ---- */
+/* ---- asking other shards for their undecided transactions (RETIREMENT-3) ---- */
 
 static void retirement_go_to(struct retirement *retirement, uint16_t shard,
                              struct writer_id after) {
@@ -159,7 +160,7 @@ void retirement_on_undecided(struct shard *shard, const struct message *message,
         return;
     const struct writer_id id = {undecided->incarnation, undecided->txn_number};
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
-    /* The other shard keeps asking for this outcome (X4), and the next beat asks it again. */
+    /* The other shard has yet to learn of this commit from us (X4). Check again next heartbeat. */
     if (outcome != NULL && outcome->kind == OUTCOME_KIND_COMMITTED) return;
     retirement_go_to(retirement, (uint16_t)(retirement->asked_shard + (id.txn_number == 0)), id);
     retirement_ask(shard, out);
@@ -193,8 +194,8 @@ void retirement_on_query(struct shard *shard, const struct message *message, str
         .header =
             shard_header(shard, MESSAGE_UNDECIDED, message->header.from_node, query->from_shard),
         .undecided = {query->query_id, first.incarnation, first.txn_number}};
-    /* A power failure must not undo the outcomes that this reply takes for granted, and a deposed
-     * primary would not know the transactions that its successor has prepared. */
+    /* Reply after a sync and a leader check. A power failure could make omitted transactions
+     * undecided again, and a deposed primary would not know those of the new primary. */
     durable_send(shard, &answer, shard->log.applied, ANSWER_AFTER_CHECK, out);
 }
 

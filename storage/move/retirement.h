@@ -29,8 +29,8 @@ struct retirement *retirement_open(struct shard *shard);
 /* Returns whether this replica is the primary of a retiring shard that no transaction needs. The
  * caller must check that the shard owns no bucket and takes part in no move. */
 bool retirement_is_ready(const struct shard *shard);
-/* Looks whether the shard can go on, and repeats an unanswered query. It does nothing unless the
- * shard is retiring. */
+/* Checks whether a retiring shard is still needed, and repeats an unanswered query to another
+ * shard. Call it with each heartbeat. */
 void retirement_on_beat(struct shard *shard, struct effects *out);
 /* Answers the QUERY_UNDECIDED of a retiring shard. This replica must be the primary. */
 void retirement_on_query(struct shard *shard, const struct message *message, struct effects *out);

@@ -1,4 +1,5 @@
-/* stream.c: the source's queue of steps, which it sends with a sliding window and go-back-N.
+/* stream.c: the source's queue of IMPORT messages (steps), sent with a sliding window and
+ * go-back-N.
  *
  *     freed .. stored | in flight .. sent | waiting .. queued | the rows of the next step
  *
@@ -16,8 +17,7 @@
 #include "storage/txn/chain.h"
 
 #define WINDOW_BYTES ((size_t)4 * MIB)
-/* The target's commits queue behind the steps in flight, so the window shrinks if it has clients.
- */
+/* A smaller window for a target that serves clients, whose commits queue after imported rows. */
 #define WINDOW_SERVING_BYTES ((size_t)512 * KIB)
 #define QUEUE_BYTES_MAX      ((size_t)64 * MIB)
 #define REFUSED_US           5000
@@ -81,7 +81,7 @@ static void stream_queue_rows(struct shard *shard) {
     stream->rows.size = 0;
     stream->row_count = 0;
     if (stream->rows.capacity <= WINDOW_BYTES) return;
-    arena_close(&stream->rows_arena); /* It has held a very long row. */
+    arena_close(&stream->rows_arena); /* shrink the buffer after a very long row */
     stream->rows = buffer_of(&stream->rows_arena);
 }
 
@@ -94,9 +94,9 @@ uint64_t stream_add_step(struct shard *shard, const struct import *step) {
 void stream_add_row(struct shard *shard, const struct record_row *row) {
     struct move_stream *stream = &shard->move->export.stream;
     const struct store_options *options = &shard->store->options;
-    if (stream->queued_bytes > QUEUE_BYTES_MAX) stream->failure = STATUS_TIMEOUT; /* STREAM-1 */
+    if (stream->queued_bytes > QUEUE_BYTES_MAX) stream->failure = STATUS_TIMEOUT;
     if (stream->failure != STATUS_OK) return;
-    /* A step becomes one log record, which every replica of the target applies at once. */
+    /* Bound the message, because it becomes one log record that is applied without yielding. */
     size_t bytes_max = MIN(options->part_bytes == 0 ? CHAIN_PART_BYTES : options->part_bytes,
                            redo_record_bytes_max(shard->store->redo) / 2);
     if (stream->rows.size + record_row_size(row) > bytes_max ||
@@ -139,7 +139,7 @@ static void step_omit_dropped(struct shard *shard, struct stream_step *step) {
 static void stream_go_back(struct shard *shard, const struct imported *reply) {
     struct move_stream *stream = &shard->move->export.stream;
     if (reply->status == STATUS_OLD_SCHEMA) stream->refused = reply->accepted + 1;
-    /* The steps that were in flight behind the refused one are refused too. */
+    /* Rewind only once: the later messages that were in flight cause rejections too. */
     if (shard->store->now_us < stream->resume_us) return;
     stream->sent = MIN(stream->sent, MAX(reply->accepted, stream->stored));
     stream->resume_us = shard->store->now_us + REFUSED_US;
@@ -183,7 +183,7 @@ static void stream_emit(struct shard *shard, const struct import *import, struct
     struct message *message = move_message(shard, MESSAGE_IMPORT, shard->move->export.target, out);
     if (message == NULL) return;
     message->import = *import;
-    /* The message is encoded after this step, when its bytes may have been freed or changed. */
+    /* Copy the payload, because the queue entry may change before the driver encodes it. */
     if (import->rows.size > 0) message->import.rows = arena_copy(out->arena, import->rows);
     if (import->buckets.size > 0) message->import.buckets = arena_copy(out->arena, import->buckets);
 }
@@ -219,10 +219,11 @@ void stream_send(struct shard *shard, struct effects *out) {
     struct move_stream *stream = &shard->move->export.stream;
     if (move_is_due(shard, stream->heard_us + MOVE_SILENCE_US)) stream->failure = STATUS_TIMEOUT;
     if (stream->failure != STATUS_OK || !move_is_due(shard, stream->resume_us)) return;
-    /* Rows collect while a step is in flight, so steps grow with the load, as batches do (D2). */
+    /* Buffer rows while a message is unacknowledged, as in Nagle's algorithm. */
     if (stream->stored == stream->queued) stream_queue_rows(shard);
     if (stream->sent < stream->queued) stream_send_window(shard, out);
+    /* A keepalive that also detects loss (STREAM-2). */
     if (move_is_due(shard, stream->sent_us + MOVE_REPEAT_US))
-        stream_emit_signal(shard, IMPORT_PROBE, out); /* STREAM-2 */
+        stream_emit_signal(shard, IMPORT_PROBE, out);
     (void)move_is_due(shard, stream->sent_us + MOVE_REPEAT_US);
 }

@@ -3,7 +3,7 @@
  * Each primary rates the pressure on it by its node's load and by the time in which its log is
  * confirmed. It compares that time with the fastest that it has seen, as LEDBAT does with the delay
  * of packets (RFC 6817), so a disk that is always slow does not count as pressure. The source
- * pauses after each slice of rows, and adjusts the pause at intervals:
+ * pauses after each chunk of rows, and adjusts the pause at intervals:
  *
  *     no clients     ->  no pause
  *     clients        ->  the pause halves, down to ROW_PAUSE_US_MIN for each row

@@ -1,11 +1,11 @@
-/* walk.c: a pass over all tables whose rows move, for the copy and the purge.
+/* walk.c: a scan of all sharded tables, for the copy and the purge.
  *
  * It resumes by table id and key, so tables may be created, altered and dropped meanwhile.
  */
 #include "storage/move/private.h"
 
-/* The cost of entering a table, in keys. Loading its layouts costs more, and few tables may be
- * loaded in a turn (ROWS-SCHEMA-5). */
+/* The work budget that the scan pays for each table, in keys. A table whose definition must be
+ * decoded costs more, because only a few may be decoded in one turn (ROWS-SCHEMA-5). */
 #define EMPTY_TABLE_KEYS  WALK_KEYS_PER_ROW
 #define LOADED_TABLE_KEYS (16 * WALK_KEYS_PER_ROW)
 
@@ -30,7 +30,7 @@ uint32_t walk_renew(const struct shard *shard, struct move_walk *walk) {
 void walk_end_fragment(struct move_walk *walk) {
     walk->table_id++;
     walk->rows.resume.size = 0;
-    /* The pass has ended with the highest id that a table can have. */
+    /* The id wraps to 0 after the highest possible table id. */
     walk->is_done = walk->table_id == 0;
 }
 
@@ -40,7 +40,7 @@ enum status walk_fragment(struct shard *shard, struct move_walk *walk,
         const struct shard_table *table =
             walk->is_done ? NULL : schema_next(&shard->schema, walk->table_id);
         if (table == NULL) return STATUS_END;
-        /* The table of the resume key has been dropped. */
+        /* If the table being scanned was dropped, start the next one from its first key. */
         if (table->table_id != walk->table_id) walk->rows.resume.size = 0;
         walk->table_id = table->table_id;
         uint32_t cost = EMPTY_TABLE_KEYS;
@@ -48,7 +48,7 @@ enum status walk_fragment(struct shard *shard, struct move_walk *walk,
             if (table->layout == NULL) cost = LOADED_TABLE_KEYS;
             table = schema_find(&shard->schema, table->table_id);
         }
-        /* Leave some budget, so that every slice makes progress. */
+        /* Leave some budget, so that every call makes progress. */
         walk->rows.keys_left -= MIN(cost, walk->rows.keys_left - 1);
         *fragment_out = table->fragment;
         if (!fragment_is_empty(table->fragment) && table->layout->is_movable) return STATUS_OK;

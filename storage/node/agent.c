@@ -82,7 +82,7 @@ void agent_on_log_moved(struct store *store, struct effects *out) {
         agent_begin(store, out);
 }
 
-/* Stops the daemon with the controller's reason, after the damage that recovery has found. */
+/* Stops the daemon. The message has any damage found by recovery, then the controller's reason. */
 static void agent_stop(struct store *store, enum stop_kind kind, struct slice reason) {
     struct buffer text = buffer_of(&store->common.store_arena);
     if (store->directory.damage != NULL) buffer_printf(&text, "%s: ", store->directory.damage);
@@ -100,7 +100,7 @@ static void agent_wait(struct agent *agent, const struct registered *registered,
     effects_log(out, LOG_LEVEL_WARNING, arena_copy(out->arena, reason));
 }
 
-/* Follows a reply that lets the daemon go on (AGENT-6). */
+/* Handles a registration reply that says to wait, to log the incarnation, or to serve (AGENT-6). */
 static void agent_on_verdict(struct store *store, const struct registered *registered,
                              struct effects *out) {
     struct agent *agent = &store->agent;
@@ -137,7 +137,7 @@ static void agent_on_registered(struct store *store, const struct registered *re
         return;
     case VERDICT_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
     case VERDICT_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
-    case VERDICT_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return; /* AGENT-7 */
+    case VERDICT_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return;
     case VERDICT_REMOVED: agent_stop(store, STOP_REMOVED, registered->reason); return;
     }
 }
@@ -181,7 +181,7 @@ static void agent_on_configuration(struct store *store, const struct message *me
     struct agent *agent = &store->agent;
     if (agent->wait_reason[0] != '\0' && message->configuration.revision > agent->wait_revision) {
         agent->wait_revision = message->configuration.revision;
-        agent_register(store, out); /* the wait may be over (AGENT-6) */
+        agent_register(store, out); /* the controller may admit the daemon now (AGENT-6) */
     }
     if (agent->machine.state != AGENT_SERVING)
         return; /* the controller sends it again after registration (AGENT-5) */
@@ -304,7 +304,7 @@ static void agent_beat(struct store *store, struct effects *out) {
 
 /* ---- commands of the tool ---- */
 
-/* A lower limit must leave the rows some room to grow. */
+/* A lower memory limit is accepted only if the rows fill less than this percentage of it. */
 #define LIMIT_FILLED_PERCENT 80
 
 static void agent_on_limit(struct store *store, const struct message *message,
@@ -323,7 +323,7 @@ static void agent_on_limit(struct store *store, const struct message *message,
 /* ---- dispatch ---- */
 
 bool agent_follow_leader(struct store *store, const struct message *message, struct effects *out) {
-    /* An answer during recovery would keep the node's previous incarnation alive. */
+    /* Stay silent during recovery, or the controller would think the crashed process is alive. */
     bool may_answer = store->agent.machine.state != AGENT_RECOVERING;
     enum leader_news news = leader_on_message(&store->common.leader, message, store->common.now_us,
                                               may_answer ? out : NULL);

@@ -74,8 +74,8 @@ void agent_open(struct agent *agent, struct store *store);
 void agent_close(struct agent *agent);
 /* Starts the registration with the controller. Call it when recovery has finished or failed. */
 void agent_begin(struct store *store, struct effects *out);
-/* Sees a message from or about a controller first, and registers with a new leader. Returns false
- * if the message must be dropped (N3). */
+/* Tracks which controller leads, and registers with a new one. Call it before dispatching a message
+ * from or about a controller. Returns false if the message must be dropped (N3). */
 bool agent_follow_leader(struct store *store, const struct message *message, struct effects *out);
 /* Handles a message for the node itself, which is addressed as shard 0. */
 void agent_on_message(struct store *store, const struct message *message, struct effects *out);

@@ -137,7 +137,7 @@ void directory_describe(const struct store *store, struct register_node *request
         pack_u16(&logs, shard->id);
         pack_u32(&logs, position == 0 ? 0 : shard_log_term(shard, position));
         pack_u64(&logs, position);
-        /* Only a rebuilt placement needs the rest, and it never asks a daemon that has served. */
+        /* Only disaster recovery needs these maxima, and only from a newly started daemon. */
         if (store->common.incarnation != 0) continue;
         request->timestamp_max = MAX(request->timestamp_max, shard->times.max_commit_timestamp);
         request->table_id_max = MAX(request->table_id_max, shard_table_id_max(shard));

@@ -1,4 +1,4 @@
-/* storage/node/directory.h: what a storage daemon's files say about themselves (N4).
+/* storage/node/directory.h: the identity of a storage daemon's data directory (N4).
  *
  * The identity of a directory is its cluster, its node, and the last incarnation that served from
  * it. It is a record of the redo log and an item of each checkpoint, and not a file of its own. An
@@ -53,7 +53,8 @@ void directory_log_configuration(struct store *store, const struct configuration
 /* Fills in the fields of a registration that describe the directory. The slices are in `arena`. */
 void directory_describe(const struct store *store, struct register_node *request,
                         struct arena *arena);
-/* Returns the field log_floors of a heartbeat (N4b). */
+/* Encodes each in-sync shard's confirmed and synced log position for a heartbeat. From these, the
+ * controller recognizes a directory that is later replaced by an older copy (N4b). */
 struct slice directory_log_floors(const struct store *store, struct arena *arena);
 
 #endif

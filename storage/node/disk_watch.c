@@ -24,7 +24,7 @@
 #include "storage/node/store_private.h"
 #include "storage/replica/replica.h"
 
-#define SLOW_BEATS    2 /* a wait of this length is reported */
+#define SLOW_BEATS    2 /* a disk operation is reported after this many heartbeats */
 #define STALL_BEATS   10
 #define PROBES_NEEDED 5
 #define SHARED_FACTOR 10
@@ -92,8 +92,8 @@ void disk_watch_set_level(struct store *store, enum disk_level level, struct eff
     report_send(store, out);
 }
 
-/* Counts this heartbeat for the store's own wait. Returns whether the log was synced since the
- * previous one, which counts as a successful probe. */
+/* Updates how many heartbeats the current disk operation has lasted. Returns whether the log was
+ * synced since the previous heartbeat, which shows that this disk works. */
 static bool own_on_beat(struct store *store, struct effects *out) {
     struct group_disk *own = &store->common.disks.own;
     struct disk_watch *watch = &store->disk_watch;
@@ -117,7 +117,8 @@ static bool own_on_beat(struct store *store, struct effects *out) {
 
 /* ---- the disks of the other nodes ---- */
 
-/* Returns whether the store must probe its own disk to judge this one (DISK-WATCH-1). */
+/* Returns whether a peer's disk is slow, and more test writes to our own disk are needed to tell a
+ * stall there from general overload (DISK-WATCH-1). */
 static bool other_needs_probes(const struct group_disk *disk) {
     uint32_t factor = disk->probe_count_needed / PROBES_NEEDED;
     return !disk->is_stalled && disk->waited_beats >= SLOW_BEATS * factor &&
@@ -134,8 +135,9 @@ static void other_forget(struct group_disks *disks, struct group_disk *disk) {
 static void shards_avoid_stalled(struct store *store, struct effects *out) {
     const struct group_disks *disks = &store->common.disks;
     if (disks->other_count == 0) return;
+    /* Act only if our own disk works, so the last working replica is kept (DISK-WATCH-4). */
     bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0;
-    if (is_slow && !store_has_fault(&store->common, FAULT_SKIP_PROBES)) return; /* DISK-WATCH-4 */
+    if (is_slow && !store_has_fault(&store->common, FAULT_SKIP_PROBES)) return;
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) replica_on_disks(store->shards[i], out);
 }

@@ -10,16 +10,16 @@ struct store;
 
 struct disk_watch {
     uint64_t sync_count; /* the syncs of the redo log at the previous heartbeat */
-    /* After a stall of the store's own disk, the probes that must still succeed (DISK-WATCH-3). */
+    /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;
-    bool was_troubled; /* the previous heartbeat had something to report */
+    bool was_troubled; /* the last report said that the disk was full, slow or stalled */
 };
 
 void disk_watch_open(struct store *store);
-/* Call it with each heartbeat that the store sends. */
+/* Checks for stalled disks and reports this disk's state to the group, once per heartbeat. */
 void disk_watch_on_beat(struct store *store, struct effects *out);
 void disk_watch_on_report(struct store *store, const struct message *message, struct effects *out);
-/* Adopts the level of the store's own disk, and tells the other nodes at once if it has changed. */
+/* Records how full this store's disk is, and tells the other nodes at once about a change. */
 void disk_watch_set_level(struct store *store, enum disk_level level, struct effects *out);
 void disk_watch_describe(const struct store *store, struct json_builder *json);
 

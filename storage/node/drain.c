@@ -6,11 +6,12 @@
 #include "storage/shard/hand_over.h"
 
 #define LOOK_US 5000
-/* The time that returned requests get to leave the process before it exits. */
+/* The exit waits this long after requests were redirected, so that the replies get sent. */
 #define LINGER_US 20000
-/* Urgent hand-overs begin this long before the deadline, or after half of a shorter time. */
+/* This long before the exit deadline, hand-overs stop waiting for large transactions and old
+ * snapshots. At least half of the available time is spent waiting. */
 #define URGENT_US 2000000
-/* How long after the last message of a leader a new one is expected (DRAIN-1). */
+/* How long a stopping daemon waits for a silent controller to be replaced (DRAIN-1). */
 #define ELECTION_US 2000000
 
 /* Lists the backups to which a primary could hand over, and returns their number. */
@@ -34,8 +35,8 @@ static bool shard_can_resign(const struct shard *shard) {
 static bool shard_is_drained(const struct shard *shard) {
     struct configuration_replica successors[GROUP_NODES_MAX];
     if (!hand_over_is_idle(shard)) return false;
-    /* A successor's first message can overtake the configuration, without which the replica does
-     * not know that it is an in-sync backup. */
+    /* The new primary's first message has overtaken the configuration. Wait for that, because it
+     * says whether this replica is still in sync and must resign. */
     if (shard->term > shard->configured.term) return false;
     /* The shard cannot log a hand-over on a full disk. */
     if (shard_leads(shard))
@@ -102,7 +103,7 @@ bool store_is_drained(const struct store *store) {
         return true;
     for (uint32_t i = 0; i < store->shard_count; i++) {
         const struct shard *shard = store->shards[i];
-        /* Requests that a former primary holds need no controller. */
+        /* A hand-over still has queued requests. Wait for them even without a controller. */
         if (shard->hand_over->machine.state >= HAND_OVER_PROPOSING) return false;
         uint64_t returned_us = shard->hand_over->returned_us;
         if (returned_us != 0 && store->common.now_us < returned_us + LINGER_US) return false;

@@ -32,7 +32,7 @@ void schedule_enter(struct store *store, struct shard *shard) {
     if (list_holds(&shard->schedule.entered)) return;
     shard_activate(store, shard);
     list_push_last(&store->schedule.entered, &shard->schedule.entered);
-    store->common.step_rows = /* SCHEDULE-3 */
+    store->common.step_rows = /* the active shards share the budget (SCHEDULE-3) */
         MAX(1u, store->common.options.step_rows / store->schedule.active_count);
     participant_begin_step(shard);
 }
@@ -42,7 +42,8 @@ void schedule_enter_all(struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) schedule_enter(store, store->shards[i]);
 }
 
-/* Takes over a wish for the end of the turn. Any shard in this step may have made it. */
+/* Consumes a store_want_turn_end request. Its caller is unknown, so every shard that ran in this
+ * step stays active until the end of the turn. */
 static void schedule_take_wish(struct store *store) {
     if (!store->common.is_turn_end_wanted) return;
     store->common.is_turn_end_wanted = false;
@@ -90,7 +91,7 @@ static void shard_end_step(struct store *store, struct shard *shard, struct effe
     } else if (!deadline_is_armed(&own->deadline) || own->deadline.at_us != at_us) {
         deadline_arm(&store->schedule.deadlines, &own->deadline, at_us);
     }
-    /* A sole shard never rests, because that would save nothing. */
+    /* A store's only shard stays active, because skipping it would save nothing. */
     if (store->shard_count > 1 && !own->is_turn_end_owed && shard_is_at_rest(shard))
         shard_deactivate(store, shard);
 }

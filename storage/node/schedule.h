@@ -3,14 +3,14 @@
  * A store has up to SHARDS_MAX shards, and most events concern one of them. The cost of a step must
  * not depend on the others (N6).
  *
- *     resting --a message, its deadline, an event for the whole store--> active
- *        ^------ the end of a step: shard_is_at_rest, and no turn end is owed ---'
+ *     quiescent --a message, its deadline, an event for the whole store--> active
+ *        ^-------- the end of a step: shard_is_at_rest, and no turn end is owed ---'
  *
  *   (SCHEDULE-1) A shard's code runs only after schedule_enter. Only such a shard can have changed
  *       its deadline or its term, or have memory to free at the end of the step.
  *   (SCHEDULE-2) The end of a turn and the progress of the redo log are reported to the active
  *       shards. A shard that waits for something that another shard can cause, such as free memory
- *       or room in the log, is not at rest.
+ *       or room in the log, is not quiescent.
  *   (SCHEDULE-3) The active shards share the rows that one step may process.
  */
 #ifndef STORAGE_NODE_SCHEDULE_H
@@ -22,7 +22,7 @@
 struct store;
 
 struct schedule {
-    struct list active, entered; /* struct shard; `entered` is empty between steps */
+    struct list active, entered; /* the shards with pending work, and those run in this step */
     uint32_t active_count;
     struct deadline_heap deadlines;
     bool is_turn_end_due;

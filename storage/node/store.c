@@ -240,8 +240,9 @@ static bool store_has_in_sync(const struct store *store, uint16_t node) {
     return false;
 }
 
-/* Limits the rows to the smallest offer of memory in the group (ROWS-MEMORY-8). A learner that is
- * too small already cannot catch up anyway, so it must not stop the writes. */
+/* Limits row memory to that of the smallest node in the group, because each stores all rows
+ * (ROWS-MEMORY-8). A learner that is already too small is ignored, so that it cannot stop
+ * writes. */
 static void store_limit_rows(struct store *store) {
     struct memory *memory = &store->common.memory;
     uint64_t least_bytes = store->agent.memory_bytes;
@@ -298,7 +299,7 @@ static bool store_has_copy_under_way(const struct store *store) {
     return false;
 }
 
-/* Tells the redo log what the checkpoint that begins now must leave for the stream nodes (S6). */
+/* Tells the redo log which records the binlog still needs, so that the checkpoint keeps them. */
 static void store_keep_for_binlog(struct store *store) {
     const struct cluster_configuration *configuration = store->common.configuration;
     uint64_t bytes_max = space_binlog_bytes_max(store->space);
@@ -415,7 +416,8 @@ static void store_recovered(struct store *store, struct effects *out) {
 static void store_recover(struct store *store, const struct event *event, struct effects *out) {
     CHECK(store->recovery != NULL);
     enum recovery_outcome outcome = recovery_step(store->recovery, event, out);
-    if (store->common.stop_reason != NULL) return; /* the files are foreign (DIRECTORY-2) */
+    /* Another node's or cluster's files (DIRECTORY-2). */
+    if (store->common.stop_reason != NULL) return;
     switch (outcome) {
     case RECOVERY_RUNNING: return;
     case RECOVERY_DONE: store_recovered(store, out); return;
@@ -451,7 +453,7 @@ static bool message_is_for_client(const struct message *message) {
            kind == MESSAGE_APPEND;
 }
 
-/* Gives the GC horizon to all shards. One that rests and has no old versions needs no step. */
+/* Gives the GC horizon to all shards, but does not wake a quiescent one without garbage. */
 static void store_on_horizon(struct store *store, const struct message *message) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
@@ -597,7 +599,7 @@ static void store_step_damaged(struct store *store, const struct event *event,
     effects_deadline(out, agent_deadline(store));
 }
 
-/* Other nodes connect during recovery already, and the driver reports each connection only once. */
+/* Refuses requests during recovery, but records connection events, which are not repeated. */
 static void store_on_message_recovering(struct store *store, const struct message *message,
                                         struct effects *out) {
     if (message->header.kind == MESSAGE_PEER)
@@ -612,7 +614,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     node_clock_on_event(&store->common.clock, event);
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
-    /* The step for a dropped message must still set the deadline (STEP-3). */
+    /* A dropped message becomes a timer event, because each step must set a deadline (STEP-3). */
     const struct event nothing = {.now_us = event->now_us, .kind = EVENT_DEADLINE};
     if (event->kind == EVENT_MESSAGE && leader_is_concerned(event->message) &&
         !agent_follow_leader(store, event->message, out)) {

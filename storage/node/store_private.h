@@ -1,5 +1,4 @@
-/* storage/node/store_private.h: the internal structure of a store, shared by the files
- * directly in storage/. */
+/* storage/node/store_private.h: struct store, which the files of this folder share. */
 #ifndef STORAGE_NODE_STORE_PRIVATE_H
 #define STORAGE_NODE_STORE_PRIVATE_H
 
@@ -38,7 +37,7 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
 void store_on_peer(struct store *store, const struct peer *peer, struct effects *out);
 /* Does the periodic work that needs no timer of its own. The agent calls it with each heartbeat. */
 void store_on_beat(struct store *store, struct effects *out);
-/* Returns the field led_shards of a heartbeat (wire/member.h). */
+/* Encodes the shards of which this node is the serving primary, for a heartbeat (wire/member.h). */
 struct slice store_led_shards(const struct store *store, struct arena *arena);
 /* Returns the shard with this id, or NULL if this store has none. */
 struct shard *store_shard(const struct store *store, uint16_t id);

@@ -27,12 +27,12 @@
 #include "storage/txn/participant.h"
 
 #define RANGE_BYTES_MAX ((size_t)256 << 10)
-#define TABLE_ROWS      16 /* the cost of entering a table, in rows */
+#define TABLE_ROWS      16 /* the work budget charged for each table, in rows */
 #define BATCH_ROWS      64
-#define BACKUP_FACTOR   4  /* COMPARE-3 */
+#define BACKUP_FACTOR   4  /* a backup replica's budget is larger, as it may have more tombstones */
 #define ENTRY_BYTES     12 /* a table id and its checksum */
-#define ATTEMPTS_MAX    5  /* a range is skipped after this many */
-/* A pass begins this long after the primary or the in-sync set has changed. */
+#define ATTEMPTS_MAX    5  /* a key range is skipped after this many failed comparisons */
+/* A comparison of all rows begins this long after the primary or the in-sync set has changed. */
 #define SETTLE_US 5000000
 #define REMEDY    "Rebuild the wrong replica: see docs/operating/disks.md."
 
@@ -49,14 +49,14 @@ struct comparison {
      * COMPARE that waits for its position. */
     const struct message *request;
     struct arena request_arena;
-    uint32_t term, version; /* the configuration for which `backups` was listed */
+    uint32_t term, version; /* the configuration for which `backup replicas` was listed */
     struct compared_backup backups[GROUP_NODES_MAX];
     uint32_t backup_count;
     uint32_t attempt_count;
     uint64_t due_us; /* when the next pass begins */
     uint64_t pass_count, skipped_count;
     bool has_skipped;   /* this pass has skipped a range */
-    uint64_t logged_us; /* when this backup last logged a difference */
+    uint64_t logged_us; /* when this backup replica last logged a difference */
 };
 
 struct comparison *compare_open(struct shard *shard) {
@@ -67,7 +67,7 @@ struct comparison *compare_open(struct shard *shard) {
 
 void compare_close(struct comparison *comparison) { arena_close(&comparison->request_arena); }
 
-/* Keeps a copy of `request`, which must not point into the previous one. NULL only drops that. */
+/* Replaces the saved request by a copy of `request`, which may be NULL but must not alias it. */
 static void request_keep(struct comparison *comparison, const struct message *request) {
     arena_reset(&comparison->request_arena);
     comparison->request =
@@ -143,7 +143,7 @@ static bool walk_range(struct walk *walk) {
     struct compare *range = &walk->range;
     range->row_count = 0;
     walk->checksums = buffer_of(walk->arena);
-    store_want_turn_end(walk->shard->store); /* to unload the definitions that are loaded here */
+    store_want_turn_end(walk->shard->store); /* the end of the turn evicts the tables loaded here */
     const struct shard_table *table = schema_next(schema, range->first_table);
     while (table != NULL && table->table_id <= range->last_table) {
         uint32_t table_id = table->table_id;
@@ -286,7 +286,8 @@ static void primary_follow_configuration(struct shard *shard) {
     request_keep(comparison, NULL);
 }
 
-/* Hashes a range from this beginning, and sends its checksums to the backups. */
+/* Hashes the next key range, which starts after the key `after`, and sends it to the backup
+ * replicas. */
 static void primary_send(struct shard *shard, uint32_t table_id, struct slice after,
                          struct effects *out) {
     struct comparison *comparison = shard->comparison;
@@ -316,13 +317,13 @@ static void primary_send(struct shard *shard, uint32_t table_id, struct slice af
 static void primary_end_pass(struct shard *shard) {
     struct comparison *comparison = shard->comparison;
     for (uint32_t i = 0; i < comparison->backup_count && !comparison->has_skipped; i++)
-        comparison->backups[i].differs = comparison->backups[i].differs_in_pass; /* COMPARE-4 */
+        comparison->backups[i].differs = comparison->backups[i].differs_in_pass;
     comparison->pass_count++;
     comparison->due_us = shard->store->now_us + shard->store->options.compare_pause_us;
     request_keep(comparison, NULL);
 }
 
-/* Repeats the current range until all backups have compared it, and then moves on. */
+/* Repeats the current range until all backup replicas have compared it, and then moves on. */
 static void primary_continue(struct shard *shard, struct effects *out) {
     struct comparison *comparison = shard->comparison;
     const struct compare *range = &comparison->request->compare;

@@ -13,7 +13,7 @@ void compare_close(struct comparison *comparison);
 void compare_on_beat(struct shard *shard, struct effects *out);
 void compare_on_compare(struct shard *shard, const struct message *message, struct effects *out);
 void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out);
-/* Answers the waiting COMPARE. Call it when a backup has applied its log up to exactly
+/* Answers the waiting COMPARE. Call it when a backup replica has applied its log up to exactly
  * shard->compare_position. */
 void compare_on_applied(struct shard *shard, struct effects *out);
 /* Adds a primary's results to the shard's status. */

@@ -1,22 +1,22 @@
-/* row_count.c: answers requests for exact row counts, and schedules the censuses that they need.
+/* row_count.c: exact row counts, and the background scans that count the rows of each bucket.
  *
- * The SQL daemon repeats its request while the answer is BUSY, also after it has let writers in
- * again. A census survives that, and any move, because it counts each bucket separately.
- */
+ * The SQL daemon repeats its request while the answer is BUSY, and may admit writers in between.
+ * The counts stay valid, because writes update them and a move only changes which ones are
+ * summed. */
 #include "storage/report/row_count.h"
 
 #include "storage/replica/leader_check.h"
 #include "storage/state/message.h"
 
-/* A census takes 30 KiB, and only a table with more rows than one step can count keeps one. */
+/* Bounds memory: a table's counts take 30 KiB. Tables counted in one step do not keep theirs. */
 #define CENSUSES_MAX   2048
 #define CENSUS_IDLE_US 10000000
-/* Statistics count only smaller fragments, because a table may have a thousand partitions. */
+/* Estimates scan only fragments with fewer rows, because a table may have 1,000 partitions. */
 #define ESTIMATED_ROWS_MIN 256u
 
 struct table_census {
     struct list_link link;         /* in row_counts.all */
-    struct list_link running_link; /* in row_counts.running until the census is complete */
+    struct list_link running_link; /* in row_counts.running until the scan is complete */
     struct arena census_arena;     /* holds this struct too */
     uint32_t table_id;
     uint64_t asked_us;
@@ -25,7 +25,7 @@ struct table_census {
 
 struct row_counts {
     struct map by_table;
-    struct list all; /* The least recently asked for comes first. */
+    struct list all; /* struct table_census, least recently requested first */
     struct list running;
     uint32_t count;
 };
@@ -98,7 +98,7 @@ static uint64_t census_sum(const struct fragment_census *census, const struct bu
     return sum;
 }
 
-/* Counts the table's rows in hidden buckets. Returns BUSY until its census is complete. */
+/* Counts the table's rows that a bucket move hides. Returns BUSY until the scan is complete. */
 static enum status count_hidden(struct shard *shard, struct shard_table *table,
                                 uint64_t *count_out) {
     struct row_counts *counts = shard->row_counts;

@@ -2,7 +2,8 @@
  *
  * A fragment's own counter includes the rows of hidden buckets. A move can keep those while
  * an old snapshot lives, so an ALTER TABLE cannot wait for them to go. While rows are hidden, the
- * primary therefore takes a census of the table in the background, and subtracts them.
+ * primary therefore counts each bucket's rows with a background scan, and subtracts the hidden
+ * ones.
  */
 #ifndef STORAGE_REPORT_ROW_COUNT_H
 #define STORAGE_REPORT_ROW_COUNT_H
@@ -11,15 +12,15 @@
 #include "wire/step.h"
 
 struct row_counts *row_count_open(struct shard *shard);
-/* Ends all censuses. A primary calls this when it steps down or is closed. */
+/* Ends all counting scans. A primary calls this when it steps down or is closed. */
 void row_count_forget(struct shard *shard);
 /* Answers a STATISTICS request with wants_exact_rows, for a table that exists. */
 void row_count_on_request(struct shard *shard, const struct message *message, struct effects *out);
-/* Returns the number of rows for the statistics of a table that exists and has `stored_count` rows.
- * It leaves out the hidden ones only if the table is small enough to count them at once. */
+/* Returns a table's row count for statistics. Rows that a bucket move hides are subtracted from
+ * `stored_count` only if the table is small enough to scan at once. The table must exist. */
 uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t stored_count);
-/* Continues a census for `budget` rows, and ends those that are no longer asked for. Returns
- * whether more work can be done now. */
+/* Continues a counting scan for `budget` rows, and frees counts that were not requested recently.
+ * Returns whether more work can be done now. */
 bool row_count_work(struct shard *shard, uint32_t budget);
 
 #endif

@@ -18,7 +18,8 @@ struct ranking {
     struct table_size sizes[LISTED_MAX + 1];
 };
 
-/* An index table has a name of its own, which begins with a dollar sign. */
+/* Returns false for tables in the system shard, and for the hidden tables of global indexes, whose
+ * names begin with a dollar sign. */
 static bool is_sharded_by_key(const struct table_head *head) {
     const struct table_definition table = {.database = head->database, .options = head->options};
     bool is_index =

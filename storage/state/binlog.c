@@ -26,11 +26,12 @@ void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position)
         if (release->node == node || (release->node == 0 && place == NULL)) place = release;
     }
     CHECK(place != NULL);
-    /* The position may fall, because a node may have copied from a peer that was behind it. */
+    /* The position may decrease, if the node has rebuilt its binlog from a lagging peer. */
     *place = (struct binlog_release){node, binlog->generation, position};
 }
 
-/* A member that has released nothing needs the whole log of its binlog. */
+/* Returns the first log position that a stream node needs. Until the node reports one, that is the
+ * position at which the binlog was turned on. */
 static uint64_t member_position(const struct shard *shard, const struct binlog_state *binlog,
                                 uint16_t node) {
     uint64_t position = MAX(shard->binlog.applied.on_position, (uint64_t)1);
@@ -45,7 +46,7 @@ static uint64_t member_position(const struct shard *shard, const struct binlog_s
 uint64_t shard_binlog_kept_position(const struct shard *shard) {
     const struct binlog_switch *applied = &shard->binlog.applied;
     if (applied->stage == SHARD_BINLOG_OFF) return 0;
-    /* The log decides and not the configuration, which may reach a backup late. */
+    /* The configuration may arrive after the log record. While they disagree, keep everything. */
     const struct binlog_state *binlog = configured_binlog(shard);
     if (binlog == NULL || binlog->generation != applied->binlog_id || binlog->member_count == 0)
         return applied->on_position;

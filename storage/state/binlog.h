@@ -19,10 +19,11 @@ enum shard_binlog_stage { SHARD_BINLOG_OFF, SHARD_BINLOG_ON, SHARD_BINLOG_READY 
 struct binlog_switch {
     enum shard_binlog_stage stage;
     uint64_t binlog_id;
-    uint64_t on_position; /* The position of the record `on`. */
+    uint64_t on_position; /* the log position of the record that turned the binlog on */
 };
 
-/* The last LOG_RELEASE of one stream node. It is kept only in memory (LOG-FEED-5). */
+/* How much of the log one stream node (a process that writes the binlog) still needs, as of its
+ * last LOG_RELEASE message. It is kept only in memory (LOG-FEED-5). */
 struct binlog_release {
     uint16_t node;
     uint64_t binlog_id;
@@ -31,7 +32,7 @@ struct binlog_release {
 
 struct shard_binlog {
     struct binlog_switch applied;
-    /* The state at the end of the log of a primary that serves. It is off in all other roles. */
+    /* Like `applied`, but including unapplied records. It is off except on a serving primary. */
     struct binlog_switch appended;
     struct binlog_release releases[BINLOG_MEMBERS_MAX];
 };
@@ -39,11 +40,11 @@ struct shard_binlog {
 /* Records that a stream node needs no record before `position`. It ignores a node that is no member
  * of the configuration's binlog. */
 void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position);
-/* Returns the first position that any member may still fetch, or 0 if the binlog is off. */
+/* Returns the first log position that any stream node may still fetch, or 0 without a binlog. */
 uint64_t shard_binlog_kept_position(const struct shard *shard);
-/* Returns the first position that a live member may still fetch. A dead member does not count,
- * because it can copy the binlog from the live one. If none is live, this is the position of the
- * member that is furthest ahead. Returns LOG_FEED_FINISHED if the configuration has no binlog. */
+/* Returns the first log position that a live stream node may still fetch. A dead node does not
+ * count, because it can copy the binlog from a live one. If none is live, the node that is furthest
+ * ahead counts. Returns LOG_FEED_FINISHED if the configuration has no binlog. */
 uint64_t shard_binlog_needed_position(const struct shard *shard);
 bool shard_binlog_has_live_member(const struct shard *shard);
 

@@ -29,28 +29,31 @@ struct store_common {
      * controller has sent the first one. */
     const struct cluster_configuration *configuration;
     uint64_t now_us; /* the time of the current step */
-    /* What turns now_us into the wall time, and when the driver should measure that again. */
+    /* The wall time minus now_us, and the time at which the driver should measure it again. */
     uint64_t wall_offset_us, wall_offset_due_us;
     struct node_clock clock; /* the cluster time, for the snapshots of the system shard */
     uint32_t step_rows;      /* each active shard's share of the rows that one step may process */
-    uint32_t even_rows;   /* that share when all shards are active, for limits that must not vary */
-    uint8_t busy_percent; /* the load of this daemon, as the driver last reported it */
+    uint32_t even_rows;      /* step_rows if all shards were active; used for fixed limits */
+    uint8_t busy_percent;    /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */
     uint64_t client_request_us;
-    /* The same, but counting only the log records of commits. A move of buckets must not take its
-     * own records for a sign of clients. */
+    /* Like client_request_us, but replicated records count only if they are commits. A bucket move
+     * slows down for client traffic, and must not mistake its own records for that. */
     uint64_t client_rows_us;
-    uint64_t import_reserved_bytes; /* memory that running imports still expect to take (E4) */
+    uint64_t import_reserved_bytes; /* memory reserved for the rows of incoming buckets (E4) */
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
-    uint64_t prepares_until_us; /* when the wish to prepare for a restart lapses (DRAIN-4) */
+    /* Until this time, the daemon hands its primaries over for a rolling restart (DRAIN-4). */
+    uint64_t prepares_until_us;
     /* Requests a call of shard_turn_end once all messages of this iteration of the event loop are
      * delivered. */
     bool is_turn_end_wanted;
     bool is_checkpoint_wanted;
     const char *stop_reason; /* if it is set, the current step ends with a STOP effect */
     enum stop_kind stop_kind;
-    uint64_t timestamp_floor; /* the snapshot counter must exceed this value (R9) */
+    /* A lower bound for the snapshot counter, so that no timestamp is reused after disaster
+     * recovery (R9). */
+    uint64_t timestamp_floor;
 };
 
 static inline bool store_prepares_to_stop(const struct store_common *store) {

@@ -29,8 +29,10 @@ struct group_disks {
     struct group_disk own;
     struct group_disk others[GROUP_NODES_MAX]; /* only the disks that are full or slow */
     uint32_t other_count;
-    bool is_any_full; /* some level is above DISK_AMPLE */
-    bool is_own_low;  /* long transactions must not run ahead of the disk (PARTICIPANT-COMMIT-5) */
+    bool is_any_full; /* whether any disk of the group, including `own`, is short of space */
+    /* Whether this disk is low on space. A long transaction then logs only as fast as the disk
+     * writes (PARTICIPANT-COMMIT-5). */
+    bool is_own_low;
 };
 
 /* Returns the disk of another node, or NULL if nothing is wrong with it. */

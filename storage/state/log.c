@@ -150,7 +150,7 @@ uint64_t shard_log_common(const struct shard *shard, struct slice history, uint6
 }
 
 /* Notes the time in the waiters whose records the disk has just stored. The search begins at the
- * end, because any number of earlier ones may be waiting for a backup. */
+ * end, because any number of earlier ones may be waiting for a backup replica. */
 static void waiters_note_kept(struct shard_log *log, uint64_t now_us) {
     for (struct list_link *link = log->waiters.head.previous; link != &log->waiters.head;
          link = link->previous) {

@@ -11,7 +11,7 @@ struct bucket_set ownership_owned(const struct shard *shard) {
     const struct configuration_shard *entry =
         configuration == NULL ? NULL : configuration_shard_find(configuration, shard->id);
     if (entry == NULL || entry->ownership_version != 0 || configuration->map_count <= MAP_DEFAULT)
-        return (struct bucket_set){0}; /* STATE-OWNERSHIP-2 */
+        return (struct bucket_set){0}; /* the map may be ahead of this log (STATE-OWNERSHIP-2) */
     return bucket_set_of_shard(configuration->maps[MAP_DEFAULT].shard_of_bucket, shard->id);
 }
 

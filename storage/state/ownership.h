@@ -23,7 +23,8 @@
 
 struct shard;
 
-/* The most new owners that a refusal names. Older moves have long reached the bucket map. */
+/* The most new owners that an OLD_MAP reply names as routing hints. Earlier moves need no hint,
+ * because the cluster's bucket map already shows them. */
 #define OWNERSHIP_HINTS_MAX 8
 
 struct ownership_hint {
@@ -33,24 +34,25 @@ struct ownership_hint {
 
 /* A zeroed struct describes a shard that has never taken part in a move. */
 struct shard_ownership {
-    uint64_t quiet_version; /* `version`, or UINT64_MAX while buckets move (STATE-OWNERSHIP-3) */
+    /* Equals `version`, or UINT64_MAX during a move to disable the fast ownership check. */
+    uint64_t quiet_version;
     uint32_t version;
-    bool is_logged;  /* whether `owned` is valid (STATE-OWNERSHIP-2) */
-    bool is_watched; /* whether the primary notes the buckets of each transaction (E5) */
-    bool is_changed; /* whether the requests that are held for buckets must be checked again */
+    bool is_logged;  /* whether a log record has set `owned`; if not, the bucket map applies */
+    bool is_watched; /* whether the primary tracks which buckets each transaction uses (E5) */
+    bool is_changed; /* whether a set has changed, so that waiting requests need a new check */
     struct bucket_set owned;
     struct bucket_set hidden;   /* Rows of these buckets may be stored, but are never shown. */
-    struct bucket_set arriving; /* The primary holds requests for these instead of refusing them. */
-    /* The primary holds locking requests for these owned buckets, because it has found no memory
-     * for their inherited range locks yet (E6). */
+    struct bucket_set arriving; /* about to be owned, so requests wait instead of failing */
+    /* Newly owned buckets whose range locks, taken over from the previous owner, are not installed
+     * yet for lack of memory. Locking requests for them wait (E6). */
     struct bucket_set unguarded;
     uint32_t hint_count;
     struct ownership_hint hints[OWNERSHIP_HINTS_MAX]; /* The most recent comes last. */
 };
 
 struct bucket_set ownership_owned(const struct shard *shard);
-/* Sets the owned buckets and their version. It removes them from the hidden ones, and hides those
- * that the shard has lost (STATE-OWNERSHIP-1) if its log has named a set before. */
+/* Replaces the set of owned buckets and its version. The rows of gained buckets become visible. The
+ * rows of buckets that were only in the previous logged set become hidden (STATE-OWNERSHIP-1). */
 void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t version);
 /* Replaces the set of buckets that are being imported, or are ceded and not yet deleted. */
 void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden);
@@ -60,9 +62,9 @@ void ownership_set_arriving(struct shard *shard, const struct bucket_set *arrivi
 void ownership_set_unguarded(struct shard *shard, const struct bucket_set *unguarded);
 void ownership_begin_watch(struct shard *shard);
 void ownership_end_watch(struct shard *shard);
-/* Remembers the new owner of ceded buckets, as a hint for refusals. Hints need not be stored. */
+/* Remembers where buckets have moved, in memory only, so that OLD_MAP replies can redirect. */
 void ownership_note_ceded(struct shard *shard, const struct bucket_set *buckets, uint16_t target);
-/* Returns the field `owners` of a refusal (wire/bucket_move.h), in `arena`. */
+/* Encodes the owned buckets and the routing hints for an OLD_MAP reply (wire/bucket_move.h). */
 struct slice ownership_encode_owners(const struct shard *shard, struct arena *arena);
 
 #endif

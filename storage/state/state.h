@@ -107,12 +107,11 @@ struct shard {
     struct retirement *retirement;
     struct hand_over_attempt *hand_over;
     struct move *move;
-    struct carried
-        *carried; /* the open transactions that the primary has logged for this replica */
+    struct carried *carried; /* open transactions received in a planned primary change (E2) */
     /* On a backup, the log position at which the primary wants rows compared, or 0 (R11). */
     uint64_t compare_position;
     struct system_shard *system;       /* NULL unless this is the system shard */
-    struct inheritances *inheritances; /* the range locks that have followed buckets here (E6) */
+    struct inheritances *inheritances; /* range locks that moved here with their buckets (E6) */
     struct row_counts *row_counts;
     struct shard_ownership ownership;
     struct shard_binlog binlog;

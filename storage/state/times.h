@@ -18,7 +18,7 @@ struct shard_times {
      * binlog, later proposals are not below it (LOG-FEED-3). */
     uint64_t max_logged_timestamp;
     uint64_t history_start; /* history start: snapshots below it may lack row versions */
-    /* The log position at which the scan ended that this replica's rows were loaded from. */
+    /* The log position at the end of the fuzzy checkpoint or copy that the rows came from. */
     uint64_t scan_end_position;
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
     /* The value of fence_known at the start of the last successful leader check. A snapshot with a
@@ -40,7 +40,8 @@ static inline void times_raise_max_logged(struct shard_times *times, uint64_t ti
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {
     times->history_start = MAX(times->history_start, timestamp);
 }
-/* Records the end of the scan that the rows come from, which may have missed deleted rows. */
+/* Records that a fuzzy checkpoint or copy ended at `position`. It may lack rows that were deleted
+ * during its scan, so snapshots from before its end cannot be served. */
 static inline void times_end_scan(struct shard_times *times, uint64_t position) {
     times->scan_end_position = position;
     times_raise_history(times, times->max_commit_timestamp);
