@@ -9,10 +9,10 @@
 
 #define CHECK_US       200000
 #define CHECK_AGAIN_US 10000
-/* A blocker is reported for this long after the last attempt that it has stopped. */
+/* How long the status keeps showing the transaction or snapshot that blocked a hand-over. */
 #define BLOCKER_US 1000000
-/* The pause up to the proposal. Giving up costs nothing until then. The limit doubles after each
- * failure, so that a hand-over also succeeds on slow disks. */
+/* How long requests may be paused before the controller is asked to switch. Until then, the attempt
+ * can be cancelled without aborts. The limit doubles after each failure, for slow disks. */
 #define PAUSE_US            60000u
 #define PAUSE_DOUBLINGS_MAX 4u
 #define RETRY_US            100000
@@ -56,7 +56,7 @@ static void attempt_end(struct shard *shard, struct effects *out) {
     hand_over_release_outgoing(shard, out);
 }
 
-/* Ends an attempt before the new term, and goes on as the primary (HAND-OVER-3). */
+/* Cancels the hand-over before the new term has begun, and resumes as primary (HAND-OVER-3). */
 static void attempt_give_up(struct shard *shard, const char *obstacle, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
     uint64_t now_us = shard->store->now_us;
@@ -64,7 +64,7 @@ static void attempt_give_up(struct shard *shard, const char *obstacle, struct ef
     attempt->not_before_us = now_us + CHECK_AGAIN_US;
     if (attempt->machine.state >= HAND_OVER_SETTLING) {
         attempt->failure_count++;
-        /* Serve for longer than the pause has lasted, however often the attempts fail. */
+        /* Back off for at least as long as requests were paused, so retries cannot starve them. */
         attempt->not_before_us = now_us + MAX(now_us - attempt->paused_us, (uint64_t)RETRY_US);
         effects_log(out, LOG_LEVEL_WARNING,
                     slice_of_text(arena_printf(out->arena, "shard %u is not handed over yet: %s",
@@ -98,7 +98,7 @@ bool hand_over_may_succeed(const struct shard *shard, const struct configuration
     return replica->node != shard->store->options.node;
 }
 
-/* Returns whether the hand-over would take too long now, and notes the cause. */
+/* Returns whether the open transactions are too large to transfer quickly, and records that. */
 static bool load_blocks(struct shard *shard, const struct carry_load *load) {
     if (carry_is_prompt(load)) return false;
     shard->hand_over->obstacle = "the open transactions are too large";
@@ -292,7 +292,7 @@ void hand_over_step_down(struct shard *shard, struct effects *out) {
     shard->participants->is_frozen = false;
     if (hand_over_is_idle(shard) || attempt->machine.state >= HAND_OVER_FOLLOWING) return;
     if (attempt->machine.state != HAND_OVER_PROPOSING) {
-        /* The next deadline refuses the held requests, when the replica no longer leads. */
+        /* Arm the timer, so that the queued requests are refused after the role has changed. */
         attempt->deadline_us = shard->store->now_us;
         machine_move(&attempt->machine, HAND_OVER_IDLE);
         return;
@@ -326,7 +326,8 @@ void hand_over_advance(struct shard *shard, struct effects *out) {
     if (awaits_controller(attempt) && (attempt->proposed_version != shard->version ||
                                        attempt->proposed_epoch != shard->store->leader.epoch))
         attempt_propose(shard, out);
-    /* A request that was returned earlier could reach the successor before its configuration. */
+    /* Send requests back only after hearing from the new primary. Before that, it may not know its
+     * role yet and would refuse them. */
     if (attempt->machine.state == HAND_OVER_FOLLOWING && shard->following->term > attempt->term) {
         machine_move(&attempt->machine, HAND_OVER_RETURNING);
         attempt_report(shard, out);

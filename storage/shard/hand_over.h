@@ -49,19 +49,19 @@ enum hand_over_state {
 };
 
 enum hand_over_urgency {
-    HAND_OVER_PATIENT, /* It does not begin while it would harm a transaction. */
+    HAND_OVER_PATIENT, /* waits until it can run without aborting a transaction */
     /* The node is about to exit, or the operator has forced the move. Transactions that are too
      * large abort, and snapshots that the successor cannot serve end. */
     HAND_OVER_URGENT,
 };
 
-/* How long a replica holds requests for a SQL daemon that does not go on (HAND-OVER-4). */
+/* The longest that requests stay queued for a SQL daemon that stops responding (HAND-OVER-4). */
 #define HAND_OVER_HOLD_US 2000000
 
-/* The transactions for which a patient hand-over waits. The tool names their connections. */
+/* What delays a non-urgent hand-over. The `tessera` tool uses it to name the client sessions. */
 struct hand_over_blocker {
-    uint64_t seen_us;         /* when they last stopped an attempt, or 0 */
-    uint64_t snapshot_below;  /* The successor cannot serve older snapshots. It may be 0. */
+    uint64_t seen_us;         /* when this last blocked an attempt, or 0 */
+    uint64_t snapshot_below;  /* the new primary lacks versions for snapshots below this; or 0 */
     struct writer_id largest; /* the largest transaction if the size is the obstacle, or zeros */
 };
 
@@ -72,7 +72,7 @@ struct hand_over_attempt {
     uint32_t term;        /* the term that this hand-over ends */
     uint64_t count;       /* the number of attempts so far, and the id of this one's requests */
     uint64_t deadline_us; /* when the present state times out, or UINT64_MAX */
-    uint64_t paused_us;   /* when the first request could have been held */
+    uint64_t paused_us;   /* when the primary stopped running new requests */
     uint64_t returned_us; /* when requests were last sent back to a SQL daemon, or 0 */
     uint64_t position;    /* the log position of the last HAND_OVER record */
     uint32_t proposed_version; /* the configuration version of the last proposal */
@@ -82,14 +82,17 @@ struct hand_over_attempt {
     uint64_t not_before_us; /* the earliest time for the next attempt */
     const char *obstacle;   /* why the last attempt did not succeed, for `tessera status` */
     struct hand_over_blocker blocker;
-    /* Backups that have answered that they are stopping. The oldest entry is replaced. */
+    /* Backup replicas that declined the role because they are shutting down, as a ring buffer. */
     struct configuration_replica stopping[GROUP_NODES_MAX];
     uint32_t stopping_count;
     /* hand_over_hold.c owns the remaining fields. */
     struct request_queue held;
-    struct list outgoing; /* requests of the ending term, in order of arrival */
-    struct list incoming; /* requests that wait for their daemon's RESENT (HAND-OVER-2) */
-    uint64_t recalled[SQL_NODES_MAX / 64 + 1]; /* the SQL daemons that have got their requests */
+    /* On the old primary, queued requests to be sent back, in arrival order. */
+    struct list outgoing;
+    /* On the new primary, requests that wait until their SQL daemon has resent its earlier ones
+     * (HAND-OVER-2). */
+    struct list incoming;
+    uint64_t recalled[SQL_NODES_MAX / 64 + 1]; /* a bit per SQL daemon that has its requests back */
 };
 
 /* ---- hand_over.c ---- */
@@ -107,7 +110,7 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
 bool hand_over_may_succeed(const struct shard *shard, const struct configuration_replica *replica);
 /* Handles the messages of wire/hand_over.h that a shard receives, and DECIDED. */
 void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out);
-/* Takes the next step of an attempt whose wait is over. */
+/* Moves the hand-over to its next state if the condition that it waits for now holds. */
 void hand_over_advance(struct shard *shard, struct effects *out);
 /* A primary calls this when it steps down, before it refuses its waiting requests. */
 void hand_over_step_down(struct shard *shard, struct effects *out);
@@ -117,23 +120,25 @@ void hand_over_describe(const struct shard *shard, struct json_builder *json);
 
 /* ---- hand_over_hold.c ---- */
 
-/* Returns whether a hand-over may concern the request. It is the only cost of other requests. */
+/* Returns whether a hand-over may have to queue the request. This is the fast path's only test. */
 static inline bool hand_over_concerns(const struct shard *shard, const struct message *message) {
     return message->header.order != ORDER_NONE ||
            shard->hand_over->machine.state >= HAND_OVER_SETTLING;
 }
-/* Holds or refuses a request that must not run now. Returns false if it may run. */
+/* Queues or refuses a request that must not run during a hand-over. Returns false if it may run. */
 bool hand_over_holds(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns whether an inquiry must not abort an unprepared transaction now, because the missing
  * PREPARE may be among the held requests (X4). */
 bool hand_over_defers_markers(const struct shard *shard);
-/* Moves the requests that wait for locks or outcomes in front of the outgoing ones. */
+/* Takes the requests that wait for locks or commits, to send them back ahead of newer ones. */
 void hand_over_take_waiting(struct shard *shard, struct effects *out);
-/* Answers the held RECALL messages. Returns whether all live SQL daemons have had their answer. */
+/* Sends unexecuted requests back to each SQL daemon that has asked for them with RECALL. Returns
+ * whether all live SQL daemons have received theirs. */
 bool hand_over_return(struct shard *shard, struct effects *out);
-/* Runs the outgoing requests after the attempt has ended. A former primary thus refuses them. */
+/* Dispatches the requests queued during the attempt. They are refused if the role has moved. */
 void hand_over_release_outgoing(struct shard *shard, struct effects *out);
-/* Runs the incoming requests of one SQL daemon, or with node 0 those that have waited too long. */
+/* On the new primary, runs the queued requests of a SQL daemon that has resent its earlier ones.
+ * With node 0, it runs those that have waited too long. */
 void hand_over_release_incoming(struct shard *shard, uint16_t node, struct effects *out);
 /* Drops the held requests of a node whose connection has closed. */
 void hand_over_on_peer(struct shard *shard, const struct peer *peer);

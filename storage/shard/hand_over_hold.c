@@ -17,7 +17,7 @@
 #include "storage/txn/carry.h"
 #include "storage/txn/participant.h"
 
-/* How long a successor expects returned PREPARE messages. */
+/* How long after a hand-over a PREPARE may still be on its way back through its SQL daemon. */
 #define RETURN_US 1000000
 
 static void hold(struct shard *shard, struct list *list, const struct message *message,
@@ -49,7 +49,8 @@ bool hand_over_holds(struct shard *shard, const struct message *message, struct 
         hold(shard, &shard->hand_over->incoming, message, out);
         return true;
     }
-    /* Without the carried transactions, the shard could not recognize a repeated request. */
+    /* Refuse a resent request if the old primary's transactions were not transferred. Without them,
+     * the shard cannot tell whether it is a duplicate. */
     if (header->order == ORDER_RETURNED && shard_is_primary(shard) &&
         carried_restored_us(shard) == 0) {
         shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
@@ -102,7 +103,7 @@ static void request_return(struct shard *shard, const struct message *request,
     shard_answer(shard, request, MESSAGE_RETURNED, out)->returned.frame = writer_written(&writer);
 }
 
-/* Returns all requests of one SQL daemon, and then answers its RECALL. */
+/* Sends a SQL daemon its unexecuted requests back, and then answers its RECALL message. */
 static void daemon_return(struct shard *shard, uint16_t node, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
     uint32_t place = node - NODE_SQL_FIRST;
@@ -119,7 +120,7 @@ static void daemon_return(struct shard *shard, uint16_t node, struct effects *ou
     }
 }
 
-/* Returns the node of the first held RECALL, or 0. */
+/* Returns the first SQL daemon that has asked for its queued requests back (RECALL), or 0. */
 static uint16_t next_recaller(const struct hand_over_attempt *attempt) {
     LIST_EACH(link, &attempt->outgoing) {
         const struct message *message = CONTAINER_OF(link, struct request, link)->message;

@@ -179,7 +179,7 @@ static enum status shard_admit(const struct shard *shard, const struct message *
 static bool shard_serves(const struct shard *shard, uint8_t kind) {
     if (shard_is_primary(shard)) return true;
     switch (kind) {
-    case MESSAGE_LOCK_WAITS: return true; /* Its answer names the requests that wait here. */
+    case MESSAGE_LOCK_WAITS: return true; /* it reports requests that wait for the failover */
     case MESSAGE_COMPLETE:
     case MESSAGE_INQUIRE:
     case MESSAGE_QUERY_OUTCOME: return shard->role.state >= SHARD_FENCING;

@@ -81,7 +81,7 @@ struct fragment_horizon shard_horizon(const struct shard *shard);
 /* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
  * collecting old row versions. It runs once in each iteration of the event loop. */
 void shard_work(struct shard *shard, struct effects *out);
-/* The timer that ends a pause of the background work. Outside a pause, it is at UINT64_MAX. */
+/* The timer that resumes throttled background work. It is UINT64_MAX if that is not paused. */
 uint64_t shard_work_deadline(const struct shard *shard);
 void shard_work_on_deadline(struct shard *shard);
 /* Frees some rows of dropped tables and some old row versions. A replica that is not serving as
@@ -94,7 +94,7 @@ bool store_make_room(struct shard *shard);
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out);
 void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out);
-/* Returns false if the horizon is invalid or outdated. */
+/* Stores a new GC horizon from the system shard. Returns false if it is invalid or outdated. */
 bool shard_take_horizon(struct shard *shard, const struct horizon *horizon);
 void shard_want_collect(struct shard *shard);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,

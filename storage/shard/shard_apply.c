@@ -18,7 +18,9 @@ static enum status apply_outcome(struct shard *shard, struct outcome_entry outco
     /* Run garbage collection again. The GC horizon may already be above this commit, so the
      * versions that it superseded may be free to go. */
     shard->is_collect_due = true;
-    if (outcome.position <= shard->times.scan_end_position) /* SHARD-ITEMS-5 */
+    /* A fuzzy checkpoint or copy may lack the rows that this commit deleted, so refuse older
+     * snapshots (SHARD-ITEMS-5). */
+    if (outcome.position <= shard->times.scan_end_position)
         times_raise_history(&shard->times, outcome.timestamp);
     if (outcome.id.txn_number == 0 || outcome_is_over(&shard->outcomes, outcome.id))
         return STATUS_OK;
@@ -88,8 +90,8 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         /* A replica that has stepped down as primary must finish cleaning up the uncommitted row
          * versions of its transactions before the schema changes. */
         if (!participant_has_left(shard)) return STATUS_END;
-        /* Schedule background work even on an idle backup, because the change may leave rows to
-         * free or an index to fill. */
+        /* Schedule background work even on an idle backup replica, because the change may leave
+         * rows to free or an index to fill. */
         store_want_turn_end(shard->store);
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);

@@ -268,7 +268,7 @@ static bool items_append_rows(struct shard_items *scan, struct buffer *items, si
     const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
     if (table == NULL) return false; /* the table was dropped during the scan */
     if (table->version != scan->table_version) {
-        items_append_definition(scan, table, items); /* SHARD-ITEMS-4 */
+        items_append_definition(scan, table, items); /* later rows need it (SHARD-ITEMS-4) */
         return true;
     }
     struct fragment_row rows[ITEMS_BATCH_ROWS];
@@ -346,10 +346,10 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     switch ((enum item_kind)item->kind) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
     case ITEM_SHARD_END:
-        times_end_scan(&shard->times, item->shard_end.position); /* SHARD-ITEMS-5 */
+        times_end_scan(&shard->times, item->shard_end.position);
+        /* A log position without any term means that the replica had discarded its data, so it must
+         * request a full copy from the primary (SHARD-ITEMS-3). */
         if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
-        /* A log position without any term means that the replica had discarded its data.
-         * backup_give_up then makes it request a full copy from the primary (SHARD-ITEMS-3). */
         return STATUS_OK;
     case ITEM_TABLE:
         return schema_restore(&shard->schema, item->table.table_id, item->table.version,

@@ -189,10 +189,10 @@ void shard_on_term_confirmed(struct shard *shard, struct effects *out) {
 static void shard_serve(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_FENCING);
     machine_move(&shard->role, SHARD_PRIMARY);
-    shard->binlog.appended = shard->binlog.applied; /* Earlier terms are applied completely. */
+    shard->binlog.appended = shard->binlog.applied; /* all earlier records are applied by now */
     feed_switch(shard, out);
     inherited_range_serve(shard);
-    /* A dead SQL daemon's carried transactions must end before its requests can run (V5). */
+    /* Abort transactions handed over from dead SQL daemons before their requests can run (V5). */
     shard_end_incarnations(shard, shard->store->configuration, out);
     struct request_queue *requests = &shard->participants->requests;
     struct list_link *link;

@@ -17,7 +17,7 @@
  *       That time doubles only after it has repeatedly been too short, so that the change succeeds
  *       eventually.
  *   (SHARD-SERVICE-2) While the store serves clients, filling an index and freeing a table or a
- *       column pause after each slice of rows. Short slices alone would not protect the clients:
+ *       column pause after each chunk of rows. Short chunks alone would not protect the clients:
  *       a daemon that never sleeps waits for the scheduler whenever it shares its core, and a
  *       commit passes through several daemons.
  *   (SHARD-SERVICE-3) A repeated request appends no second record. If the change is still under
@@ -45,8 +45,8 @@
 /* When memory is short, old snapshots are given up only if the row versions that they retain fill
  * at least 1/64 of the memory. */
 #define SNAPSHOT_SHARE 64
-/* The pause for each row of a slice, which is several times what the row takes, and how long after
- * a client's request the pauses continue (SHARD-SERVICE-2). */
+/* Background schema work pauses this long for each row, several times the row's cost, if a client
+ * request has arrived within CLIENT_RECENT_US (SHARD-SERVICE-2). */
 #define WORK_PAUSE_ROW_US 3u
 #define CLIENT_RECENT_US  50000u
 
@@ -54,18 +54,18 @@ struct schema_wait {
     struct list_link link; /* in schema_waiting */
     struct log_waiter waiter;
     struct message_header header;
-    struct record_schema change; /* without its definition */
+    struct record_schema change; /* the requested change, without the table definition */
 };
 
 /* The progress of a SCHEMA_ALTER or SCHEMA_AWAIT that waits for a table's writers. A version
  * belongs to one schema change job, so the waits of different jobs do not disturb each other. */
 struct writer_wait {
     uint32_t version;
-    uint32_t table_id; /* 0 for SCHEMA_AWAIT, whose round covers all tables of the job */
+    uint32_t table_id; /* 0 for SCHEMA_AWAIT, where one wait covers all tables of the job */
     uint16_t round;
-    uint32_t closed_count; /* how often the change has closed the table (SHARD-SERVICE-1) */
+    uint32_t closed_count; /* how often the change has blocked new writers (SHARD-SERVICE-1) */
     uint64_t until_us;     /* when new writers are admitted again, or 0 if they are now */
-    uint64_t opened_count; /* The wait is for the first so many transactions of the shard. */
+    uint64_t opened_count; /* only transactions with a lower `ordinal` are waited for */
     uint64_t polled_us;    /* when the controller last repeated its request */
 };
 
@@ -74,7 +74,7 @@ struct service {
     struct list schema_waiting;
     struct writer_wait writer_waits[WRITER_WAITS_MAX];
     uint32_t writer_wait_count;
-    uint64_t work_resume_us; /* the end of the pause in the schema's work, or 0 outside a pause */
+    uint64_t work_resume_us; /* when throttled background schema work resumes, or 0 */
 };
 
 void shard_service_open(struct shard *shard) {
@@ -108,7 +108,8 @@ static void schema_answer(struct shard *shard, const struct message_header *head
     answer->done.status = (uint8_t)status;
 }
 
-/* Returns the wait to which the request belongs. A new one replaces the least recently polled. */
+/* Finds or creates the state of a schema change that waits for a table's writers. If all entries
+ * are taken, it evicts the one that the controller polled least recently. */
 static struct writer_wait *writer_wait_of(struct shard *shard, const struct put_schema *schema) {
     struct service *service = shard->service;
     uint32_t table_id = schema->schema_change == SCHEMA_AWAIT ? 0 : schema->table_id;
@@ -162,8 +163,8 @@ static bool schema_stays_closed(struct shard *shard, const struct put_schema *sc
     return false;
 }
 
-/* Lets a repeated request take over the wait of an earlier one, if there is one (SHARD-SERVICE-3).
- * The earlier one gets BUSY, in case the two were reordered and the controller awaits it. */
+/* If this schema change is already in progress, redirects its reply to the repeated request
+ * (SHARD-SERVICE-3). The earlier request gets BUSY, in case the controller still awaits it. */
 static bool schema_wait_take_over(struct shard *shard, const struct message *message,
                                   struct effects *out) {
     const struct put_schema *schema = &message->put_schema;
@@ -326,8 +327,8 @@ bool shard_make_room(struct shard *shard) {
     return has_more || memory->touch_count > touched || shard_end_snapshot(shard);
 }
 
-/* Does one slice of the schema's background work, unless that pauses (SHARD-SERVICE-2). It does not
- * pause while memory is short, because clients may be waiting for the memory that it frees. */
+/* Does one chunk of background work, such as an index backfill, and then pauses for clients
+ * (SHARD-SERVICE-2). It does not pause while memory is short, because the work may free some. */
 static void shard_work_on_schema(struct shard *shard) {
     struct store_common *store = shard->store;
     if (store->now_us < shard->service->work_resume_us) return;

@@ -26,7 +26,7 @@
 #include "wire/pack.h"
 
 #define PATIENCE_US       100000 /* the longest wait of a read for its batch */
-#define COVER_PATIENCE_US 400000 /* the same for a COVER */
+#define COVER_PATIENCE_US 400000 /* the same for a COVER request, which no client waits for */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
 
@@ -113,7 +113,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
         struct run_end end = participant_read(&run);
-        CHECK(end.result == RUN_DONE); /* a backup has no pending versions to wait for */
+        CHECK(end.result == RUN_DONE); /* a backup replica has no pending versions to wait for */
         shard->backup_reads->count++;
     }
 }
@@ -156,7 +156,7 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
     }
 }
 
-/* ---- covers ---- */
+/* ---- COVER: waiting until a snapshot can be read here ---- */
 
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
     struct backup_reads *reads = shard->backup_reads;
@@ -179,7 +179,7 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
     }
 }
 
-/* Answers the COVER requests that the finished batch has satisfied. */
+/* Answers the COVER requests whose snapshot this replica has now caught up with. */
 static void covers_answer(struct shard *shard, struct effects *out) {
     struct backup_reads *reads = shard->backup_reads;
     LIST_EACH(link, &reads->covers) {
@@ -215,7 +215,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     reads->term = shard->term;
     reads->is_refused = false;
     reads->asked_us = shard->store->now_us;
-    if (shard_is_primary(shard)) { /* BACKUP-READ-6 */
+    if (shard_is_primary(shard)) { /* its own log end is the read index (BACKUP-READ-6) */
         times_raise_max_read(&shard->times, reads->snapshot);
         reads->position = shard->log.appended;
         machine_move(&reads->machine, APPLYING);
@@ -233,7 +233,7 @@ void backup_read_on_read_index(struct shard *shard, const struct message *messag
                                struct effects *out) {
     struct message answer;
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
-    /* Later commits must stay invisible to the backup's readers (T2). */
+    /* Later commits must stay invisible to the backup replica's readers (T2). */
     times_raise_max_read(&shard->times, message->read_index.snapshot);
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
@@ -302,7 +302,8 @@ static void batch_settle(struct shard *shard, struct effects *out) {
         return;
     }
     machine_move(&reads->machine, NONE);
-    if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot; /* BACKUP-READ-6 */
+    /* A primary has made no leader check, so it must not cache the result (BACKUP-READ-6). */
+    if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot;
     LIST_EACH(link, &reads->batch) {
         request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
     }

@@ -28,7 +28,8 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
 void backup_read_on_read_index(struct shard *shard, const struct message *message,
                                struct effects *out);
 void backup_read_on_read_index_reply(struct shard *shard, const struct message *message);
-/* Answers a COVER once reads at its snapshot need not wait, on a backup or on the primary (E8). */
+/* Handles COVER, with which a SQL daemon asks to be told when this replica has applied all commits
+ * up to a snapshot. Reads at that snapshot then need not wait (E8). */
 void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out);
 /* Schedules the waiting reads for another check, because more of the log is applied. */
 void backup_read_on_applied(struct shard *shard);

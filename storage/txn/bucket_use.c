@@ -8,18 +8,18 @@
 
 struct bucket_use {
     struct pool sets;       /* allocates shard_txn.buckets */
-    struct bucket_set all;  /* the `buckets` of transactions that are older than the watch */
+    struct bucket_set all;  /* shared by transactions that locked rows before tracking began */
     uint32_t old_count;     /* the number of those transactions (BUCKET-USE-2) */
     struct bucket_set busy; /* the buckets whose user count is not 0 */
     struct bucket_set draining, closed;
     uint64_t drain_until_us;
     bool is_sealed;
-    uint32_t user_counts[BUCKET_COUNT]; /* without the old transactions */
+    uint32_t user_counts[BUCKET_COUNT]; /* transactions per bucket, without those in old_count */
 };
 
-/* ---- the watch ---- */
+/* ---- starting and stopping the tracking ---- */
 
-/* Returns whether the transaction holds or awaits a row lock, or a range that stands for some. */
+/* Returns whether the transaction holds or awaits a row lock, or has escalated some to a range. */
 static bool txn_has_row_locks(const struct shard *shard, const struct shard_txn *txn) {
     uint32_t cursor = 0;
     struct lock_held lock;
@@ -128,14 +128,14 @@ void bucket_use_open(struct shard *shard) {
 
 /* ---- requests ---- */
 
-/* Holds the request until the buckets are opened. The move bounds that time. */
+/* Makes the request wait until the bucket is unblocked. The move's own timeouts bound that. */
 static bool run_hold(struct run *run) {
     run->held_until_us = UINT64_MAX;
     return false;
 }
 
-/* Returns whether the request may enter a draining bucket. A request is held for one period in all,
- * even if the next drain begins at once. */
+/* Returns whether the request may lock rows in a bucket that is being drained for a move. It may if
+ * its transaction already uses such a bucket, or once it has waited BUCKET_DRAIN_US in total. */
 static bool run_passes_drain(struct run *run, const struct bucket_use *use) {
     const struct bucket_set *used = run->txn->buckets;
     if (used != NULL && bucket_set_overlaps(used, &use->draining)) return true;

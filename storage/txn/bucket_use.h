@@ -2,13 +2,15 @@
  * or writes, and the holding of requests during a cut-over (E5).
  *
  * A lock is named by a hash, which does not tell its bucket. So the primary notes the buckets of
- * each transaction as it locks rows, but only while it watches. A bucket goes through these stages:
+ * each transaction as it locks rows, but only during a move (a watch). A bucket goes through these
+ * stages:
  *
  *     watched --drain--> draining --close--> closed --seal--> sealed       open: back to watched
  *        '------------------close--------------^
  *
- *     draining  Newcomers are held for at most BUCKET_DRAIN_US. A transaction that already uses a
- *               draining bucket is no newcomer to any of them, because the move waits for its end.
+ *     draining  New transactions wait for at most BUCKET_DRAIN_US. A transaction that already uses
+ *     a
+ *               draining bucket may enter all of them, because the move waits for its end.
  *     closed    The bucket is free, and every request that would lock a row in it is held.
  *     sealed    Requests that lock ranges are held too, because CEDE has listed the ranges (E6).
  *
@@ -35,44 +37,44 @@ struct shard_txn;
 
 /* ---- for storage/move/ ---- */
 
-/* Begins to note the buckets of transactions, unless the shard does so already. A watch should last
- * across the portions of a move, because each new one waits for all open transactions. */
+/* Starts to track the buckets in which each transaction locks rows. Keep it on between moves,
+ * because transactions from before the start count as users of all buckets. */
 void bucket_use_watch(struct shard *shard);
-/* Opens all buckets and ends the watch, if there is one. A step down does this too. */
+/* Unblocks all buckets and stops tracking their use. Stepping down as primary does this too. */
 void bucket_use_unwatch(struct shard *shard);
 /* Returns those of `wanted` that no transaction uses, and that have no inherited range lock. */
 struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket_set *wanted);
 /* Returns whether the transaction uses one of the buckets. */
 bool bucket_use_has_any(const struct shard_txn *txn, const struct bucket_set *buckets);
-/* Holds newcomers to these buckets for the next BUCKET_DRAIN_US, in place of the earlier set. The
- * shard asks for the end of the turn whenever a transaction ends meanwhile. */
+/* Delays transactions that are new to these buckets for up to BUCKET_DRAIN_US, so that the current
+ * users can finish. It replaces the previous set. Each finished user wakes the move. */
 void bucket_use_drain(struct shard *shard, const struct bucket_set *buckets);
-/* Keeps these buckets free until bucket_use_open, in place of the earlier set. bucket_use_free must
- * have returned them in this step, unless they are closed already. */
+/* Blocks all row locks in these buckets until bucket_use_open, replacing the previous set.
+ * bucket_use_free must have returned them in this step, unless they are blocked already. */
 void bucket_use_close(struct shard *shard, const struct bucket_set *buckets);
-/* Seals the closed buckets, and lists the range locks of all open transactions in `arena`. Call it
- * in the step that appends CEDE, and pass the list to the target's inherited_range_add. Returns
- * TOO_LARGE, and seals nothing, if the list would be longer than bytes_max or INHERITED_BYTES_MAX.
- */
+/* Blocks range locks in the closed buckets too, and lists the range locks of all open transactions
+ * in `arena`. Call it in the step that appends CEDE, and pass the list to the target's
+ * inherited_range_add. Returns TOO_LARGE, and blocks nothing, if the list would be longer than
+ * bytes_max or INHERITED_BYTES_MAX. */
 MUST_USE enum status bucket_use_seal(struct shard *shard, size_t bytes_max, struct arena *arena,
                                      struct slice *ranges_out);
-/* Ends all draining, closing and sealing. The held requests run again. After a seal, call it only
- * when CEDE has been applied. */
+/* Unblocks all buckets, and wakes the waiting requests. After bucket_use_seal, call it only when
+ * the transfer (CEDE) has been applied. */
 void bucket_use_open(struct shard *shard);
 
 /* ---- for storage/txn/ ---- */
 
-/* These note that run->txn uses the buckets. They return false if the request must be held instead,
- * and set run->held_until_us. */
+/* These record that run->txn locks rows in the buckets. If a move blocks one, they set
+ * run->held_until_us and return false, and the request must wait. */
 bool bucket_use_enter(struct run *run, uint32_t bucket);
 bool bucket_use_enter_all(struct run *run, const struct bucket_set *buckets);
-/* Like bucket_use_enter_all, for a request that will lock ranges. It notes nothing. */
+/* Like bucket_use_enter_all, for range locks. Those move with a bucket, so no use is recorded. */
 bool bucket_use_enter_ranges(struct run *run, const struct bucket_set *buckets);
 /* Forgets the buckets of a transaction that is being freed. */
 void bucket_use_leave(struct shard *shard, struct shard_txn *txn);
-/* Lets all held requests run again. */
+/* Retries all requests that wait for a moving bucket. */
 void bucket_use_wake(struct shard *shard);
-/* Frees the memory of a watch when the shard is closed. */
+/* Frees the tracking state when the shard is closed. */
 void bucket_use_abandon(struct shard *shard);
 
 #endif

@@ -38,9 +38,9 @@ enum entry_kind {
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
-/* A transaction is large if it takes this fraction of a limit for prompt hand-overs. */
+/* A transaction counts as large if it takes an eighth of a CARRY_PROMPT_* limit. */
 enum { LARGE_SHARE = 8 };
-/* A successor ignores a longer string. The margin is for the ENDED entries. */
+/* The most serialized state that a new primary accepts. The margin is for ENDED entries. */
 #define COLLECTED_BYTES_MAX (4 * CARRY_BYTES_MAX)
 
 /* ---- measuring ---- */
@@ -142,8 +142,8 @@ static void put_versions(struct buffer *out, const struct shard *shard,
 
 static void put_transaction(struct buffer *out, const struct shard *shard,
                             const struct shard_txn *txn) {
-    CHECK(txn->undo_from == 0);             /* A ROLL_BACK that is under way is a ready request. */
-    bool uncounts = txn->suspended != NULL; /* CARRY-1 */
+    CHECK(txn->undo_from == 0); /* carry_is_settled has waited for any running rollback */
+    bool uncounts = txn->suspended != NULL; /* a waiting request will be resent (CARRY-1) */
     put_id(out, ENTRY_TRANSACTION, txn->id);
     pack_u16(out, txn->daemon_node);
     pack_u32(out, txn->request_count - uncounts);
@@ -159,7 +159,8 @@ static void put_transaction(struct buffer *out, const struct shard *shard,
     if (!store_has_fault(shard->store, FAULT_FORGET_CARRIED_ROWS)) put_versions(out, shard, txn);
 }
 
-/* CARRY-2 */
+/* Lists the transactions that ended without a log record, so that a delayed request cannot restart
+ * one on the new primary (CARRY-2). */
 static void put_ended(struct buffer *out, const struct shard *shard) {
     uint64_t cursor = 0;
     const struct outcome_daemon *daemon;
@@ -177,7 +178,7 @@ struct carry_encoded carry_encode(const struct shard *shard, struct arena *arena
     uint64_t items = 0;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        /* The controller repeats a change of the dictionary to the next primary. */
+        /* Skip a dictionary change, because the controller retries it on the new primary. */
         if (txn->machine.state != TXN_ACTIVE || txn->dictionary != NULL) continue;
         const struct carry_size own = txn_size(shard, txn);
         size_t before = out.size;
@@ -222,9 +223,9 @@ uint64_t carry_log(struct shard *shard, const struct configuration_replica *succ
 
 enum carried_stage {
     CARRIED_NOTHING,
-    CARRIED_PARTIAL,   /* The last record has not been applied yet. */
-    CARRIED_WHOLE,     /* The replica waits for the next TERM record. */
-    CARRIED_RESTORING, /* That record was this replica's own. */
+    CARRIED_PARTIAL,   /* more HAND_OVER records will follow */
+    CARRIED_WHOLE,     /* all have arrived; the next TERM record shows who became primary */
+    CARRIED_RESTORING, /* this replica became primary, and restores the transactions */
 };
 
 struct carried {
@@ -237,7 +238,7 @@ struct carried {
     uint32_t current_request; /* The request that has written its last restored version, or 0. */
     uint32_t restored_term;
     uint64_t restored_us;
-    uint32_t later_count; /* The commits and prepares that the log has after the transactions. */
+    uint32_t later_count; /* COMMIT and PREPARE records applied after the HAND_OVER records */
 };
 
 struct carried *carried_open(struct shard *shard) {
@@ -452,7 +453,7 @@ static struct shard_txn *restore_entry(struct shard *shard, struct shard_txn *tx
     }
     if (kind == 0 || kind > ENTRY_ENDED) reader_fail(in);
     if (restore_detail(shard, txn, kind, in) == STATUS_OK || txn == NULL) return txn;
-    participant_end(shard, txn, STATUS_ABORTED, out); /* CARRY-4 */
+    participant_end(shard, txn, STATUS_ABORTED, out); /* only this one aborts (CARRY-4) */
     return NULL;
 }
 

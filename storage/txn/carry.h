@@ -40,10 +40,10 @@ static inline bool carry_fits(struct carry_size size) {
 
 struct carry_load {
     struct carry_size open;   /* The transactions that have not logged their COMMIT or PREPARE. */
-    struct carry_size large;  /* The large ones in any state, which the successor must apply too. */
+    struct carry_size large;  /* the large ones in any state; the new primary must apply them too */
     struct writer_id largest; /* The largest of those, or zeros. */
 };
-/* Estimates the work that a successor would have before it serves. */
+/* Measures the open transactions, which a new primary would have to restore before it serves. */
 struct carry_load carry_measure(const struct shard *shard);
 static inline bool carry_is_prompt(const struct carry_load *load) {
     return carry_fits(load->open) && load->large.bytes <= CARRY_PROMPT_BYTES_MAX &&
@@ -56,9 +56,9 @@ bool carry_is_settled(const struct shard *shard);
 struct carry_encoded {
     struct slice bytes;
     uint32_t carried_count;
-    uint32_t omitted_count; /* The transactions that exceed the limits, and would abort. */
+    uint32_t omitted_count; /* transactions too large to transfer, which would abort */
 };
-/* Describes the active transactions of a settled shard, in `arena`. */
+/* Serializes the active transactions into `arena`. carry_is_settled must be true. */
 struct carry_encoded carry_encode(const struct shard *shard, struct arena *arena);
 /* Appends the string to the log as HAND_OVER records for `successor`. Returns the last position. */
 uint64_t carry_log(struct shard *shard, const struct configuration_replica *successor,
@@ -67,17 +67,17 @@ uint64_t carry_log(struct shard *shard, const struct configuration_replica *succ
 /* ---- on the successor ---- */
 
 struct carried *carried_open(struct shard *shard);
-/* Discards what this replica has collected. It must be called before the shard is closed. */
+/* Discards the received HAND_OVER records. Call it before the shard is closed. */
 void carried_forget(struct shard *shard);
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record);
-/* Notes a COMMIT or PREPARE record. carried_was_outdated returns whether this primary has restored
- * transactions although such a record followed them, which HAND-OVER-3 rules out. */
+/* These let tests check HAND-OVER-3. The first counts a COMMIT or PREPARE logged after the open
+ * transactions were serialized. The second returns whether that stale state was then restored. */
 void carried_note_change(struct shard *shard);
 bool carried_was_outdated(const struct shard *shard);
-/* Applies a TERM record at this log position (CARRY-3). */
+/* Applies a TERM record. If it is this replica's own, the received transactions will be restored.
+ * Otherwise they are discarded (CARRY-3). */
 void carried_apply_term(struct shard *shard, uint64_t position);
-/* Restores some of the carried transactions on a new primary. Returns false if it must be called
- * again. */
+/* Restores some of the old primary's open transactions. Returns false if more are left. */
 bool carried_restore(struct shard *shard, struct effects *out);
 /* Aborts all restored transactions, to make room for the prepared ones. */
 void carried_abort_all(struct shard *shard, struct effects *out);

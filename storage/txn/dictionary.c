@@ -49,11 +49,11 @@ struct dictionary_txn {
     struct dictionary_head head; /* The head row as the transaction will leave it. */
     uint32_t next_part;
     enum memory_need need;
-    struct slice history; /* The packed history entries, which the last part brings. */
+    struct slice history; /* the packed DDL history entries from the write's last message */
     uint64_t history_id;  /* The id of the first of them. */
 };
 
-/* One of the two tables, as the transaction `txn` accesses it. `txn` is NULL for a read. */
+/* A handle on the dictionary table or its history table. `txn` is NULL for a read. */
 struct access {
     struct shard_table *table;
     struct shard_txn *txn;
@@ -213,8 +213,8 @@ static enum status tables_create(struct shard *shard, struct effects *out) {
     return STATUS_BUSY;
 }
 
-/* Compares a write with the head row (TXN-DICTIONARY-1). Returns END if the write may proceed, and
- * otherwise the status of its reply. */
+/* Compares a write's epoch and revision with the stored ones, to detect a duplicate or a deposed
+ * controller (TXN-DICTIONARY-1). Returns END if it may proceed, or else the reply's status. */
 static enum status head_compare(const struct dictionary_head *head,
                                 const struct dictionary_write *write) {
     if (head->dictionary_id != 0 && head->dictionary_id != write->dictionary_id)
@@ -236,7 +236,7 @@ static enum status write_begin(struct run *run) {
     const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, run->out);
     struct dictionary_head head = head_read(&pairs);
     struct shard_txn *earlier = participant_find(shard, controller_id);
-    /* The head row is about to change, so the comparison has to wait. */
+    /* An earlier write is committing and will change the revision, so the controller must retry. */
     if (earlier != NULL && earlier->machine.state != TXN_ACTIVE) return STATUS_BUSY;
     enum status status = head_compare(&head, write);
     if (status != STATUS_END) return status;
@@ -252,7 +252,7 @@ static enum status write_begin(struct run *run) {
     return STATUS_END;
 }
 
-/* Finds the transaction for a later part of a write, with the results of write_begin. */
+/* Finds the open transaction for a later message of a multi-part write. Returns END if found. */
 static enum status write_continue(struct run *run) {
     const struct dictionary_write *write = &run->message->dictionary_write;
     struct shard_txn *txn = run->txn = participant_find(run->shard, controller_id);

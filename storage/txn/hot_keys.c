@@ -58,7 +58,7 @@ struct hot_keys {
 struct key_use {
     uint32_t table_id, index_id;
     struct slice key;
-    bool is_scattered; /* as in struct reported_hot_key */
+    bool is_scattered; /* one statement may have sent the key to several shards */
     enum key_event event;
     uint64_t weight;
 };
@@ -128,7 +128,7 @@ void hot_keys_count_wait(struct shard *shard, const struct awaited_key *awaited)
 
 enum key_list { LIST_OF_POINTS, LIST_OF_RANGES, LIST_OF_OPS };
 
-/* Returns whether a range has just the entries that begin with one key. */
+/* Returns whether the range is an equality search, which matches one key or key prefix. */
 static bool range_is_equality(const struct pack_range *range) {
     const size_t size = range->lower.size;
     if (size == 0 || range->upper.size != size) return false;
@@ -156,7 +156,7 @@ static bool list_next_key(struct reader *reader, enum key_list list, struct slic
     UNREACHABLE();
 }
 
-/* Draws one key of a list by reservoir sampling, and counts it for all of them. */
+/* Picks one key of a request by reservoir sampling, and weights it by the number of keys. */
 static void sample_list(struct hot_keys *hot_keys, struct slice keys, enum key_list list,
                         struct key_use use) {
     struct reader reader = reader_of(keys);

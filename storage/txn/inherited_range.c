@@ -29,7 +29,7 @@ enum owner_state {
 };
 
 struct range_owner {
-    struct shard_txn stand_in; /* It has no slot until it locks a range. */
+    struct shard_txn stand_in; /* the local lock owner; it gets a slot with its first range */
     struct slice ranges;
     enum owner_state state;
 };
@@ -46,13 +46,14 @@ struct inheritance {
     struct range_owner *owners;
     uint32_t owner_count, open_count;
     uint64_t blocked_us; /* when the ranges were locked, or last blocked a writer */
-    uint64_t poll_at_us; /* UINT64_MAX once RANGES_RELEASED is appended */
+    /* When to ask the source if the owners have ended; UINT64_MAX if all have. */
+    uint64_t poll_at_us;
 };
 
 struct inheritances {
     struct list all;
     size_t list_bytes;
-    /* The owner with the most ranges, if this shard's last list as a source was too long. */
+    /* If the last outgoing transfer had too many range locks, the transaction with the most. */
     struct writer_id oversized;
 };
 
@@ -148,7 +149,7 @@ bool inherited_range_list_is_valid(struct slice ranges) {
     return !list.failed && ranges.size <= INHERITED_BYTES_MAX;
 }
 
-/* ---- stand-ins, on the primary ---- */
+/* ---- proxy lock owners, on the primary ---- */
 
 static void owner_guard(struct shard *shard, struct range_owner *owner) {
     struct shard_txn *stand_in = &owner->stand_in;
@@ -170,7 +171,8 @@ static void owner_release(struct shard *shard, struct range_owner *owner) {
     owner->stand_in.slot = WRITER_NONE;
 }
 
-/* Locks the ranges that are not locked yet. Writers of the buckets are held while that fails. */
+/* Installs inherited ranges in the lock table. If memory is lacking, their buckets' writers
+ * wait. */
 static void inheritances_guard(struct shard *shard) {
     struct bucket_set unguarded = {0};
     LIST_EACH(link, &shard->inheritances->all) {
@@ -229,13 +231,14 @@ bool inherited_range_blocks(struct shard *shard, const struct shard_txn *stand_i
     struct inheritance *inheritance = stand_in->inheritance;
     const uint64_t now_us = shard->store->now_us;
     if (ids_are_equal(stand_in->id, writer->id)) return false;
-    if (!bucket_set_has(&inheritance->buckets, bucket)) return false; /* INHERITED-RANGE-2 */
+    /* An inherited range applies only to the buckets that came with it (INHERITED-RANGE-2). */
+    if (!bucket_set_has(&inheritance->buckets, bucket)) return false;
     inheritance->blocked_us = now_us;
     inheritance->poll_at_us = MIN(inheritance->poll_at_us, now_us + POLL_US_MIN);
     return true;
 }
 
-/* ---- inheritances, on every replica ---- */
+/* ---- the stored lists of inherited ranges, on every replica ---- */
 
 struct inheritances *inherited_range_open(struct shard *shard) {
     struct inheritances *inheritances = arena_new(&shard->store->store_arena, struct inheritances);
@@ -347,7 +350,8 @@ enum status inherited_range_apply_item(struct shard *shard,
 void inherited_range_on_query(struct shard *shard, const struct message *message,
                               struct effects *out) {
     const struct query_range_owners *query = &message->query_range_owners;
-    /* A transaction that is logged for a successor may go on there, even if it ends here (E2). */
+    /* Stay silent during a hand-over: a transaction that ends here may live on at the new
+     * primary. */
     if (!shard_is_primary(shard) || shard->participants->is_frozen) return;
     if (query->from_shard == 0 || message->header.from_node == 0) return;
     struct buffer ended = buffer_of(out->arena);
@@ -363,10 +367,10 @@ void inherited_range_on_query(struct shard *shard, const struct message *message
                                query->from_shard),
         .range_owners_ended = {query->ownership_version, buffer_slice(&ended)}};
     durable_send(shard, &answer, shard->log.appended, ANSWER_AFTER_CHECK,
-                 out); /* INHERITED-RANGE-4 */
+                 out); /* a deposed primary must not report an end (INHERITED-RANGE-4) */
 }
 
-/* ---- the target's questions ---- */
+/* ---- the target polls for the end of the lock owners ---- */
 
 static void owner_end(struct shard *shard, struct inheritance *inheritance,
                       struct range_owner *owner, struct effects *out) {
@@ -386,9 +390,9 @@ void inherited_range_on_ended(struct shard *shard, const struct message *message
     struct inheritance *inheritance = inheritance_find(shard, ended->ownership_version);
     if (inheritance == NULL || !shard_is_primary(shard) || shard->participants->is_frozen) return;
     if (message->header.timestamp_seen > TIMESTAMP_MAX) return;
-    /* A writer that the ranges have blocked must not commit below their owner (T3). */
+    /* Writers that waited for these locks must not get a lower timestamp than their holder (T3). */
     times_raise_max_commit(&shard->times, message->header.timestamp_seen);
-    /* The reply keeps the order of the list. */
+    /* The reply names the ended transactions in the order of `owners`, so one pass finds them. */
     struct reader names = reader_of(ended->owners);
     for (uint32_t at = 0; reader_left(&names) >= NAME_BYTES;) {
         const struct writer_id id = wait_edges_take_name(&names);
@@ -413,7 +417,8 @@ static void inheritance_poll(struct shard *shard, struct inheritance *inheritanc
     struct buffer names = buffer_of(out->arena);
     for (uint32_t i = 0; i < inheritance->owner_count; i++) {
         struct range_owner *owner = &inheritance->owners[i];
-        if (is_retired) owner_end(shard, inheritance, owner, out); /* INHERITED-RANGE-4 */
+        /* A retired shard has no open transaction (INHERITED-RANGE-4). */
+        if (is_retired) owner_end(shard, inheritance, owner, out);
         if (owner->state != OWNER_ENDED) wait_edges_put_name(&names, owner->stand_in.id);
     }
     const uint16_t node = store_primary_of(shard->store, inheritance->source);

@@ -2,14 +2,15 @@
  *
  *     source                                        target
  *     CEDE lists the ranges of open transactions -> OWN adds them as one inheritance
- *                                                   the primary locks them for stand-ins
+ *                                                   the primary locks them for proxies
  *                     <-- QUERY_RANGE_OWNERS ------ repeated while an owner is open
  *                     --- RANGE_OWNERS_ENDED -----> it releases their ranges
  *                                                   after the last, it logs RANGES_RELEASED
  *
  * A stand-in is a lock owner that has the id of the transaction for which it holds the ranges. So a
  * blocked writer waits as for any range lock, and the deadlock detector sees an edge to the real
- * transaction (X10). That transaction may be open in the target too, and passes its stand-in.
+ * transaction (X10). That transaction may be open in the target too, where its proxy does not block
+ * it.
  *
  *   (INHERITED-RANGE-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in
  *       its checkpoints. A new primary locks all of its ranges again before it serves, and asks
@@ -31,43 +32,44 @@
 
 struct shard_txn;
 
-/* The limit for the list of ranges of one cut-over, which bounds the step that locks them. */
+/* The size limit of the range locks in one bucket transfer. The target installs them in one
+ * step. */
 #define INHERITED_BYTES_MAX ((size_t)512 * KIB)
 
 /* ---- for storage/move/ ---- */
 
 struct inheritance_options {
-    uint32_t ownership_version; /* the version that the OWN record begins */
+    uint32_t ownership_version; /* the shard's ownership version after this transfer */
     uint16_t source;
     const struct bucket_set *buckets;
-    struct slice ranges; /* from bucket_use_seal; it is copied */
+    struct slice ranges; /* the source's encoded range locks (bucket_use_seal); copied */
 };
-/* Every replica calls this when it applies OWN. It does nothing if the list is empty, or if it has
- * the inheritance already. Returns CORRUPT for a malformed list. */
+/* Stores the range locks that arrive with buckets. Every replica calls it when it applies OWN. An
+ * empty or already known list is ignored. Returns CORRUPT for a malformed list. */
 MUST_USE enum status inherited_range_add(struct shard *shard,
                                          const struct inheritance_options *options);
 /* Returns whether a list from another shard is well formed, so that it may be logged. */
 bool inherited_range_list_is_valid(struct slice ranges);
-/* Returns whether the shard may accept another cut-over. Check it before logging READY. */
+/* Returns whether the range locks of another bucket transfer would fit. Check it before voting. */
 bool inherited_range_has_room(const struct shard *shard);
 bool inherited_range_is_any(const struct shard *shard);
-/* Returns whether the last cut-over had too many ranges, and this transaction had the most. */
+/* Returns whether the last transfer failed for too many range locks, and `txn` had the most. */
 bool inherited_range_is_oversized(const struct shard *shard, const struct shard_txn *txn);
-/* Lists open owners whose ranges keep one of these buckets from moving on, or the shard from
- * accepting a cut-over. Returns their count. */
+/* Lists the transactions of other shards whose inherited range locks keep these buckets from moving
+ * again, or leave no room for another transfer. Returns their count. */
 uint32_t inherited_range_blockers(const struct shard *shard, const struct bucket_set *buckets,
                                   struct writer_id *ids_out, uint32_t count_max);
 
 /* ---- for the shard ---- */
 
 struct inheritances *inherited_range_open(struct shard *shard);
-/* Discards all inheritances, before the rows are replaced or the shard is closed. */
+/* Discards all inherited range locks, before the rows are replaced or the shard is closed. */
 void inherited_range_forget(struct shard *shard);
 void inherited_range_apply_release(struct shard *shard, uint32_t ownership_version);
 void inherited_range_items(const struct shard *shard, struct buffer *items);
 MUST_USE enum status inherited_range_apply_item(struct shard *shard,
                                                 const struct item_inherited_ranges *item);
-/* A new primary calls this before it runs its first request (INHERITED-RANGE-1). */
+/* Puts the inherited range locks into the lock table. A new primary calls it before it serves. */
 void inherited_range_serve(struct shard *shard);
 void inherited_range_step_down(struct shard *shard);
 void inherited_range_on_query(struct shard *shard, const struct message *message,
@@ -82,10 +84,10 @@ void inherited_range_on_deadline(struct shard *shard, struct effects *out);
 /* Lists the ranges of the open transactions for bucket_use_seal. */
 MUST_USE enum status inherited_range_list(struct shard *shard, size_t bytes_max,
                                           struct arena *arena, struct slice *ranges_out);
-/* Removes the buckets that must not move on from the set (INHERITED-RANGE-3). */
+/* Removes from the set the buckets with inherited range locks, which cannot move again yet. */
 void inherited_range_subtract_buckets(const struct shard *shard, struct bucket_set *buckets_io);
-/* Returns whether the ranges of a stand-in block a transaction's new row in this bucket. If so,
- * the shard asks the source more often, because the transaction is about to wait. */
+/* Returns whether a range lock inherited from another shard blocks the writer's new row in this
+ * bucket. If so, that shard is polled more often for the end of the lock's transaction. */
 bool inherited_range_blocks(struct shard *shard, const struct shard_txn *stand_in,
                             const struct shard_txn *writer, uint32_t bucket);
 

@@ -149,8 +149,8 @@ bool describe_row_lock(const struct lock_describer *describer, const struct shar
 
 /* ---- range locks ---- */
 
-/* A bound may lie before the successor of a key (key_successor). It is turned into one after that
- * key if the successor is no value, as for a string, or if the range begins at that key. */
+/* Rewrites the bound "before key + 1" (key_successor) as "after key" for display. It does so if key
+ * + 1 is no valid value, as for a string, or if the range begins at that key. */
 static struct range_end bound_readable(const struct key_layout *layout, struct range_end bound,
                                        struct slice first_key, struct arena *arena) {
     const size_t size = bound.key.size;

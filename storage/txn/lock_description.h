@@ -14,7 +14,8 @@ struct lock_describer {
 };
 
 /* Each function returns false if its lock belongs to no table of the shard. That is the case for a
- * gate (RANGE-LOCK-2), for the lock on an XID, and for a table that has been dropped. */
+ * gate (on which writers wait for a range lock's owner), for the lock on an XID, and for a table
+ * that has been dropped. */
 bool describe_table_lock(const struct lock_describer *describer, const struct shard_txn *txn,
                          const struct table_intention *intention, struct reported_lock *lock_out);
 bool describe_row_lock(const struct lock_describer *describer, const struct shard_txn *txn,
@@ -28,7 +29,7 @@ bool describe_wanted_lock(const struct lock_describer *describer, const struct s
 bool describe_blocking_lock(const struct lock_describer *describer, const struct shard_txn *waiter,
                             struct lock_conflict conflict, struct reported_lock *lock_out);
 
-/* Returns the id of the dictionary's table to which a stored table belongs. */
+/* Returns the id of the user's table, given that table or one of its partitions or index tables. */
 uint32_t describe_base_table(struct shard *shard, const struct shard_table *table);
 /* Returns a key of an index as text. `hash` is the key_hash of the whole key, of which `key` may be
  * only the beginning. */

@@ -17,8 +17,8 @@
 #include "storage/txn/lock_description.h"
 #include "wire/pack.h"
 
-#define TABLE_LOCKS_MAX 256 /* The report omits a transaction's further tables. */
-#define SLOTS_PER_ITEM  64  /* Passing this many free slots costs about as much as one item. */
+#define TABLE_LOCKS_MAX 256 /* the most table locks reported for one transaction */
+#define SLOTS_PER_ITEM  64  /* skipping this many free slots is charged as one reported item */
 /* A commit that has been prepared for this long, or that has this many locks left to release, is
  * worth showing although its client has gone on. */
 #define LINGERING_US    1000000
@@ -26,10 +26,11 @@
 
 /* The place at which a report continues. A transaction's ranges are listed before its row locks. */
 struct report_cursor {
-    uint32_t term; /* Another primary has other slots. */
+    /* The cursor is valid only in this term, because slots change with the primary. */
+    uint32_t term;
     uint32_t slot;
-    uint32_t range_count, lock_count; /* How many of the transaction's locks have been passed. */
-    struct lock_name last; /* The last row lock that was passed, if lock_count is not 0. */
+    uint32_t range_count, lock_count; /* how many of the transaction's locks are already listed */
+    struct lock_name last;            /* the last row lock listed, if lock_count is not 0 */
 };
 
 struct page {
@@ -91,7 +92,7 @@ static void add_wait(struct page *page, const struct shard_txn *txn) {
 
 static void add_transaction(struct page *page, const struct shard_txn *txn) {
     struct report_item item = {REPORT_ITEM_TXN, .txn = txn_summary(page->describer.shard, txn)};
-    /* A stand-in has no age of its own, and only holds ranges for a transaction elsewhere (E6). */
+    /* A proxy for another shard's transaction does not know when that transaction began (E6). */
     if (txn->inheritance != NULL) item.txn.age_us = 0;
     page_add(page, &item);
     item.kind = REPORT_ITEM_TABLE_LOCK;
@@ -125,7 +126,8 @@ static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
     if (page->cursor.lock_count > 0) {
         if (store_has_fault(shard->store, FAULT_FORGET_REPORT_CURSOR)) return true;
         cursor = lock_cursor_at(shard->locks, page->cursor.last, txn->slot);
-        /* The transaction has released that lock. If it is not ending, others may be left. */
+        /* The lock at the cursor was released, so the listing cannot resume. Mark the report as
+         * incomplete, unless the transaction is releasing all of its locks anyway. */
         page->is_cut |= cursor == MEMORY_NONE && txn->machine.state == TXN_ACTIVE;
         if (cursor == MEMORY_NONE) return true;
     }
@@ -135,7 +137,7 @@ static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
         if (page->items_left == 0) return false;
         page->cursor.lock_count++;
         page->cursor.last = held.name;
-        page->items_left--; /* A lock of a dropped table is work too. */
+        page->items_left--; /* charged even if the lock cannot be described */
         if (!describe_row_lock(&page->describer, txn, &held, &item.lock)) continue;
         /* A row that has yet to be inserted has no known key. As in InnoDB, its lock is listed
          * only as a part of a wait. */
@@ -246,7 +248,7 @@ void lock_report_deadlock_side(struct shard *shard, const struct cycle_edge *vic
     const struct shard_txn *waiter = participant_find(shard, edge->waiter);
     const struct shard_txn *holder = participant_find(shard, edge->holder);
     uint32_t cursor = 0, slot = holder == NULL ? WRITER_NONE : holder->slot;
-    /* Otherwise the only holder is the stand-in for that transaction's ranges (E6). */
+    /* If the holder is not local, report the proxy that holds its inherited range locks (E6). */
     const bool is_direct = holder != NULL && lock_waits_for(shard->locks, waiter->slot, slot);
     if (is_direct || lock_holder_next(shard->locks, waiter->slot, &cursor, &slot))
         side_send(shard, victim, waiter, (struct lock_conflict){slot, false}, out);

@@ -11,11 +11,11 @@
 /* Answers LOCK_REPORT (wire/lock_report.h) with one page. */
 void lock_report_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* Tells the SQL daemon of an edge's waiter that its wait is on the cycle which begins with the edge
- * `victim`. The wait must be in this shard, and must not have ended. */
+/* Sends a description of one lock wait of a deadlock to the waiter's SQL daemon, for its list of
+ * recent deadlocks. `victim` identifies the cycle. The wait must still exist in this shard. */
 void lock_report_deadlock_side(struct shard *shard, const struct cycle_edge *victim,
                                const struct cycle_edge *edge, struct effects *out);
-/* Reports the sides of the cycle for which lock_find_victim has just returned `victim`. */
+/* Reports each lock wait of the deadlock for which lock_find_victim has just chosen `victim`. */
 void lock_report_local_deadlock(struct shard *shard, uint32_t requester, uint32_t victim,
                                 struct effects *out);
 

@@ -145,7 +145,7 @@ static void tell_outcome(struct shard *shard, const struct shard_txn *txn, uint1
     if (participant == shard->id || node == 0) return;
     struct message message = {.header = shard_header(shard, MESSAGE_COMPLETE, node, participant),
                               .complete = {txn->id.incarnation, txn->id.txn_number, timestamp}};
-    /* The record of an XA decision is its only source, so it must be durable first (DURABLE-1). */
+    /* An XA decision exists only in this log, so sync it before telling others (DURABLE-1). */
     uint64_t position = txn->machine.state == TXN_COMPLETING ? shard->log.applied : 0;
     durable_send(shard, &message, position, ANSWER_NOW, out);
 }
@@ -207,7 +207,7 @@ void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t
     participant_complete(shard, txn, timestamp, out);
 }
 
-/* Returns whether a participant on which the outcome depends has retired (ORPHAN-RESOLVER-4). */
+/* Returns whether a participant has left the cluster, which implies abort (ORPHAN-RESOLVER-4). */
 static bool orphan_has_retired_shard(const struct shard *shard, const struct shard_txn *txn) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     if (configuration_shard_is_retired(configuration, txn->first_shard)) return true;

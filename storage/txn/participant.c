@@ -322,8 +322,8 @@ static bool request_survives_roll_back(const struct request *request) {
     return message->header.kind == MESSAGE_ROLL_BACK;
 }
 
-/* Notes that a ROLL_BACK counts a waiting request. An old duplicate is not counted, so that it is
- * still refused when it runs (X2). */
+/* Marks a waiting request whose sequence number a ROLL_BACK is about to skip, so that it can still
+ * run. An old duplicate stays unmarked, and is refused (X2). */
 static void request_count_waiting(const struct shard_txn *txn, struct request *request) {
     request->is_counted |= message_request_number(request->message) > txn->request_count;
 }

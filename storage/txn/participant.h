@@ -90,8 +90,8 @@ struct shard_txn {
     struct list_link link;  /* in participants->transactions, oldest first */
     struct shard_txn *next_hash;
     struct writer_id id;
-    /* Its index in the shard's tables of writers and of lock owners. It is WRITER_NONE on a backup,
-     * which keeps neither row versions nor locks for it. */
+    /* Its index in the shard's tables of writers and of lock owners. It is WRITER_NONE on a backup
+     * replica, which keeps neither row versions nor locks for it. */
     uint32_t slot;
     uint16_t daemon_node;
     uint32_t request_count; /* locking and writing requests received so far (PARTICIPANT-1) */
@@ -111,7 +111,7 @@ struct shard_txn {
     struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
     bool is_before_logged; /* whether the before-image of its next write is logged too (S3) */
-    uint32_t origin;       /* for its COMMIT or PREPARE record (A2) */
+    uint32_t origin; /* the server id of a replicated transaction's source, for the binlog (A2) */
     uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
     /* how many of its range locks are logged, as a cursor for range_held_next */
     uint32_t ranges_logged;
@@ -128,7 +128,7 @@ struct shard_txn {
     uint8_t reply_kind;
     struct written reply_written; /* the row counts for a pending WRITTEN reply */
     struct log_waiter waiter;
-    struct wait_clock waits; /* the waits of the request whose reply is pending */
+    struct wait_clock waits; /* how long the request with the pending reply has waited, by cause */
     /* The key of the gate lock that the transaction last requested, or 0. A transaction with range
      * locks holds one gate lock, and writers that its ranges block wait on it (RANGE-LOCK-2). */
     uint64_t gate;
@@ -162,10 +162,10 @@ struct shard_txn {
     struct orphan *orphan;
     /* the state of the controller's change of the data dictionary (dictionary.c), or NULL */
     struct dictionary_txn *dictionary;
-    /* The buckets in which it has locked rows. It is NULL unless a move watches (bucket_use.h). */
+    /* The buckets in which it has locked rows. They are tracked only during a bucket move. */
     struct bucket_set *buckets;
-    /* Set only in a stand-in, which holds the range locks of a transaction of another shard. Only
-     * its slot leads to a stand-in (inherited_range.h). */
+    /* Set only if this is a proxy, which holds range locks that a transaction took in another shard
+     * before their buckets moved here. A proxy is found only by slot (inherited_range.h). */
     struct inheritance *inheritance;
     struct arena transaction_arena;
 };
@@ -208,10 +208,10 @@ struct participants {
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     /* The requests in memory_waiting are retried when the used memory falls below this. */
     uint64_t memory_used_bytes;
-    struct list held;              /* requests that wait for buckets to arrive or to be opened */
-    struct bucket_use *bucket_use; /* NULL unless a move watches the transactions (E5) */
+    struct list held;              /* requests that wait for the transfer of a bucket to finish */
+    struct bucket_use *bucket_use; /* which buckets are in use; NULL except during a move (E5) */
     struct request_queue requests;
-    /* While a request that a failover has held enters the shard again, its clock. */
+    /* The wait statistics of a request that waited for a failover, while it is dispatched. */
     struct wait_clock *released_waits;
     struct deadline_heap finish_deadlines;
     /* After this replica has stepped down as primary, the list of transaction slots whose row
@@ -224,8 +224,8 @@ struct participants {
     /* Whether the work budget is used up, so that further work must wait for the end of the event
      * loop's turn. */
     bool is_budget_spent;
-    /* Whether the open transactions are logged for a successor, so that no waiting request may run
-     * or time out (HAND-OVER-1). */
+    /* Set during a hand-over once the open transactions are serialized for the new primary. They
+     * must not change then, so no waiting request may run or time out (HAND-OVER-1). */
     bool is_frozen;
     /* when the outstanding request for the snapshot counter (FETCH) was sent, or 0 */
     uint64_t floor_requested_us;
@@ -274,13 +274,13 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
  * with `status`. This may free `txn`. */
 void participant_end(struct shard *shard, struct shard_txn *txn, enum status status,
                      struct effects *out);
-/* Applies a PREPARE record on a backup or in recovery. It stores only the record, and creates no
- * versions or locks. Returns BUSY if there are too many transactions. */
+/* Applies a PREPARE record on a backup replica or in recovery. It stores only the record, and
+ * creates no versions or locks. Returns BUSY if there are too many transactions. */
 MUST_USE enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                                struct slice bytes);
-/* Applies a COMPLETE record on a backup or in recovery. If the transaction committed, the changes
- * in its stored PREPARE record go into the rows. The transaction is then freed. Returns END or FULL
- * if the caller must call again. */
+/* Applies a COMPLETE record on a backup replica or in recovery. If the transaction committed, the
+ * changes in its stored PREPARE record go into the rows. The transaction is then freed. Returns END
+ * or FULL if the caller must call again. */
 MUST_USE enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                                 uint64_t timestamp, uint64_t position);
 /* Returns the ids of all undecided prepared transactions, allocated in `arena` (D4). */

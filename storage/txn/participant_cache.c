@@ -29,11 +29,13 @@ void locked_rows_add(struct locked_rows *rows, const struct run *run, struct sha
             return;
     }
     if (rows->packed.size + locked.key.size + locked.row.size > rows->bytes_max) {
-        rows->bytes_max = 0; /* The scan need not offer its further rows. */
+        rows->bytes_max = 0; /* the list is full, so the scan stops offering rows */
         return;
     }
+    /* Only registered writers hold back DDL, so others must not defer writes
+     * (PARTICIPANT-CACHE-2). */
     if (locked.lock_mode == LOCK_EXCLUSIVE && txn_use_table(txn, table) != STATUS_OK)
-        locked.lock_mode = LOCK_SHARED; /* PARTICIPANT-CACHE-2 */
+        locked.lock_mode = LOCK_SHARED;
     pack_locked_row(&rows->packed, &locked);
 }
 

@@ -13,7 +13,7 @@
 
 #include "storage/txn/run.h"
 
-/* The field locked_rows of a reply. A zeroed list takes no rows. */
+/* The locked rows that a reply offers to the SQL daemon's cache. A zeroed list accepts none. */
 struct locked_rows {
     struct buffer packed;
     size_t bytes_max;
@@ -25,7 +25,8 @@ static inline struct locked_rows locked_rows_of(const struct run *run, uint32_t 
 /* Lists the key and its row, unless the transaction has no lock on it or the row does not fit. */
 void locked_rows_add(struct locked_rows *rows, const struct run *run, struct shard_table *table,
                      const struct fragment_key *key);
-/* Returns the field deferred_bytes_max for a reply (PARTICIPANT-CACHE-3). */
+/* Returns how many bytes of writes a SQL daemon may buffer and send later without awaiting a reply.
+ * It is 0 if memory or disk space is short, as such writes must not fail. */
 uint32_t participant_deferred_bytes_max(const struct shard *shard);
 
 #endif

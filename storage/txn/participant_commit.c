@@ -231,7 +231,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     txn->position = replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, txn->timestamp);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
-    durable_hasten(shard); /* The locks stay until this record is synced (D5). */
+    durable_hasten(shard); /* sync soon, because the locks are held until then (D5) */
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
     txn->prepare_record = arena_copy(&txn->transaction_arena, bytes);
     return WAITER_PREPARE;
@@ -627,7 +627,7 @@ static void on_complete_confirmed(struct shard *shard, struct shard_txn *txn, st
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
     struct shard_txn *txn = CONTAINER_OF(waiter, struct shard_txn, waiter);
     CHECK(!list_holds(&waiter->link));
-    if (waiter->kept_us != 0) /* Since then, only the backups have been missing. */
+    if (waiter->kept_us != 0) /* count the time since the local write as a wait for the backups */
         wait_clock_switch(&txn->waits,
                           replica_is_alone(shard) ? LISTED_WAIT_NONE : LISTED_WAIT_BACKUP,
                           waiter->kept_us);

@@ -110,7 +110,7 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp) {
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
-    /* The outcome of a change of the dictionary is in its own rows (TXN-DICTIONARY-1). */
+    /* A dictionary change needs no entry: the stored revision shows whether it has committed. */
     if (txn->dictionary != NULL || outcome_is_over(&shard->outcomes, txn->id)) return;
     if (store_has_fault(shard->store, FAULT_FORGET_OUTCOME)) return;
     struct outcome_entry outcome = {
@@ -171,8 +171,8 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     store_want_turn_end(shard->store);
 }
 
-/* Returns the log position that must be durable before a transaction that is not open here counts
- * as ended. Its PREPARE may have been completed by a record, or cut off by this term. */
+/* Returns the log position that must be durable before ABORT of an unknown transaction is
+ * acknowledged. Otherwise a crash could bring back a PREPARE that was completed or truncated. */
 static uint64_t abort_position(const struct shard *shard, struct writer_id id) {
     const struct outcome_entry *outcome = outcome_find(&shard->outcomes, id);
     bool is_logged = outcome != NULL && outcome->kind != OUTCOME_KIND_ENDED;

@@ -172,7 +172,7 @@ enum lock_outcome txn_pass_insert_intention(struct run *run, struct shard_table 
     return txn_wait_for_gate(run, gate, &awaited, lock->wait_policy, lock->wait_ms);
 }
 
-/* ---- rows that a range covers (RANGE-LOCK-6) ---- */
+/* ---- row locks that were escalated to range locks (RANGE-LOCK-6) ---- */
 
 /* Finds the row's last committed version. Returns false if there is none. */
 static bool row_last_committed(const struct shard_table *table, const struct fragment_key *key,

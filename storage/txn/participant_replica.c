@@ -309,7 +309,7 @@ enum status participant_take_over(struct shard *shard) {
     if (!leaving_work(shard)) return STATUS_END;
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn->machine.state != TXN_PREPARED) continue; /* It was carried (E2). */
+        if (txn->machine.state != TXN_PREPARED) continue; /* an open one from a hand-over (E2) */
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);

@@ -90,7 +90,7 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
 }
 
 uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count) {
-    /* The locking read that follows a probe examines the same rows. */
+    /* Do not count a dry run's rows, because the locking read that follows counts them. */
     const uint32_t examined = (scan->lock_flags & READ_PROBE) != 0 ? 0 : scan->examined;
     if (examined == row_count) return 0;
     const struct cluster_configuration *configuration = scan->run->shard->store->configuration;
@@ -192,10 +192,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
     case LOCK_GRANTED: return SCAN_STOP_NONE;
     case LOCK_QUEUED:
         if (!scan->has_progress) return SCAN_STOP_LOCK;
-        lock_cancel(scan->run->shard->locks,
-                    /* Do not wait. Return the rows found so far, and let the next request wait for
-                     * this lock (PARTICIPANT-3). */
-                    scan->run->txn->slot);
+        /* Return the rows found so far, and let the next request wait (PARTICIPANT-3). */
+        lock_cancel(scan->run->shard->locks, scan->run->txn->slot);
         return SCAN_STOP_FULL;
     case LOCK_REFUSED:
         *skip_out = scan->wait_policy == WAIT_SKIP_LOCKED;
@@ -271,9 +269,11 @@ static enum scan_stop scan_lock_key(struct position_scan *scan, const struct loc
             enum lock_outcome gap = txn_pass_insert_intention(scan->run, scan->table, key, &lock);
             if (gap != LOCK_GRANTED) return position_scan_locked(scan, gap, skip_out);
         }
+        /* A shared lock suffices for a key that is not inserted after all
+         * (PARTICIPANT-KEY-4). */
         if ((scan->lock_flags & (READ_INSERT_ABANDONED | READ_PROBE)) == READ_INSERT_ABANDONED &&
             fragment_key_is_vacant(scan->table->fragment, key))
-            lock_downgrade(shard->locks, *name, scan->run->txn->slot); /* PARTICIPANT-KEY-4 */
+            lock_downgrade(shard->locks, *name, scan->run->txn->slot);
         txn_choose_search_lock(scan->run, scan->table, key, scan->flags, &lock);
         *skip_out = lock.mode == LOCK_NONE;
         if (*skip_out) return SCAN_STOP_NONE;

@@ -22,7 +22,7 @@ enum scan_stop {
     SCAN_STOP_LOCK,    /* the next row is locked, and the lock request is queued */
     SCAN_STOP_LOCKED,  /* the last visited row is locked, and the scan only reports that */
     SCAN_STOP_OUTCOME, /* the next row is prepared by the transaction in `waits_for` */
-    SCAN_STOP_BUCKET,  /* the first row lies in a bucket that a move holds (E5) */
+    SCAN_STOP_BUCKET,  /* the first row's bucket is blocked for a transfer (E5) */
     SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 
@@ -48,8 +48,8 @@ struct position_scan {
     struct program_run *program_run;
     const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
-    struct expiry_filter expiry; /* It applies before the program's filter. */
-    int64_t expiry_min;          /* See ROWS in wire/request.h. */
+    struct expiry_filter expiry; /* the TTL filter, which applies before the program's filter */
+    int64_t expiry_min; /* the earliest TTL expiry among the locked rows (wire/request.h) */
     /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
     bool only_counts;
 
@@ -105,7 +105,7 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
  * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
 MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
                                               const struct pack_range *range, enum scan_stop stop);
-/* Returns the field `examined` for a reply that has or has matched `row_count` rows. */
+/* Encodes the number of examined rows for a reply. It is 0 if that equals `row_count`. */
 uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count);
 /* Returns the cursor at which the scan stopped, allocated in the effects' arena
  * (PARTICIPANT-SCAN-1). */

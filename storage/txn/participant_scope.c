@@ -45,13 +45,14 @@ static struct run_end scope_refuse(struct run *run, enum status status) {
     struct shard *shard = run->shard;
     if (status == STATUS_OLD_MAP && shard_leads(shard))
         shard_refuse_old_map(shard, run->message, run->out);
-    else /* PARTICIPANT-SCOPE-3 */
+    else /* a backup's ownership may be outdated, so BUSY sends the request to the primary */
         shard_refuse(shard, run->message, status == STATUS_OLD_MAP ? STATUS_BUSY : status,
                      run->out);
     return run_done();
 }
 
-/* PARTICIPANT-SCOPE-2 */
+/* Makes a request wait up to ARRIVAL_US for buckets that this shard is about to own. Its sender has
+ * no other shard to try (PARTICIPANT-SCOPE-2). */
 static struct run_end scope_await_arrival(struct run *run) {
     run->held_until_us = run_held_since_us(run) + ARRIVAL_US;
     bool may_wait = shard_leads(run->shard) && run->shard->store->now_us < run->held_until_us;
@@ -73,7 +74,7 @@ static bool scope_is_ours(const struct run *run, const struct bucket_set *scope)
     return bucket_set_contains(&ours, scope);
 }
 
-/* Returns whether a request with this scope may run now. Otherwise it sets *end_out. */
+/* Returns whether the shard can serve the buckets in `scope` now. If not, it sets *end_out. */
 static bool scope_admit(struct run *run, const struct bucket_set *scope, struct run_end *end_out) {
     const struct shard_ownership *ownership = &run->shard->ownership;
     if (!scope_is_ours(run, scope))
@@ -88,7 +89,7 @@ static bool scope_admit(struct run *run, const struct bucket_set *scope, struct 
 
 /* ---- WRITE and BRANCH ---- */
 
-/* These requests lock all of their keys, so they enter all buckets at once (E5). */
+/* Admits a request that locks all of its keys, and marks all their buckets as in use (E5). */
 static bool scope_admit_keys(struct run *run, const struct bucket_set *scope,
                              struct run_end *end_out) {
     if (!scope_admit(run, scope, end_out)) return false;
@@ -113,7 +114,7 @@ bool scope_admit_branch(struct run *run, struct run_end *end_out) {
 
 /* ---- READ and CHANGE ---- */
 
-/* Adds the buckets of the request's keys to the set. Returns false if the keys do not tell them. */
+/* Adds the buckets of the request's keys to the set. Returns false if they cannot be computed. */
 static bool scope_add_points(const struct run *run, const struct shard_table *table,
                              uint32_t ordinal, struct bucket_set *scope_io) {
     const struct scan_request request = scan_request_of(run->message);
@@ -127,7 +128,8 @@ static bool scope_add_points(const struct run *run, const struct shard_table *ta
             bucket_set_add(scope_io, fragment_bucket_of(layout, key));
         return true;
     }
-    /* With a version, such keys may have been sent to all shards. */
+    /* A sender that trusts its bucket map may have broadcast secondary keys to all shards, so their
+     * buckets need not be ours. */
     if (run->message->header.map_version != OWNERSHIP_UNSURE || layout->parts[ordinal] == NULL)
         return false;
     if (!shard_search_open(&search, layout->shard_key, layout->entries[ordinal], run->out->arena))
@@ -159,9 +161,8 @@ static enum status scope_of_scan(const struct run *run, const struct shard_table
     return is_unsure ? STATUS_INVALID : STATUS_OLD_MAP;
 }
 
-/* Returns whether the request may lock a range that must follow the buckets (E6). A lookup of
- * primary keys locks a range only in place of row locks, whose buckets it uses
- * (INHERITED-RANGE-2). */
+/* Returns whether the request may take range locks that would have to move with a bucket (E6).
+ * Primary key lookups take them only by lock escalation, which blocks the move instead. */
 static bool scan_locks_ranges(const struct run *run, uint32_t ordinal) {
     const struct scan_request request = scan_request_of(run->message);
     return run->txn != NULL && (request.flags & READ_LOCK_RANGES) != 0 &&

@@ -299,7 +299,7 @@ static void write_release_unwritten(struct run *run, const struct shard_table *t
 static enum status write_use_table(struct run *run, uint32_t table_id,
                                    struct shard_table **table_out) {
     CHECK(run->txn != NULL);
-    if (table_id_is_dictionary(table_id)) return STATUS_DENIED; /* TXN-DICTIONARY-2 */
+    if (table_id_is_dictionary(table_id)) return STATUS_DENIED; /* only the controller writes it */
     enum status status =
         schema_use(&run->shard->schema, table_id, run->message->header.schema_version, table_out);
     return status == STATUS_OK ? txn_use_table(run->txn, *table_out) : status;
@@ -328,8 +328,9 @@ static enum status deferred_apply(struct run *run) {
     return walk.reader.failed || count != write->op_count ? STATUS_CORRUPT : STATUS_OK;
 }
 
-/* PARTICIPANT-WRITE-6. A request that is out of order is not counted, so a lost one still shows as
- * a gap (X2). */
+/* Runs a WRITE whose client has already had OK. It has no reply, so a failure aborts the
+ * transaction (PARTICIPANT-WRITE-6). If it is out of order, a later request detects the gap
+ * (X2). */
 static struct run_end write_deferred(struct run *run, enum status entered) {
     if (entered == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     if (entered == STATUS_OK && deferred_apply(run) != STATUS_OK)
@@ -495,7 +496,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
     written.examined = position_scan_examined(scan, work->matched);
     if (has_more) written.resume = position_scan_resume(scan);
-    /* The reply to a commit is sent in a later step, when the rows would be freed. */
+    /* Omit the rows when committing, because that reply is sent after their memory is freed. */
     if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {
         written.locked_rows = buffer_slice(&scan->locked_rows.packed);
         written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);

@@ -52,17 +52,17 @@ static inline struct run_end run_done(void) { return (struct run_end){RUN_DONE, 
 static inline struct run_end run_held(void) {
     return (struct run_end){RUN_WAIT_BUCKET, WRITER_NONE};
 }
-/* Returns when the request was first held for a bucket, or the present time if it never was. */
+/* Returns when the request first waited for a moving bucket, or the present time if it has not. */
 static inline uint64_t run_held_since_us(const struct run *run) {
     bool was_held = run->request != NULL && run->request->held_us != 0;
     return was_held ? run->request->held_us : run->shard->store->now_us;
 }
 
-/* Returns the clock of the request's earlier waits, or NULL if it has not waited. */
+/* Returns the times that the request has spent waiting, or NULL if it has not waited. */
 static inline struct wait_clock *run_waits(const struct run *run) {
     return run->request != NULL ? &run->request->waits : run->shard->participants->released_waits;
 }
-/* Returns the field `waits` for the request's reply. */
+/* Encodes the request's wait times for its reply. */
 static inline struct slice run_waits_encoded(const struct run *run) {
     struct wait_clock *clock = run_waits(run);
     return clock == NULL ? SLICE_EMPTY : wait_list_encode(run->shard, clock, run->out->arena);
@@ -119,7 +119,7 @@ static inline void txn_note_intention(struct shard_txn *txn, uint32_t table_id,
 }
 /* Returns the strongest mode that the transaction has requested in the table, at least shared. */
 enum lock_mode txn_intention_in(const struct shard_txn *txn, uint32_t table_id);
-/* Records the primary key whose lock request has been queued. A wait for a gate has its own key. */
+/* Records the awaited primary key for lock reports. A range lock wait has recorded its own key. */
 static inline void txn_note_awaited_row(struct shard_txn *txn, struct slice key) {
     if (txn->awaited.name.table_id != 0)
         txn->awaited_key = (struct awaited_key){.table_id = txn->awaited.name.table_id, .key = key};
@@ -133,7 +133,8 @@ bool txn_may_wait_for_memory(const struct run *run);
 /* Creates a transaction that cannot write or lock rows yet, because it has no slot (txn_give_slot).
  * Returns NULL if there are too many transactions. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
-/* Opens a zeroed struct as the stand-in for a transaction of another shard. It has no slot yet. */
+/* Initializes a zeroed struct as a proxy that will hold range locks for a transaction of another
+ * shard. It has no slot yet. */
 void txn_open_stand_in(struct shard_txn *txn, struct writer_id id, struct inheritance *inheritance);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
@@ -143,7 +144,7 @@ size_t txn_op_bytes_max(const struct shard *shard);
 void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Frees a transaction. It must have no waiting requests, versions or locks. */
 void txn_free(struct shard *shard, struct shard_txn *txn);
-/* Ends the uses of tables that txn_note_table has counted for the transaction. */
+/* Unregisters the transaction as a writer of its tables, so that schema changes can proceed. */
 void txn_leave_tables(struct shard *shard, struct shard_txn *txn);
 /* Sends the transaction's pending reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status, struct effects *out);
@@ -180,14 +181,15 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock);
 
-/* participant_scope.c (E3) */
+/* ---- participant_scope.c: checks of bucket ownership (E3) ---- */
 
-/* Returns whether the request must pass one of the three functions below (STATE-OWNERSHIP-3). */
+/* Returns whether the request needs an ownership check, because buckets are moving or its sender
+ * has routed it with another version of the bucket map (STATE-OWNERSHIP-3). */
 static inline bool scope_is_in_doubt(const struct run *run) {
     return run->message->header.map_version != run->shard->ownership.quiet_version;
 }
-/* These return whether the request may run. Otherwise they have refused it or want it held, and the
- * handler returns *end_out. A locking request must have entered its transaction. */
+/* These return whether the shard can serve the request's buckets now. If not, the request is
+ * refused or must wait, and the handler returns *end_out. Call txn_enter first if it locks. */
 bool scope_admit_write(struct run *run, const struct shard_table *table, struct run_end *end_out);
 bool scope_admit_branch(struct run *run, struct run_end *end_out);
 bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t ordinal,
@@ -196,7 +198,7 @@ bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t
 void scope_filter_batch(const struct run *run, const struct shard_table *table,
                         struct fragment_batch *batch_io);
 
-/* participant_key.c */
+/* ---- participant_key.c: locks on absent and duplicate keys ---- */
 
 /* Weakens the lock of a key lookup, perhaps to LOCK_NONE, if the key has no row. */
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,
@@ -212,7 +214,7 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
 MUST_USE bool txn_undo_writes(struct shard *shard, struct shard_txn *txn, uint32_t request_number,
                               uint32_t budget);
 
-/* participant_entry.c */
+/* ---- participant_entry.c: locks on secondary index entries ---- */
 
 /* Returns the name of the lock on the row's entry in the secondary index `ordinal`. */
 struct lock_name txn_entry_lock_name(const struct shard_table *table,
@@ -223,7 +225,7 @@ enum lock_outcome txn_pass_entries(struct run *run, const struct shard_table *ta
                                    const struct fragment_write *write,
                                    const struct txn_lock *row_lock);
 
-/* participant_range.c (X12) */
+/* ---- participant_range.c: range locks (X12) ---- */
 
 /* A row that is being written, for txn_pass_ranges. That function returns QUEUED if a new index
  * entry of the row lies in another transaction's locked range, and GRANTED if the write may

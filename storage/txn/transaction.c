@@ -210,7 +210,7 @@ enum status txn_use_table(struct shard_txn *txn, struct shard_table *table) {
     return STATUS_OK;
 }
 
-/* Returns the index of the transaction's intention in the table, or intention_count. */
+/* Returns the index of the transaction's intention lock on the table, or intention_count. */
 static uint32_t intention_find(const struct shard_txn *txn, uint32_t table_id) {
     for (uint32_t i = txn->intention_count; i-- > 0;)
         if (txn->intentions[i].table_id == table_id) return i;

@@ -133,8 +133,8 @@ static struct shard_txn *find_active(const struct shard *shard, struct writer_id
     return txn != NULL && txn->machine.state == TXN_ACTIVE ? txn : NULL;
 }
 
-/* Returns whether the transaction waits for the range locks that `holder` took in another shard
- * (E6). One stand-in holds the gate of such ranges. */
+/* Returns whether the transaction waits for range locks that `holder` took in another shard, and
+ * that a proxy holds here since their buckets moved (E6). */
 static bool waits_for_stand_in(const struct shard *shard, const struct shard_txn *waiter,
                                struct writer_id holder) {
     uint32_t cursor = 0, slot;
