@@ -79,7 +79,8 @@ static void count_parts(const struct fragment *fragment, struct arena *scratch,
         for (struct stub_part part = {0}; stub_next_part(&stub, &part); key.size = 0) {
             stub_part_key(&stub, row_key(anchor), &part, &key);
             const struct slice name = buffer_slice(&key);
-            if (stub_part_is_dropped(fragment->schema->row, name)) continue; /* STUB-4 */
+            /* Replicas free the parts of dropped columns at their own pace (STUB-4). */
+            if (stub_part_is_dropped(fragment->schema->row, name)) continue;
             uint32_t row = fragment_row_find(fragment, name, hash_bytes(name));
             counts->named_part_count++;
             counts->found_part_count += stub_has_part(&stub, name, committed_bytes(fragment, row));

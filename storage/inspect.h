@@ -82,7 +82,7 @@ struct inspect_store {
     uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
     uint64_t memory_bytes, used_bytes;
     uint64_t garbage_bytes; /* bytes in superseded row versions */
-    uint64_t backup_reads;  /* reads that this store has served as a backup (T11) */
+    uint64_t backup_reads;  /* reads that this store has served as a backup replica (T11) */
     uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
     uint64_t commits_held;  /* how often commits were delayed so that a learner could catch up */
 };
@@ -106,8 +106,8 @@ enum inspect_copy inspect_copy_of(const struct store *store);
 struct inspect_hand_over {
     uint8_t state; /* enum hand_over_state, from 0 to INSPECT_HAND_OVER_LAST */
     uint16_t successor;
-    uint64_t paused_us; /* the longest time for which one of them has held requests so far */
-    bool has_restored_outdated; /* one of them has restored transactions that had moved on */
+    uint64_t paused_us; /* the longest time for which a running hand-over has paused requests */
+    bool has_restored_outdated; /* a new primary has restored stale transactions, which is a bug */
 };
 struct inspect_hand_over inspect_hand_over_of(const struct store *store);
 /* Describes the store's replica at index `place`, and CHECKs all of its fragments. Returns false if
@@ -123,12 +123,12 @@ struct inspect_buckets {
     bool is_moving; /* It takes part in a move, or stores rows of buckets that it does not own. */
     uint64_t max_read_timestamp;
     const struct bucket_set *owned;
-    const struct bucket_set *arriving; /* The primary holds the requests for these buckets. */
+    const struct bucket_set *arriving; /* buckets about to be owned, whose requests wait */
 };
 /* Describes the store's replica at index `place`. Returns false if there is no such replica. */
 bool inspect_buckets_at(const struct store *store, uint32_t place,
                         struct inspect_buckets *buckets_out);
-/* Returns what the store's replica of a shard still has that a retired shard must not, or NULL. */
+/* Returns why the shard is still needed and must not have been retired, or NULL if it is not. */
 const char *inspect_retired_need(const struct store *store, uint16_t shard_id);
 /* Returns whether the primary of `shard_id` in `store` is waiting for the outcome of a transaction
  * that the replica of `other_id` in `other` has committed. */

@@ -243,7 +243,7 @@ void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset
  * true, which it does in the first step from `until_us` on at the latest. */
 void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct effects *out);
 bool store_is_drained(const struct store *store);
-/* Returns whether a RESTART message has asked the store to prepare, and it has no primary left. */
+/* Returns whether the store is ready for an announced rolling restart: it has no primary left. */
 bool store_is_prepared(const struct store *store);
 /* Frees the store without writing anything. The simulator uses this as a crash. */
 void store_close(struct store *store);

@@ -72,16 +72,15 @@ struct json_builder;
  * are not released yet (storage/txn/inherited_range.h). */
 #define ITEM_INHERITED_RANGES_FIELDS(F)                                                            \
     F(u32, ownership_version) F(u16, source) F(bytes, buckets) F(bytes, ranges)
-/* MOVE holds what the MOVE records of a shard have left (storage/move/ledger.c). A shard that has
- * never logged one has no such item. `cession` is a whole CEDE record, or empty. */
+/* MOVE holds a shard's bucket ownership and unfinished moves (storage/move/ledger.c), if it has
+ * ever taken part in one. `cession` is the CEDE record of an unacknowledged transfer, or empty. */
 #define ITEM_MOVE_FIELDS(F)                                                                        \
     F(u32, ownership_version, 3)                                                                   \
     F(bytes, owned, 3)                                                                             \
     F(bytes, stale, 3)                                                                             \
     F(u16, source, 3)                                                                              \
     F(bytes, importing, 3) F(u64, ready_round, 3) F(bytes, ready, 3) F(bytes, cession, 3)
-/* BINLOG holds what the BINLOG records of a shard have left (storage/state/binlog.h). A shard whose
- * binlog is off has no such item. */
+/* BINLOG holds a shard's binlog state (storage/state/binlog.h). It is absent if that is off. */
 #define ITEM_BINLOG_FIELDS(F)                                                                      \
     F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
     F(u64, on_position, FORMAT_LEVEL_BINLOG) F(u8, is_ready, FORMAT_LEVEL_BINLOG)

@@ -64,7 +64,7 @@ struct checkpoint_usage {
     uint64_t replay_bytes;  /* the log that recovery would replay after that checkpoint */
     uint64_t logged_bytes;  /* the log since the latest checkpoint began */
     uint64_t written_bytes; /* the running checkpoint so far */
-    uint64_t spare_bytes;   /* the files that checkpoint_release_spare removes */
+    uint64_t spare_bytes;   /* files that recovery does not need, and that can be removed */
 };
 struct checkpoint_usage checkpoint_usage(const struct checkpoint *checkpoint);
 /* Removes all files that recovery from the newest checkpoint and the log's readers do not need. */

@@ -175,7 +175,8 @@ static void on_probed(struct recovery *recovery, const struct disk_done *done,
         struct batch first;
         enum status status = batch_read_header(done->bytes, &first);
         if (status == STATUS_UNSUPPORTED) {
-            recovery_refuse(recovery, status); /* RECOVERY-REPLAY-5 */
+            /* A newer format is not damage (RECOVERY-REPLAY-5). */
+            recovery_refuse(recovery, status);
             return;
         }
         if (status == STATUS_OK && first.lsn % segment_bytes == 0 && first.lsn > 0) {

@@ -205,7 +205,7 @@ static enum status replay_records(struct recovery *recovery, const struct batch 
             status = redo_recovered_record(recovery->options.redo, &place, &record);
         }
         if (status == STATUS_END) continue;
-        if (status == STATUS_UNSUPPORTED) return status; /* RECOVERY-REPLAY-5 */
+        if (status == STATUS_UNSUPPORTED) return status; /* a newer format, and not damage */
         if (status != STATUS_OK) return STATUS_CORRUPT;
         recovery->totals.record_count++;
         if (record_is_local(&record)) bytes = SLICE_EMPTY;

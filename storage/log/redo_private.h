@@ -35,7 +35,7 @@ struct redo_slot {
     /* The positions of the first and last SCHEMA record that may be unsynced. Such a record counts
      * as stored only once it is synced, in every durability mode (REDO-5). */
     uint64_t strict_first, strict_last;
-    /* The first and last position that was given to redo_hasten and may be unsynced. */
+    /* The first and last position for which an early sync was requested and may be pending. */
     uint64_t urgent_first, urgent_last;
     uint64_t applied, noted; /* `noted` is the position in the last CONFIRMED record */
     uint64_t readable_from;  /* first position that the log still holds */
@@ -53,7 +53,8 @@ struct redo_slot {
     uint64_t reach;      /* the rows (or the loaded checkpoint) may hold changes up to here */
     uint64_t replay_lsn; /* in recovery: the shard's records in earlier batches are skipped */
     uint64_t start_lsn; /* where the shard's replay begins, by the last checkpoint that has begun */
-    uint64_t keep_position, keep_bytes_max; /* the arguments of redo_keep */
+    /* The oldest record that the binlog needs, and the most log to retain for it. */
+    uint64_t keep_position, keep_bytes_max;
     /* Whether recovery has yet to reach the RESET record that the checkpoint already includes. The
      * shard's records up to that RESET are skipped. */
     bool is_floor_ahead;
@@ -67,7 +68,7 @@ struct redo_fill {
     /* counts truncation (CUT) and RESET records, but not CONFIRMED records */
     uint32_t record_count;
     bool must_sync;
-    bool is_awaited; /* it has a record of a shard in the `replicated` mode */
+    bool is_awaited; /* a commit waits for the write alone (`replicated` durability) */
 };
 
 struct redo_reader {
@@ -77,7 +78,7 @@ struct redo_reader {
     uint64_t bytes_wanted;   /* minimum size of the next read, to get a whole batch */
     uint32_t slot;
     bool is_open, is_reading, is_piece_ready, is_lost;
-    bool holds_nothing; /* see redo_reader_hold_nothing */
+    bool holds_nothing; /* whether the log may be trimmed regardless of this reader */
 };
 
 struct redo {
@@ -87,7 +88,8 @@ struct redo {
     struct redo_slot slots[REDO_SLOTS_MAX];
     uint32_t slot_count;
     uint8_t slot_hints[256]; /* where the slot of a shard probably is, by the low byte of its id */
-    bool has_applied;        /* false only if no slot has `noted` below `applied` */
+    /* Whether some shard may have applied records since its last CONFIRMED record. */
+    bool has_applied;
     struct redo_fill fills[2];
     uint32_t filling; /* index of the active buffer; the other may be being written */
     uint32_t epoch;
@@ -109,11 +111,11 @@ struct redo {
     uint64_t extending_number; /* the segment that is being preallocated */
     uint8_t *zeros;            /* extend_bytes zero bytes, for preallocation */
     uint32_t extend_bytes;
-    uint64_t done_count, sync_count; /* see struct redo_progress */
+    uint64_t done_count, sync_count; /* completed disk operations and syncs, to detect stalls */
     /* How many removals of log and checkpoint files have begun, and how many have completed. */
     uint64_t removals_begun, removals_done;
     bool is_sync_wanted;
-    bool is_sync_urgent;    /* a position given to redo_hasten is written and not synced */
+    bool is_sync_urgent;    /* a record that needs an early sync is written, but not synced */
     bool is_batch_wanted;   /* the next flush writes a batch even if it has no record */
     bool is_segment_wanted; /* the next batch begins a new segment */
     struct redo_reader readers[REDO_READERS_MAX];

@@ -36,7 +36,7 @@ void redo_keep(struct redo *redo, uint16_t shard, uint64_t position, uint64_t by
     struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(slot != NULL);
     slot->keep_position = position;
-    /* A full map of segments would stop the log. */
+    /* Retain at most half of the segment table, because writes stop when that is full. */
     slot->keep_bytes_max =
         MIN(bytes_max, (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 2);
 }
@@ -58,7 +58,7 @@ static uint64_t slot_choose_start(const struct redo *redo, const struct redo_slo
     CHECK(slot->applied <= slot->appended);
     uint64_t replay_lsn = slot_lsn_of(redo, slot, slot->applied + 1);
     if (slot->keep_position == 0) return replay_lsn;
-    /* REDO-TRIM-1 */
+    /* Never start before the previous checkpoint did: that log will be trimmed (REDO-TRIM-1). */
     uint64_t lsn = MAX(slot_lsn_of(redo, slot, slot->keep_position), slot->start_lsn);
     if (redo->append_lsn - lsn > slot->keep_bytes_max)
         lsn = slot_start_from(redo, slot, redo->append_lsn - slot->keep_bytes_max);
@@ -66,7 +66,9 @@ static uint64_t slot_choose_start(const struct redo *redo, const struct redo_slo
 }
 
 uint64_t redo_choose_start(struct redo *redo) {
-    uint64_t lsn = redo->last_batch_lsn; /* REDO-TRIM-3 */
+    /* Replay at least one batch, so that recovery notices an outdated copy of the log
+     * (REDO-TRIM-3). */
+    uint64_t lsn = redo->last_batch_lsn;
     CHECK(redo->writer.state != REDO_RECOVERING);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         redo->slots[i].start_lsn = slot_choose_start(redo, &redo->slots[i]);
@@ -78,7 +80,8 @@ uint64_t redo_choose_start(struct redo *redo) {
 uint64_t redo_trim_limit(struct redo *redo, uint64_t lsn) {
     const struct redo_map *map = &redo->map;
     uint64_t limit = MIN(lsn, redo_readers_hold(redo));
-    for (uint32_t i = map->index_count; i > 0; i--) /* REDO-TRIM-2 */
+    /* Round down to an index entry, because readers can start only there (REDO-TRIM-2). */
+    for (uint32_t i = map->index_count; i > 0; i--)
         if (map->index_entries[i - 1].lsn <= limit) return map->index_entries[i - 1].lsn;
     return limit;
 }

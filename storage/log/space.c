@@ -36,11 +36,11 @@
 #define MEASURE_IDLE_US 2000000
 /* A compaction waits this long for the records in the old segment to be applied. */
 #define SWITCH_US 1000000
-/* The pause after a checkpoint that did not fit, if the next one may fit and if nothing says so. */
+/* The backoff after a checkpoint ran out of disk space: short if the next may fit, else long. */
 #define REST_US_MIN     500000
 #define REST_US_MAX     30000000
 #define NEVER_COMPACTED UINT64_MAX
-/* Below this many reserves of free space, the log in flight could fill the disk. */
+/* Free space counts as low below this multiple of the reserve, as pending writes could fill it. */
 #define LOW_RESERVES 32
 
 enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_RESTING };
@@ -64,10 +64,10 @@ struct space {
     struct checkpoint_usage usage;
     uint64_t needed_bytes; /* the space that the running or next checkpoint still needs */
     uint64_t free_bytes, reserved_bytes;
-    /* The memory of the rows when the latest checkpoint began, or NEVER_COMPACTED if that was no
-     * compaction (SPACE-3). */
+    /* The rows' memory when the latest checkpoint began, if its purpose was to free disk space.
+     * Otherwise NEVER_COMPACTED. It shows whether another one would free more (SPACE-3). */
     uint64_t compacted_memory_bytes;
-    /* The checkpoints that did not fit so far, and the memory of the rows at the last of them. */
+    /* How many checkpoints ran out of disk space, and the rows' memory at the last failure. */
     uint64_t failed_count, failed_memory_bytes;
 };
 
@@ -91,7 +91,8 @@ bool space_is_due(const struct space *space, uint64_t now_us) {
     const struct redo *redo = space->options.redo;
     bool is_due = redo->append_lsn >= space->due_lsn || now_us >= space->due_us ||
                   (now_us >= space->busy_us && redo->append_lsn > space->measured_lsn);
-    return is_due && redo->removals_done == redo->removals_begun; /* SPACE-2 */
+    /* A file that is being removed would distort the measurement (SPACE-2). */
+    return is_due && redo->removals_done == redo->removals_begun;
 }
 
 /* Estimates the size of the next checkpoint by two upper bounds. Rows are smaller on disk than in
@@ -113,8 +114,8 @@ void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
     space->measured_lsn = redo->append_lsn;
     space->removals_begun = redo->removals_begun;
     space->due_us = space->due_lsn = space->busy_us = UINT64_MAX;
-    /* Spare files count towards the checkpoint's room. The size changes in steps, so that most
-     * measurements leave the reserve as it is. */
+    /* Reserve what the next checkpoint needs beyond the removable files. Round that down, so that
+     * most measurements need not resize the reserve. */
     uint64_t lacking = space->needed_bytes - MIN(space->needed_bytes, usage.spare_bytes);
     uint64_t step = space->options.reserve_bytes / 8 + 1;
     struct disk_op op = {.kind = DISK_RESERVE,
@@ -164,7 +165,7 @@ static void compaction_begin(struct space *space, uint64_t now_us) {
     space_move(space, SPACE_SWITCHING, now_us);
 }
 
-/* Returns whether a checkpoint that begins now would make the previous segment spare. */
+/* Returns whether a checkpoint that begins now would let the previous segment be removed. */
 static bool has_switched(const struct space *space, uint64_t now_us) {
     const struct redo *redo = space->options.redo;
     if (redo->is_segment_wanted) return false;
@@ -208,21 +209,23 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
     struct checkpoint *checkpoint = space->options.checkpoint;
     uint64_t reserve = space->options.reserve_bytes;
     space->due_us = event->now_us;
-    if (space->options.redo->removals_begun != space->removals_begun) return; /* SPACE-2 */
+    /* Discard a measurement that overlapped a file's removal (SPACE-2). */
+    if (space->options.redo->removals_begun != space->removals_begun) return;
     space->free_bytes = event->disk_done.free_bytes;
     space->reserved_bytes = event->disk_done.reserved_bytes;
     space->level = level_of(space);
     checkpoint_keep_reserve(checkpoint, MIN(reserve, space->reserved_bytes) / 2);
     uint64_t tight_bytes = space->needed_bytes + 3 * reserve;
     bool is_tight = space->free_bytes + space->reserved_bytes < tight_bytes;
-    space->due_lsn = space->measured_lsn + reserve / 16; /* SPACE-1 */
+    /* Measure again before new writes can use up the safety margin (SPACE-1). */
+    space->due_lsn = space->measured_lsn + reserve / 16;
     space->busy_us = event->now_us + MEASURE_US;
     space->due_us = event->now_us + (is_tight ? MEASURE_US : MEASURE_IDLE_US);
     if (is_tight && space->usage.spare_bytes > 0) {
         checkpoint_release_spare(checkpoint, out);
         space->due_us = event->now_us;
     }
-    /* A measurement from the time of a checkpoint says nothing about the gain of the next one. */
+    /* Do not decide on a compaction from a measurement that was taken during a checkpoint. */
     bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
                    space->usage.written_bytes == 0 &&
                    space->options.redo->writer.state >= REDO_IDLE;

@@ -31,11 +31,12 @@ void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
 /* Handles an EVENT_DISK_DONE that is tagged DISK_TAG_SPACE. The level may have changed afterwards.
  */
 void space_on_measured(struct space *space, const struct event *event, struct effects *out);
-/* Returns how much log the checkpoint that begins now may keep for stream nodes (S6). That is half
- * of the space which the log could take, and nothing in a compaction. */
+/* Returns how much log the next checkpoint may retain for the binlog (S6). That is half of the
+ * space available to the log, or 0 if the checkpoint's purpose is to free disk space. */
 uint64_t space_binlog_bytes_max(const struct space *space);
 enum disk_level space_level(const struct space *space);
-/* Returns whether a burst of log that no measurement has seen yet could fill the disk. */
+/* Returns whether free space is so low that a burst of writes could fill it before the next
+ * check. */
 bool space_is_low(const struct space *space);
 
 /* Returns whether a checkpoint is planned, to free space or because the last one did not fit. */

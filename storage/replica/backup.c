@@ -261,11 +261,12 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
         uint32_t term = reader_u32(&history);
         if (reader_u64(&history) <= confirmed) primary_term = term;
     }
-    /* A history forgets its oldest terms, and 0 then proves nothing. */
+    /* Term 0 means that the entry has been dropped from the history, so nothing is known. */
     return own_term != 0 && primary_term != 0 && own_term != primary_term;
 }
 
-/* Returns whether the learner may give up confirmed records that its primary lacks (BACKUP-7). */
+/* Returns whether this replica may discard confirmed records that its primary lacks. Only
+ * `replicated` durability allows a power failure to lose such commits (BACKUP-7). */
 static bool backup_may_lose_commits(const struct shard *shard) {
     if (store_has_fault(shard->store, FAULT_OVERWRITE_AHEAD)) return true;
     return shard->store->configuration->durability == DURABILITY_REPLICATED &&

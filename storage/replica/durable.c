@@ -16,7 +16,7 @@ struct durable_held {
     uint64_t position;
     enum answer_check check;
     struct message message;
-    struct arena held_arena; /* holds the message's list, and stays empty if it has none */
+    struct arena held_arena; /* holds the message's variable-size field, if it has one */
 };
 
 struct durable {

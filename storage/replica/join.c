@@ -132,7 +132,8 @@ static bool replica_is_ready_alone(struct shard *shard, const struct replica_pee
  * (REPLICA-5). A removal may always be proposed. */
 bool replica_may_propose(const struct shard *shard, const struct replica_peer *peer) {
     if (peer->machine.state == REPLICA_LEAVING) return true;
-    /* An earlier primary may have reported any record before this term as durable (DURABLE-2). */
+    /* The peer must have synced all that may have been reported as durable, which includes every
+     * record of earlier terms (DURABLE-2). */
     uint64_t durable = MAX(shard->replication->durable, shard->term_position);
     return peer->machine.state == REPLICA_REQUIRED && peer->confirmed >= shard->log.confirmed &&
            peer->synced >= durable;
@@ -163,8 +164,8 @@ static bool replica_awaits_binlog(const struct shard *shard, const struct replic
     if (needed > peer->joined_at) return false;
     if (shard->configured.replica_count < shard->store->configuration->replicas_wanted)
         return false;
-    /* A live stream node either advances or ends the stream. Dead ones are awaited only until the
-     * limit of disk space has cost them their records. */
+    /* A live stream node will catch up or end the binlog, so wait for it. Wait for a dead one only
+     * as long as the redo log still has the records that it needs. */
     return shard_binlog_has_live_member(shard) ||
            redo_has_position(shard->store->redo, shard->id, needed);
 }
@@ -216,7 +217,8 @@ void replica_leave(struct shard *shard, struct replica_peer *peer, struct effect
 }
 
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out) {
-    /* If both are stopping, the backup stays in sync, so that either can restart alone (R5). */
+    /* If both are stopping, the backup replica stays in sync, so that either can restart alone
+     * (R5). */
     if (!shard_leads(shard) || message->header.term != shard->term || shard->store->is_draining)
         return;
     struct replica_peer *peer =
@@ -311,10 +313,12 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     uint16_t node = message->header.from_node;
     uint32_t incarnation = message->header.from_incarnation;
     if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
-    if (node_is_outsider(shard, node)) return; /* a new member repeats the JOIN */
+    /* If our configuration is outdated, its retry succeeds. */
+    if (node_is_outsider(shard, node)) return;
     replica_leave_older(shard, node, incarnation, out);
     replica_forget_gone(shard);
-    if (!replica_disk_can_learn(shard, node, incarnation)) return; /* it repeats the JOIN (R10) */
+    /* Its disk is full or stalled; it will retry (R10). */
+    if (!replica_disk_can_learn(shard, node, incarnation)) return;
     struct replica_peer *peer = replica_find(shard, node, incarnation);
     if (peer != NULL && peer->machine.state != REPLICA_COPYING &&
         peer->machine.state != REPLICA_CATCHING)
@@ -421,7 +425,8 @@ void replica_on_copied(struct shard *shard, const struct message *message, struc
     store_want_turn_end(shard->store);
     if (!copy->is_read || copy->part_kept < copy->part_sent) return;
     peer->sent = peer->base = peer->window = copy->position;
-    /* The scan of the copy may have begun a little later than copy->position. */
+    /* The learner's log begins where the copy's scan did, which may be after copy->position. The
+     * applied position is a safe upper bound. */
     peer->joined_at = shard->log.applied;
     replica_copy_end(peer);
     machine_move(&peer->machine, REPLICA_CATCHING);

@@ -78,7 +78,7 @@ static void leader_check_want(struct shard *shard) {
 
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out) {
-    /* The other shard will repeat its question. */
+    /* These replies have no error status. Drop them, because the asking shard retries. */
     if (answer->kind == MESSAGE_INQUIRED || answer->kind == MESSAGE_UNDECIDED ||
         answer->kind == MESSAGE_RANGE_OWNERS_ENDED)
         return;

@@ -34,12 +34,12 @@ void leader_check_answer(struct shard *shard, const struct message *answer,
 /* Sends a refusal in place of the reply with this header. */
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out);
-/* On a backup, answers a SQL daemon that performs the leader check itself
+/* On a backup replica, answers a SQL daemon that performs the leader check itself
  * (cluster/rpc/leader_check.h). */
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out);
-/* Updates the term that a backup publishes in shared memory (wire/published_term.h). It runs at the
- * end of each step. */
+/* Updates the term that a backup replica publishes in shared memory (wire/published_term.h). It
+ * runs at the end of each step. */
 void leader_check_publish_term(struct shard *shard, struct effects *out);
 /* Marks a request to a shard's primary as already leader-checked, if this node is that shard's only
  * backup. No other replica could have become the primary. */

@@ -226,7 +226,7 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
     peer->held = MAX(peer->held, confirm->held_position);
     peer->sent = MAX(peer->sent, peer->confirmed);
     peer->round_confirmed = MAX(peer->round_confirmed, confirm->round);
-    /* The report of a sync counts as an outstanding reply, so a lost one is asked for again. */
+    /* Keep the resend timer running until the peer also reports its sync, in case that is lost. */
     bool all_answered = replica_has(peer) >= peer->sent && peer->synced >= peer->confirmed &&
                         peer->round_confirmed >= peer->round_sent;
     peer->asked_us = all_answered ? 0 : shard->store->now_us;
@@ -238,7 +238,8 @@ void replica_on_confirm(struct shard *shard, const struct message *message, stru
 
 /* ---- end of turn ---- */
 
-/* Returns the position up to which the peer may apply its log (DURABLE-4). */
+/* Returns the position up to which the peer may apply its log. A learner applies only durable
+ * records, so that it never holds commits that a power failure took from the shard (DURABLE-4). */
 static uint64_t replica_may_apply(const struct shard *shard, const struct replica_peer *peer) {
     bool is_learner =
         peer->machine.state != REPLICA_IN_SYNC && peer->machine.state != REPLICA_LEAVING;

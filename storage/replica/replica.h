@@ -116,8 +116,9 @@ struct replication {
      * asked to sync at once (durable.h). */
     uint64_t durable, urgent;
     struct replica_pace pace;
-    uint64_t gap_count, hold_count; /* statistics: disk reads for peers, and throttling delays */
-    uint64_t tell_us;               /* when to announce the confirmed position to the peers, or 0 */
+    /* Statistics: disk reads for lagging peers, and throttled commits. */
+    uint64_t gap_count, hold_count;
+    uint64_t tell_us; /* when to announce the confirmed position to the peers, or 0 */
     uint64_t awaited; /* readers on a backup wait to hear that this position is confirmed (T11) */
     /* Before its last backup is removed, a primary must sync its log up to this position, because
      * it will then hold the only copy (R7). It is 0 if no such removal is pending. */
@@ -133,11 +134,12 @@ void replication_close(struct shard *shard);
 uint64_t replica_append(struct shard *shard, struct record *record, struct effects *out);
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_join(struct shard *shard, const struct message *message, struct effects *out);
-/* Proposes the removal of a backup that is about to stop. */
+/* Proposes the removal of a backup replica that is about to stop. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
-/* A learner may have to wait until the stream nodes have released the records that it lacks (S6).
- * The first function returns whether one does, and the second promotes those that no longer do. */
+/* A learner may not become in sync while the binlog still needs records that it lacks (S6). The
+ * first function returns whether one waits for that, and the second promotes those that can go
+ * on. */
 bool replica_learner_awaits_binlog(const struct shard *shard);
 void replica_on_release(struct shard *shard, struct effects *out);
 /* Begins a term as primary, with the in-sync replicas of the configuration as peers. */

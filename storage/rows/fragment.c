@@ -385,7 +385,7 @@ void fragment_read_group_ahead(const struct fragment *fragment, const uint64_t *
     }
     for (uint32_t i = 0; i < found; i++) {
         if (anchors[i]->newest == MEMORY_NONE) continue;
-        /* The version has not arrived yet, so the size of the row's first one serves as a guess. */
+        /* The version's size is not in the CPU cache yet, so guess it from the inline space. */
         const uint8_t *version = memory_at(memory, anchors[i]->newest);
         const uint32_t size =
             MIN(row_inline_bytes(anchors[i]), (uint32_t)VERSION_FETCHED_BYTES_MAX);
@@ -619,7 +619,8 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
     CHECK(fragment->state == FRAGMENT_OPEN);
     CHECK(image->timestamp <= TIMESTAMP_MAX);
     if (image->is_delete || !fragment->schema->may_reclaim) return apply_image(fragment, image);
-    /* The image may be older than a DROP COLUMN, and no pass would find it (FRAGMENT-RECLAIM-3). */
+    /* Strip dropped columns now. The row may predate a DROP COLUMN, and the background scan that
+     * frees such columns would not visit it (FRAGMENT-RECLAIM-3). */
     struct arena scratch;
     arena_open(&scratch, fragment->owner->arena->source, 0);
     struct fragment_image kept = *image;

@@ -63,7 +63,8 @@ bool fragments_step_end(struct fragments *fragments, uint32_t budget);
 void fragments_free_retired(struct fragments *fragments);
 /* Returns whether the shard has a fragment slot for one more table. A sixteenth of the slots is
  * reserved. A table that replaces another one, as in TRUNCATE (need is MEMORY_APPLY), may use half
- * of that reserve. The other half is for backups that have not finished freeing dropped tables. */
+ * of that reserve. The other half is for backup replicas that have not finished freeing dropped
+ * tables. */
 bool fragments_have_slots(const struct fragments *fragments, enum memory_need need);
 /* Returns the fragment of a table, or NULL if there is none. */
 struct fragment *fragments_find(const struct fragments *fragments, uint32_t table_id);
@@ -98,18 +99,18 @@ struct fragment_schema {
      * an inverted index. */
     const struct key_layout *const *parts;
     const struct key_layout *const *entries; /* like `parts`, followed by the primary key */
-    /* Whether the table has earlier row versions, whose dropped columns may be freed (V8). */
+    /* Whether rows may be in an older format, with dropped columns that can be freed (V8). */
     bool may_reclaim;
-    /* Whether the rows follow their buckets to other shards (E3). */
+    /* Whether the table is sharded by bucket, so that rebalancing moves its rows (E3). */
     bool is_movable;
-    bool is_index_table;                /* see fragment_is_index_table */
+    bool is_index_table; /* whether this hidden table stores a unique or global index */
     const struct key_layout *shard_key; /* the parts of the primary key that select the bucket */
 };
 /* Returns the bucket of the row with this primary key. The key of a long value's part has the
  * bucket of its row. The bytes need not be a valid key. */
 uint32_t fragment_bucket_of(const struct fragment_schema *schema, struct slice key);
 /* Returns whether a table with these options and this name holds the entries of a unique or global
- * index. Partitions are hidden tables too, so only the name that table_of_index gives tells. */
+ * index. Partitions are hidden tables too, so the prefix of the name decides. */
 bool fragment_is_index_table(uint32_t options, struct slice name);
 /* Computes the layouts in `arena`. The result borrows `definition`, which must live as long. */
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,
@@ -145,8 +146,8 @@ void fragment_load_schema(struct fragment *fragment, const struct fragment_schem
  * FULL. After FULL, retry when there is memory or drop the index. */
 MUST_USE enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
                                        enum memory_need need, struct buffer *resume);
-/* Returns a row in the newest row version, or nothing for a part of a dropped column. Replicas free
- * dropped columns at their own pace, so only this form is the same on all of them. */
+/* Returns a row in the table's newest row format, or nothing for a piece of a dropped column's long
+ * value. Replicas free dropped columns at their own pace, so compare rows in this form. */
 struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,
                                   struct slice stored, struct arena *scratch);
 /* Frees the space of dropped columns in about `budget` rows after the primary key in `resume`, and
@@ -174,7 +175,7 @@ bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragme
 /* A key that was found by its hash. `row` is a recent version that is no tombstone, or empty. */
 struct fragment_hashed {
     struct slice key, row;
-    bool is_vacant; /* as for fragment_key_is_vacant */
+    bool is_vacant; /* whether the key has neither a row nor a pending write */
 };
 /* Finds the key of a lock, which has only its hash. Returns false if no row has that hash. */
 bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
@@ -208,7 +209,7 @@ struct fragment_write {
     /* If this is not NULL and a row existed, it receives that row. A large row's bytes stay valid
      * until the end of the step. */
     struct slice *replaced_out;
-    /* The writer has no lock on this key. That is INVALID unless it is a part of a long row. */
+    /* Whether the writer has no lock on this key, which only a piece of a long row allows. */
     bool lacks_lock;
 };
 /* Adds a pending version to a row. Returns DUPLICATE for an INSERT of an existing row, and
@@ -304,11 +305,11 @@ struct fragment_listener {
     void *context;
     void (*take)(void *context, uint32_t table_id, const struct fragment_image *image);
 };
-/* Passes each version to `listener` as fragment_commit stamps it, or to none if that is NULL. The
- * row is still locked then, so its versions arrive in the order of their commits. */
+/* Registers a listener for each row version that is committed from now on. NULL removes it. The row
+ * is still locked during the call, so its versions arrive in commit order. */
 void fragments_listen(struct fragments *fragments, const struct fragment_listener *listener);
 
-/* Passing this many keys of other buckets costs about as much as processing one row. */
+/* Skipping this many keys of other buckets costs about as much as processing one row. */
 #define WALK_KEYS_PER_ROW 8
 /* The progress of a pass over a fragment in primary key order. */
 struct fragment_walk {
@@ -465,21 +466,21 @@ struct fragment_index_size {
     uint32_t id; /* the index's id in the table definition */
     uint64_t bytes;
 };
-/* Divides used_bytes among the indexes, and returns their number. The first has the rows. */
+/* Reports each index's memory, and returns their number. The primary key's includes the rows. */
 uint32_t fragment_index_sizes(const struct fragment *fragment,
                               struct fragment_index_size sizes_out[TABLE_INDEX_COUNT_MAX]);
 /* Returns the row_count of the statistics, without the cost of the estimates. */
 uint64_t fragment_row_count(const struct fragment *fragment);
-/* The row_count of each bucket. Start with a zeroed struct and an empty last_key. */
+/* A scan that counts the rows of each bucket. Start with a zeroed struct and an empty last_key. */
 struct fragment_census {
     bool is_complete;
-    struct buffer last_key; /* Until it is complete, the rows up to this key are counted. */
+    struct buffer last_key; /* the scan's cursor: rows up to this primary key are counted */
     uint64_t row_counts[BUCKET_COUNT];
 };
-/* Makes the fragment keep a new census up to date, or none if it is NULL. */
+/* Attaches per-bucket row counts, which every write then keeps up to date. NULL detaches them. */
 void fragment_set_census(struct fragment *fragment, struct fragment_census *census);
-/* Counts up to `budget` more rows, and returns whether the census is complete. The schema
- * must be loaded. */
+/* Counts up to `budget` more rows, and returns whether the scan is complete. The schema must be
+ * loaded. */
 bool fragment_census_advance(struct fragment *fragment, uint32_t budget);
 /* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);

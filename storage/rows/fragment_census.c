@@ -3,7 +3,7 @@
  *     primary keys:  | counted, and kept up to date | last_key | not counted yet |
  *
  * One pass walks the primary index. A change of a row that the pass has reached adjusts the count
- * of its bucket, so the counts stay exact for as long as the census is attached.
+ * of its bucket, so the counts stay exact for as long as they are attached.
  */
 #include "storage/rows/fragment_private.h"
 

@@ -188,8 +188,8 @@ bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budg
 
 uint64_t fragment_changed_at(const struct fragment *fragment) { return fragment->changed_at; }
 
-/* The two counts may stem from different transactions, an open one that has written this table and
- * a committing one that has written another. That errs on the safe side, and only briefly. */
+/* This is conservative: the pending write and the committing transaction may be unrelated. Such a
+ * false positive is safe and brief. */
 bool fragment_has_undecided(const struct fragment *fragment) {
     return fragment->pending_count > 0 && fragment->owner->writers.undecided_count > 0;
 }

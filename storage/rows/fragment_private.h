@@ -19,7 +19,7 @@ enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 
 enum {
     ROW_INLINE_UNITS_MASK = 0x07ff, /* the size bits of row_anchor.inline_units */
-    /* The row may hold dropped columns, but was in use when its turn came (FRAGMENT-RECLAIM-2). */
+    /* The row was in use when dropped columns were freed, so garbage collection must free them. */
     ROW_RECLAIM_DUE = 0x0800,
     /* The record is not a table row, but holds a piece of a long row's values (FRAGMENT-ROW-2). */
     ROW_IS_PART = 0x1000,
@@ -123,7 +123,7 @@ struct fragment {
     uint64_t garbage_count;         /* garbage queue entries that refer to this slot */
     uint64_t pending_count;         /* write set entries that refer to this slot */
     struct fragment_census *census; /* borrowed; NULL unless rows are counted by bucket */
-    uint64_t changed_at;            /* see fragment_changed_at */
+    uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
 };
 
 /* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */
@@ -157,7 +157,7 @@ struct fragments {
     uint32_t retired_first;  /* list of allocations to free at the end of the step */
     uint32_t trees_first;    /* list of struct fragment_trees, for fragments_empty */
     uint64_t compared_count; /* keys compared so far while removing index entries */
-    const struct fragment_listener *listener; /* receives the stamped versions, or is NULL */
+    const struct fragment_listener *listener; /* gets committed versions during a bucket move */
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
 };
 
@@ -218,7 +218,7 @@ void row_move_version_inline(struct fragment *fragment, uint32_t row);
  * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);
 void fragment_census_note(struct fragment *fragment, uint32_t row, int32_t change);
-/* Adds the change of a row's row_live to the counts. Nothing else may change row_count. */
+/* Adds `change` (-1, 0 or 1) to row_count, and to the per-bucket counts if those are kept. */
 static inline void fragment_count_row(struct fragment *fragment, uint32_t row, int32_t change) {
     fragment->row_count += (uint64_t)(int64_t)change;
     if (fragment->census != NULL && change != 0) fragment_census_note(fragment, row, change);
@@ -287,8 +287,7 @@ struct slice row_without_dropped(const struct fragment *fragment, struct slice k
 
 /* ---- fragment_move.c: moves of buckets ---- */
 
-/* Tells the listener of a version that has just been stamped, if the row is in one of its buckets.
- */
+/* Passes a newly committed version to the bucket move, if the row's bucket is being moved. */
 void fragment_tell_listener(const struct fragment *fragment, uint32_t row,
                             const struct version *version);
 

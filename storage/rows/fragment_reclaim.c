@@ -28,7 +28,7 @@ struct slice row_without_dropped(const struct fragment *fragment, struct slice k
     if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
     if (!row_is_outdated(layout, stored)) return stored;
     const struct slice renewed = stub_renew(layout, stored, scratch);
-    return renewed.size < stored.size ? renewed : stored; /* FRAGMENT-RECLAIM-4 */
+    return renewed.size < stored.size ? renewed : stored; /* never let a row grow */
 }
 
 struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,
@@ -71,8 +71,8 @@ static uint32_t indexes_follow(struct fragment *fragment, uint32_t row, uint32_t
     return count;
 }
 
-/* Replaces a settled row by one with `bytes`, in new allocations. Adds its work to *work_io. After
- * FULL nothing has changed. */
+/* Reallocates a row that has one committed version, with `bytes` as its new contents. Adds its work
+ * to *work_io. After FULL nothing has changed. */
 static enum status row_move(struct fragment *fragment, uint32_t row, struct slice bytes,
                             uint32_t *work_io) {
     struct memory *memory = fragment_memory(fragment);
@@ -96,8 +96,8 @@ static enum status row_move(struct fragment *fragment, uint32_t row, struct slic
     return STATUS_OK;
 }
 
-/* Frees what a settled row does not need. A row that was updated after the drop has no dropped
- * columns, but its anchor may still have the space for them. */
+/* Shrinks a row that has one committed version. A row that was updated after the drop has no
+ * dropped columns, but its anchor may still have the space for them. */
 static enum status row_reclaim(struct fragment *fragment, uint32_t row, uint32_t *work_io) {
     struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
@@ -122,7 +122,7 @@ static enum status row_reclaim(struct fragment *fragment, uint32_t row, uint32_t
 uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t work = 0;
-    /* While a further drop is provisional, the row waits for the pass that follows it. */
+    /* Skip a row that is in use. Also wait while another DROP COLUMN may still be rolled back. */
     if (!fragment->schema->may_reclaim || !row_is_settled(memory, row_at(memory, row))) return 0;
     /* Without memory the row keeps its mark, so the collection after its next write tries again. */
     return row_reclaim(fragment, row, &work) == STATUS_OK ? work : 0;

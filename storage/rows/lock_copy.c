@@ -7,7 +7,7 @@
 
 #include "storage/rows/lock_private.h"
 
-/* history: | origin, 2 bits | round_tag, 6 bits | was_shared | is_just_upgraded | */
+/* The bits of lock_copy.history: | origin 2 | round_tag 6 | was_shared 1 | is_just_upgraded 1 | */
 enum { TAG_SHIFT = 2, WAS_SHARED = 1 << 8, IS_JUST_UPGRADED = 1 << 9 };
 
 static uint16_t history_of(const struct lock_holding *holding) {

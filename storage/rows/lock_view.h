@@ -5,9 +5,9 @@
 #include "storage/rows/range_lock.h"
 
 struct lock_totals {
-    uint32_t row_lock_count; /* the held locks without the gate, and the awaited one */
+    uint32_t row_lock_count; /* row locks that are held or awaited */
     uint32_t range_count;
-    uint64_t bytes; /* without the keys of the ranges */
+    uint64_t bytes; /* the locks' memory, without the keys of the ranges */
 };
 struct lock_totals lock_totals_of(const struct lock_table *table, uint32_t owner);
 
@@ -21,15 +21,14 @@ struct lock_conflict {
     bool is_waiting;
 };
 #define LOCK_HOLDERS_SHOWN_MAX 64
-/* Each waiter conflicts with all before it, so a complete list would be quadratic. */
+/* Limits the waiters shown as blockers. Each blocks all later ones, so a full list is quadratic. */
 #define LOCK_WAITERS_SHOWN_MAX 8
 struct lock_conflicts {
     struct lock_conflict items[LOCK_HOLDERS_SHOWN_MAX + LOCK_WAITERS_SHOWN_MAX];
     uint32_t count;
     bool omits_holders;
 };
-/* Lists the holders that keep `waiter` waiting, and then the first requests of its queue that do.
- */
+/* Lists the requests that block `waiter`: the lock's holders, then some earlier waiters. */
 void lock_conflicts_of(const struct lock_table *table, uint32_t waiter,
                        struct lock_conflicts *conflicts_out);
 

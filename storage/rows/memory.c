@@ -75,7 +75,8 @@ static uint32_t class_of(size_t size) {
     if (size <= SMALL_BYTES_MAX) return (uint32_t)((size - 1) / 16);
     if (size <= OCTAVE_BYTES_MAX) {
         uint32_t last = (uint32_t)size - 1;
-        uint32_t octave = 31 - (uint32_t)__builtin_clz(last); /* 9, 10 or 11 */
+        /* Floor(log2), which is 9, 10 or 11. */
+        uint32_t octave = 31 - (uint32_t)__builtin_clz(last);
         return 32 + (octave - 9) * 8 + ((last - (1u << octave)) >> (octave - 3));
     }
     uint32_t number = 56;
@@ -324,8 +325,8 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
     return STATUS_OK;
 }
 
-/* Returns whether the first page of the list has a slot for this need (ROWS-MEMORY-9). A page with
- * slots that were never used is the last of its list, so it hides no freed ones. */
+/* Returns whether the list's first page has a usable slot. Near the memory limit, new rows get only
+ * freed slots (ROWS-MEMORY-9). Pages with such slots come first, so one page decides. */
 static bool list_has_slot(const struct memory *memory, uint32_t list, enum memory_need need) {
     const uint32_t page = memory->partial[list];
     if (page == 0) return false;

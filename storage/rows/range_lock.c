@@ -14,7 +14,7 @@
 #include "storage/rows/lock_private.h"
 #include "storage/rows/lock_view.h"
 
-#define RANGES_EXAMINED_MAX 64 /* for range_held_at */
+#define RANGES_EXAMINED_MAX 64 /* bounds the search of range_held_at, which only serves reports */
 
 /* The locked ranges of one index, of all owners. */
 struct range_set {

@@ -65,7 +65,7 @@ bool range_blocks_entry(const struct lock_table *table, const struct range_entry
  * *cursor starts at 0 and is valid until the table changes. */
 bool range_blocker_next(const struct lock_table *table, const struct range_entry *entry,
                         uint32_t *cursor, uint32_t *owner_out);
-/* Returns the name of the gate of an owner that has ranges. */
+/* Returns the name of the lock (the gate) on which writers wait for this owner's range locks. */
 struct lock_name range_gate_of(const struct lock_table *table, uint32_t owner);
 static inline bool lock_is_gate(const struct lock_name *name) { return name->table_id == 0; }
 

@@ -44,10 +44,10 @@ struct request {
     /* Whether the request's short wait for a lock or for memory has timed out. It runs once more
      * and must not wait again. */
     bool is_last_try;
-    /* Whether a later ROLL_BACK has already counted this queued UNLOCK (X2). */
+    /* Whether a later ROLL_BACK has already consumed this queued UNLOCK's sequence number (X2). */
     bool is_counted;
     uint64_t since_us;       /* when it first waited for memory */
-    uint64_t held_us;        /* when it was first held for a bucket, or 0 */
+    uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
     struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME or REQUEST_BUCKET */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),
      * or WRITER_NONE. */

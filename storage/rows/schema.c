@@ -407,8 +407,8 @@ static void table_reclaim_end(struct shard_schema *schema, struct shard_table *t
     table_note_work(schema, table);
 }
 
-/* Starts or stops the pass that frees dropped columns, because the table is about to get the layout
- * `next`. A provisional drop stops the pass, which would remove that column too. */
+/* Starts or stops the scan that frees dropped columns, before the table gets the layout `next`. An
+ * uncommitted DROP COLUMN stops it, because that column's values must survive a rollback. */
 static void table_reclaim_follow(struct shard_schema *schema, struct shard_table *table,
                                  const struct fragment_schema *next) {
     const struct fragment_schema *now = table->layout;
@@ -455,7 +455,7 @@ static enum status table_backfill_finish(struct shard_schema *schema, struct sha
     return STATUS_OK;
 }
 
-/* Returns backfills_begun for the positions that the indexes have in the definition `next`. */
+/* Returns the bitmap backfills_begun, renumbered for the index positions in `next`. */
 static uint64_t table_backfills_in(const struct shard_table *table,
                                    const struct table_definition *next) {
     uint64_t begun = 0;
@@ -521,8 +521,8 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
     return STATUS_OK;
 }
 
-/* Makes the table's provisional definition final. The stored bytes change too, so that checkpoints
- * and copies carry the fact. */
+/* Marks a DROP COLUMN as committed, so that its values may be freed. The encoded definition is
+ * updated too, so that checkpoints and copies record that. */
 static enum status schema_reclaim(struct shard_schema *schema, struct shard_table *table) {
     struct table_definition *definition = NULL;
     struct arena arena;

@@ -25,7 +25,8 @@
 #define COUNTER_END     (TIMESTAMP_MAX - TIMESTAMP_MAX / 16)
 #define FLOORS_PER_TICK 65536
 #define CLOCK_WAITS_MAX 65536
-/* While commits take floors, the counter is paired with the wall clock at this interval (S6). */
+/* While transactions commit, the counter is logged with the wall time at this interval. The binlog
+ * derives its commit times from those records (S6). */
 #define WALL_TIME_US 10000
 
 /* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits for the end of
@@ -97,9 +98,9 @@ static void clock_reserve_ahead(struct shard *shard, struct effects *out) {
         clock_reserve(shard, out);
 }
 
-/* Raises the counter and returns it (CLOCK-4). The wall time is logged before the first commit can
- * use the new value, so that a commit after a pause does not get the time before it (LOG-FEED-4).
- * */
+/* Returns a new, higher lower bound for a commit timestamp, as the binlog's order requires
+ * (CLOCK-4). It logs the wall time first if that is due, so that a commit after an idle period does
+ * not get a stale time (LOG-FEED-4). */
 static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out) {
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);
@@ -171,7 +172,7 @@ void clock_step_down(struct shard *shard, struct effects *out) {
 }
 
 static uint64_t clock_take_snapshot(struct system_clock *clock) {
-    if (clock->shared_snapshot == 0) clock->shared_snapshot = clock->counter++; /* T1 */
+    if (clock->shared_snapshot == 0) clock->shared_snapshot = clock->counter++;
     return clock->shared_snapshot;
 }
 

@@ -98,8 +98,10 @@ void horizon_note_given(struct shard *shard, const struct message *message, uint
     if (daemon == NULL) daemon = daemon_add(horizon, message->header.from_node, incarnation);
     if (daemon == NULL) return; /* the table of daemons is full */
     CHECK(snapshot >= daemon->given_max);
+    /* If the daemon has reported all of its earlier snapshots, its list is complete up to this new
+     * one, so the GC horizon may advance that far (HORIZON-3). */
     if (daemon->has_reported && daemon->complete_below > daemon->given_max)
-        daemon->complete_below = snapshot; /* HORIZON-3 */
+        daemon->complete_below = snapshot;
     daemon->given_max = snapshot;
     daemon->given_id = MAX(daemon->given_id, message->snapshot.sequence);
 }
@@ -217,14 +219,15 @@ static uint32_t snapshots_count_up_to(struct slice snapshots, uint64_t timestamp
     return count;
 }
 
-/* Decides whether all nodes have to be told this horizon, or when to look again (HORIZON-1). */
+/* Publishes a horizon now if it lets replicas free row versions, and else postpones it. */
 static void horizon_consider(struct shard *shard, const struct horizon *news) {
     struct system_horizon *horizon = &shard->system->horizon;
     uint32_t count = (uint32_t)(news->snapshots.size / sizeof(uint64_t));
     /* Under an unchanged horizon the list can only shrink, because new snapshots are at or above
      * the counter. An equal count therefore means an equal list. */
     if (news->complete_below == horizon->published && count >= horizon->published_count) return;
-    /* A commit lies one above its floor if its shard has served a snapshot in the meantime (T3). */
+    /* Bound the last commit's timestamp. It can be one above the counter value that the commit
+     * fetched, if its shard has served a snapshot in the meantime (T3). */
     uint64_t commit_last = shard->system->clock.floor_last + 1;
     uint32_t holding_count = snapshots_count_up_to(news->snapshots, commit_last);
     bool matters = horizon->published <= commit_last || holding_count != horizon->holding_count ||
@@ -256,7 +259,7 @@ static void horizon_tell(struct shard *shard, const struct configuration_node *n
     }
 }
 
-/* Tells the next nodes in turn (HORIZON-2). */
+/* Sends the horizon to the next few storage nodes, in round-robin order (HORIZON-2). */
 static void horizon_tell_some(struct shard *shard, const struct horizon *news,
                               struct effects *out) {
     struct system_horizon *horizon = &shard->system->horizon;

@@ -37,10 +37,10 @@ struct system_horizon {
     /* The number of live snapshots that were published with the horizon. UINT32_MAX forces the next
      * publication even if nothing has changed. */
     uint32_t published_count;
-    uint32_t holding_count; /* how many of them may not see the last commit (HORIZON-1) */
+    uint32_t holding_count; /* how many of them may predate the last commit, and retain garbage */
     uint64_t published_us;
-    /* How many nodes of the configuration have not had their turn since then, and the index of the
-     * next one (HORIZON-2). */
+    /* The horizon goes to a few nodes at a time, in round-robin order (HORIZON-2). These are the
+     * number of nodes that still lack it, and the configuration index of the next one. */
     uint32_t untold_count, next_place;
     uint64_t publish_us; /* when to recompute the horizon, or UINT64_MAX if nothing has changed */
     bool knows_daemons;  /* whether this primary has read the SQL daemons from a configuration */
@@ -109,17 +109,18 @@ struct system_clock {
     uint64_t reserved_below;
     uint64_t requested_below; /* the end of the last logged range, which may be unconfirmed */
     uint64_t fence_count;
-    uint64_t begun_at; /* above the commits of earlier terms, and below this term's snapshots */
+    /* A timestamp above earlier terms' commits and below this term's snapshots. */
+    uint64_t begun_at;
     /* How often the counter was read as a lower bound for commit timestamps since such a read last
      * raised it (CLOCK-1). */
     uint32_t floor_count;
     uint64_t floor_last;       /* the counter's value when a commit last read it */
-    uint64_t wall_time_due_us; /* from when the next floor is logged with the wall time (S6) */
+    uint64_t wall_time_due_us; /* when to log the wall time again, for the binlog's commit times */
     /* The snapshot of the requests that are being answered together, or 0 (CLOCK-3). */
     uint64_t shared_snapshot;
     struct log_waiter waiter;
     struct pool waits;
-    struct list waiting; /* requests that wait for the end of the turn, or for the next range */
+    struct list waiting; /* requests that wait to be batched, or for more reserved counter values */
     /* whether the counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
     bool is_serving;
 };
@@ -141,7 +142,7 @@ struct system_shard {
     struct named_locks named;
 };
 
-/* clock.c */
+/* ---- clock.c: the timestamp oracle ---- */
 void clock_open(struct system_clock *clock, struct chunk_source *source);
 void clock_close(struct system_clock *clock);
 void clock_apply(struct system_clock *clock, uint64_t reserved_below, uint64_t fence_count);
@@ -153,16 +154,16 @@ void clock_step_down(struct shard *shard, struct effects *out);
 void clock_on_request(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns the snapshot counter, for use as a lower bound (floor) of a commit timestamp (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);
-/* Takes the current value of the snapshot counter for one commit, or returns 0. */
+/* Returns a counter value for one commit's exclusive use, or 0 if no reserved value is left. */
 uint64_t clock_fresh(struct shard *shard, struct effects *out);
-/* Implements system_snapshot. */
+/* Returns a new snapshot that does not hold the GC horizon back, or 0 if no value is reserved. */
 uint64_t clock_snapshot(struct shard *shard, struct effects *out);
 /* Starts to hand out snapshots, once this primary's first reservation of counter values is
  * confirmed by the replicas. */
 void clock_begin(struct shard *shard);
 void clock_serve_waiting(struct shard *shard, struct effects *out);
 
-/* sequence.c */
+/* ---- sequence.c: AUTO_INCREMENT counters ---- */
 void sequence_open(struct system_sequences *sequences, struct chunk_source *source);
 void sequence_close(struct system_sequences *sequences);
 void sequence_forget(struct system_sequences *sequences);
@@ -173,7 +174,7 @@ void sequence_step_down(struct shard *shard, struct effects *out);
 void sequence_on_draw(struct shard *shard, const struct message *message, struct effects *out);
 void sequence_on_confirmed(struct shard *shard, struct effects *out);
 
-/* horizon.c */
+/* ---- horizon.c: the GC horizon ---- */
 void horizon_on_live(struct shard *shard, const struct message *message, struct effects *out);
 void horizon_on_configuration(struct shard *shard,
                               const struct cluster_configuration *configuration);
@@ -188,7 +189,7 @@ void horizon_publish(struct shard *shard, struct effects *out);
 void horizon_close(struct system_shard *system);
 void horizon_reset(struct system_shard *system);
 
-/* deadlock.c */
+/* ---- deadlock.c: deadlock detection across shards ---- */
 void deadlock_open(struct system_shard *system);
 void deadlock_close(struct system_shard *system);
 void deadlock_reset(struct system_shard *system);
@@ -196,7 +197,7 @@ void deadlock_on_edges(struct shard *shard, const struct message *message);
 /* Does one step of the search for cycles. */
 void deadlock_on_deadline(struct shard *shard, struct effects *out);
 
-/* named_lock.c */
+/* ---- named_lock.c: GET_LOCK ---- */
 void named_locks_open(struct named_locks *named, struct chunk_source *source);
 void named_locks_close(struct named_locks *named);
 void named_lock_on_request(struct shard *shard, const struct message *message, struct effects *out);
@@ -214,7 +215,7 @@ void named_lock_on_disconnect(struct named_locks *named, uint32_t incarnation);
 /* Gives the lock to its first waiter, or frees it. */
 void named_lock_pass_on(struct shard *shard, struct named_lock_entry *lock, struct effects *out);
 
-/* named_lock_expel.c */
+/* ---- named_lock_expel.c: the named locks of dead SQL daemons ---- */
 bool named_lock_daemon_is_dead(const struct shard *shard, uint32_t incarnation);
 void named_lock_find_abandoned(struct shard *shard);
 /* Frees some named locks whose holders' SQL daemons are dead. While some shard may still accept
@@ -224,7 +225,8 @@ void named_lock_expel(struct shard *shard, struct effects *out);
 
 /* ---- table_changes.c ---- */
 
-/* Returns the field `changes` of SNAPSHOT_REPLY for the field `copies` of its request (E9). */
+/* Encodes when each fully replicated table in `copies` last changed, so that a SQL daemon can tell
+ * whether its cached copy is valid at `snapshot` (E9). */
 struct slice table_changes_report(struct shard *shard, struct slice copies, uint64_t snapshot,
                                   struct arena *arena);
 

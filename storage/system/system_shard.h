@@ -54,7 +54,7 @@ void system_step_down(struct shard *shard, struct effects *out);
 /* Updates the GC horizon and the named locks for SQL daemons that have joined or died. */
 void system_on_configuration(struct shard *shard,
                              const struct cluster_configuration *configuration);
-/* Answers the SNAPSHOT requests of this turn (CLOCK-3). */
+/* Answers all SNAPSHOT requests of this event loop iteration with one timestamp (CLOCK-3). */
 void system_turn_end(struct shard *shard, struct effects *out);
 void system_on_peer_open(struct shard *shard);
 void system_on_daemon_gone(struct shard *shard, uint32_t incarnation);
