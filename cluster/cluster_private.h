@@ -9,7 +9,7 @@
 #include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
 #include "cluster/replicated/table_copy.h"
-#include "cluster/rpc/backup_read.h"
+#include "cluster/rpc/follower_read.h"
 #include "cluster/rpc/leader_check.h"
 #include "cluster/rpc/reach.h"
 #include "cluster/rpc/recall.h"

@@ -61,7 +61,7 @@ cluster_sources = files(
     'txn/sequence.c',
     'txn/snapshot.c',
     'scan/split.c',
-    'rpc/backup_read.c',
+    'rpc/follower_read.c',
     'txn/txn.c',
     'rpc/interrupted.c',
     'rpc/leader_check.c',

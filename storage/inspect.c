@@ -10,12 +10,12 @@
 #include "base/hash.h"
 #include "row/format/stub.h"
 #include "storage/node/store_private.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_private.h"
 #include "storage/shard/hand_over.h"
-#include "storage/txn/backup_read.h"
 #include "storage/txn/carry.h"
+#include "storage/txn/follower_read.h"
 #include "storage/txn/run.h"
 
 static struct inspect_version inspect_version_of(const struct version *version) {
@@ -320,7 +320,7 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
                                         .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += fragments_garbage_bytes(store->shards[i]->fragments);
-        store_out->backup_reads += backup_read_count(store->shards[i]);
+        store_out->backup_reads += follower_read_count(store->shards[i]);
         store_out->pieces_read += store->shards[i]->replication->gap_count;
         store_out->commits_held += store->shards[i]->replication->hold_count;
     }
@@ -355,7 +355,7 @@ enum inspect_copy inspect_copy_of(const struct store *store) {
         [COPY_REPLAYING] = INSPECT_FILLING, [COPY_CHECKPOINTING] = INSPECT_KEEPING};
     enum inspect_copy furthest = INSPECT_NONE;
     for (uint32_t i = 0; i < store->shard_count; i++)
-        furthest = MAX(furthest, seen[backup_copy_stage(store->shards[i])]);
+        furthest = MAX(furthest, seen[backup_replica_copy_stage(store->shards[i])]);
     return furthest;
 }
 
@@ -389,7 +389,8 @@ static uint64_t shard_digest(const struct shard_schema *schema) {
 }
 
 static bool shard_is_whole(const struct shard *shard) {
-    return backup_is_complete(shard) || backup_copy_stage(shard) == COPY_CHECKPOINTING;
+    return backup_replica_is_complete(shard) ||
+           backup_replica_copy_stage(shard) == COPY_CHECKPOINTING;
 }
 
 /* Counts the in-sync replicas whose removal this replica has not proposed. */

@@ -10,7 +10,7 @@
 #include "storage/feed/private.h"
 
 #include "storage/move/move.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
@@ -18,45 +18,45 @@
 #include "storage/txn/participant.h"
 
 /* A stream node is WAITING while its fetch awaits a new durable record or a disk read. */
-enum follower_state { FOLLOWER_IDLE, FOLLOWER_WAITING };
+enum consumer_state { CONSUMER_IDLE, CONSUMER_WAITING };
 
 static const struct machine_state states[] = {
-    [FOLLOWER_IDLE] = {"idle", TO(FOLLOWER_WAITING)},
-    [FOLLOWER_WAITING] = {"waiting", TO(FOLLOWER_IDLE)},
+    [CONSUMER_IDLE] = {"idle", TO(CONSUMER_WAITING)},
+    [CONSUMER_WAITING] = {"waiting", TO(CONSUMER_IDLE)},
 };
 
 /* One stream node that reads from this replica. */
-struct follower {
-    struct machine machine; /* enum follower_state */
+struct consumer {
+    struct machine machine; /* enum consumer_state */
     struct message request; /* its last LOG_FETCH; it has no pointers, so a plain copy is safe */
     uint64_t asked_us;
     struct feed_disk disk;
 };
 
 struct feed {
-    struct follower followers[BINLOG_MEMBERS_MAX];
+    struct consumer consumers[BINLOG_MEMBERS_MAX];
 };
 
 static struct feed *feed_of(struct shard *shard) {
     if (shard->feed != NULL) return shard->feed;
     shard->feed = arena_new(&shard->store->store_arena, struct feed);
     for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
-        machine_open(&shard->feed->followers[i].machine, states, FOLLOWER_IDLE);
-        feed_disk_open(&shard->feed->followers[i].disk, shard->store->options.source);
+        machine_open(&shard->feed->consumers[i].machine, states, CONSUMER_IDLE);
+        feed_disk_open(&shard->feed->consumers[i].disk, shard->store->options.source);
     }
     return shard->feed;
 }
 
 void feed_close(struct shard *shard) {
     for (uint32_t i = 0; shard->feed != NULL && i < BINLOG_MEMBERS_MAX; i++)
-        arena_close(&shard->feed->followers[i].disk.unsent_arena);
+        arena_close(&shard->feed->consumers[i].disk.unsent_arena);
 }
 
 /* ---- fetching ---- */
 
 /* Returns OK if this replica can serve the fetch, and otherwise the status of its refusal. */
 static enum status fetch_admit(const struct shard *shard, const struct log_fetch *fetch) {
-    bool is_backup = shard->role.state == SHARD_BACKUP && backup_is_complete(shard);
+    bool is_backup = shard->role.state == SHARD_BACKUP && backup_replica_is_complete(shard);
     if (!shard_is_primary(shard) && !(is_backup && fetch->durable_term != 0))
         return STATUS_WRONG_PRIMARY;
     if (fetch->binlog_id == 0 || fetch->binlog_id != shard->binlog.applied.binlog_id)
@@ -98,7 +98,7 @@ static bool shard_has_finished(const struct shard *shard) {
            shard->participants->pool.count == 0;
 }
 
-static void follower_answer(struct shard *shard, struct follower *follower,
+static void consumer_answer(struct shard *shard, struct consumer *consumer,
                             const struct feed_range *range, struct log_records reply,
                             struct effects *out) {
     uint64_t next = range->first + reply.record_count;
@@ -107,70 +107,70 @@ static void follower_answer(struct shard *shard, struct follower *follower,
     reply.durable_term = shard_log_term(shard, range->last);
     reply.is_final =
         reply.status == STATUS_OK && next > shard->log.appended && shard_has_finished(shard);
-    shard_answer(shard, &follower->request, MESSAGE_LOG_RECORDS, out)->log_records = reply;
-    machine_move(&follower->machine, FOLLOWER_IDLE);
+    shard_answer(shard, &consumer->request, MESSAGE_LOG_RECORDS, out)->log_records = reply;
+    machine_move(&consumer->machine, CONSUMER_IDLE);
 }
 
-static void follower_refuse(struct shard *shard, struct follower *follower, enum status status,
+static void consumer_refuse(struct shard *shard, struct consumer *consumer, enum status status,
                             struct effects *out) {
-    feed_disk_close(shard, &follower->disk);
-    if (follower->machine.state == FOLLOWER_IDLE) return;
-    shard_refuse(shard, &follower->request, status, out);
-    machine_move(&follower->machine, FOLLOWER_IDLE);
+    feed_disk_close(shard, &consumer->disk);
+    if (consumer->machine.state == CONSUMER_IDLE) return;
+    shard_refuse(shard, &consumer->request, status, out);
+    machine_move(&consumer->machine, CONSUMER_IDLE);
 }
 
 /* Serves a fetch from the redo log. A shard that logs little among busy ones may need many reads
  * for one record. An empty reply then shows the stream node that this replica is alive. */
-static void follower_read(struct shard *shard, struct follower *follower,
+static void consumer_read(struct shard *shard, struct consumer *consumer,
                           const struct feed_range *range, struct effects *out) {
     struct log_records reply = {.status = STATUS_OK};
-    enum status status = feed_disk_read(shard, &follower->disk, range, &reply, out);
-    bool is_overdue = shard->store->now_us >= follower->asked_us + LOG_FEED_WAIT_US;
+    enum status status = feed_disk_read(shard, &consumer->disk, range, &reply, out);
+    bool is_overdue = shard->store->now_us >= consumer->asked_us + LOG_FEED_WAIT_US;
     if (status == STATUS_END && !is_overdue) return;
     if (status != STATUS_END) reply.status = (uint8_t)status;
-    follower_answer(shard, follower, range, reply, out);
+    consumer_answer(shard, consumer, range, reply, out);
 }
 
-static void follower_serve(struct shard *shard, struct follower *follower, struct effects *out) {
-    enum status status = fetch_admit(shard, &follower->request.log_fetch);
+static void consumer_serve(struct shard *shard, struct consumer *consumer, struct effects *out) {
+    enum status status = fetch_admit(shard, &consumer->request.log_fetch);
     if (status != STATUS_OK) {
-        follower_refuse(shard, follower, status, out);
+        consumer_refuse(shard, consumer, status, out);
         return;
     }
-    const struct feed_range range = fetch_range(shard, &follower->request.log_fetch);
+    const struct feed_range range = fetch_range(shard, &consumer->request.log_fetch);
     if (range.first <= range.last && range.first < shard->log.tail.first) {
-        follower_read(shard, follower, &range, out);
+        consumer_read(shard, consumer, &range, out);
         return;
     }
-    feed_disk_close(shard, &follower->disk);
+    feed_disk_close(shard, &consumer->disk);
     struct log_records reply = {.status = STATUS_OK};
     if (range.first <= range.last) {
         tail_read(&shard->log.tail, &range, &reply, out->arena);
     } else if (!shard_is_primary(shard)) {
         reply.status = STATUS_END;
-    } else if (shard->store->now_us < follower->asked_us + LOG_FEED_WAIT_US) {
+    } else if (shard->store->now_us < consumer->asked_us + LOG_FEED_WAIT_US) {
         return;
     }
-    follower_answer(shard, follower, &range, reply, out);
+    consumer_answer(shard, consumer, &range, reply, out);
 }
 
 void feed_serve(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
-        struct follower *follower = &shard->feed->followers[i];
-        if (follower->machine.state != FOLLOWER_IDLE)
-            follower_serve(shard, follower, out);
-        else if (follower->disk.machine.state == FEED_DISK_READING)
-            feed_disk_collect(shard, &follower->disk, out);
+        struct consumer *consumer = &shard->feed->consumers[i];
+        if (consumer->machine.state != CONSUMER_IDLE)
+            consumer_serve(shard, consumer, out);
+        else if (consumer->disk.machine.state == FEED_DISK_READING)
+            feed_disk_collect(shard, &consumer->disk, out);
     }
 }
 
 /* Returns the node's entry, or else the entry whose node has been silent for longest. */
-static struct follower *follower_find(struct feed *feed, uint16_t node) {
-    struct follower *oldest = &feed->followers[0];
+static struct consumer *consumer_find(struct feed *feed, uint16_t node) {
+    struct consumer *oldest = &feed->consumers[0];
     for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
-        struct follower *follower = &feed->followers[i];
-        if (follower->request.header.from_node == node) return follower;
-        if (follower->asked_us < oldest->asked_us) oldest = follower;
+        struct consumer *consumer = &feed->consumers[i];
+        if (consumer->request.header.from_node == node) return consumer;
+        if (consumer->asked_us < oldest->asked_us) oldest = consumer;
     }
     return oldest;
 }
@@ -181,35 +181,35 @@ void feed_on_fetch(struct shard *shard, const struct message *message, struct ef
         shard_refuse(shard, message, status, out);
         return;
     }
-    struct follower *follower = follower_find(feed_of(shard), message->header.from_node);
-    if (follower->request.header.from_node != message->header.from_node)
-        follower_refuse(shard, follower, STATUS_BUSY, out);
-    if (follower->machine.state == FOLLOWER_IDLE)
-        machine_move(&follower->machine, FOLLOWER_WAITING);
-    follower->request = *message;
-    follower->asked_us = MAX(shard->store->now_us, (uint64_t)1);
-    follower_serve(shard, follower, out);
+    struct consumer *consumer = consumer_find(feed_of(shard), message->header.from_node);
+    if (consumer->request.header.from_node != message->header.from_node)
+        consumer_refuse(shard, consumer, STATUS_BUSY, out);
+    if (consumer->machine.state == CONSUMER_IDLE)
+        machine_move(&consumer->machine, CONSUMER_WAITING);
+    consumer->request = *message;
+    consumer->asked_us = MAX(shard->store->now_us, (uint64_t)1);
+    consumer_serve(shard, consumer, out);
 }
 
 void feed_step_down(struct shard *shard, struct effects *out) {
     shard->binlog.appended = (struct binlog_switch){.stage = SHARD_BINLOG_OFF};
     for (uint32_t i = 0; shard->feed != NULL && i < BINLOG_MEMBERS_MAX; i++)
-        follower_refuse(shard, &shard->feed->followers[i], STATUS_WRONG_PRIMARY, out);
+        consumer_refuse(shard, &shard->feed->consumers[i], STATUS_WRONG_PRIMARY, out);
 }
 
 uint64_t feed_deadline(const struct shard *shard) {
     uint64_t earliest = DEADLINE_NEVER;
     for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++) {
-        const struct follower *follower = &shard->feed->followers[i];
-        if (follower->machine.state == FOLLOWER_IDLE) continue;
-        earliest = deadline_min(earliest, follower->asked_us + LOG_FEED_WAIT_US);
+        const struct consumer *consumer = &shard->feed->consumers[i];
+        if (consumer->machine.state == CONSUMER_IDLE) continue;
+        earliest = deadline_min(earliest, consumer->asked_us + LOG_FEED_WAIT_US);
     }
     return earliest;
 }
 
-bool feed_is_at_rest(const struct shard *shard) {
+bool feed_is_quiescent(const struct shard *shard) {
     for (uint32_t i = 0; i < BINLOG_MEMBERS_MAX; i++)
-        if (shard->feed->followers[i].disk.machine.state == FEED_DISK_READING) return false;
+        if (shard->feed->consumers[i].disk.machine.state == FEED_DISK_READING) return false;
     return true;
 }
 

@@ -44,6 +44,6 @@ void feed_on_cover(struct shard *shard, const struct message *message, struct ef
 void feed_serve(struct shard *shard, struct effects *out);
 uint64_t feed_deadline(const struct shard *shard);
 /* Returns whether no disk read is in flight. */
-bool feed_is_at_rest(const struct shard *shard);
+bool feed_is_quiescent(const struct shard *shard);
 
 #endif

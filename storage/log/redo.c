@@ -29,7 +29,7 @@
  *       record, on which another shard relies (E5).
  *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
  *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
- *       waits for it. A background sync begins earlier if redo_hasten has asked for one.
+ *       waits for it. A background sync begins earlier if redo_sync_early has asked for one.
  *
  * redo_space.c preallocates the file space for batches.
  */
@@ -551,7 +551,7 @@ static bool slot_is_urgent(const struct redo_slot *slot) {
            slot->written >= slot->urgent_first;
 }
 
-void redo_hasten(struct redo *redo, uint16_t shard, uint64_t position) {
+void redo_sync_early(struct redo *redo, uint16_t shard, uint64_t position) {
     struct redo_slot *slot = redo_slot_of(redo, shard);
     CHECK(slot != NULL);
     if (position <= slot->urgent_last) return;

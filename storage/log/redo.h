@@ -119,7 +119,7 @@ void redo_flush(struct redo *redo, uint64_t now_us, struct effects *out);
 void redo_want_sync(struct redo *redo);
 /* Starts a sync as soon as the shard's log is written up to `position`. Unlike with redo_want_sync,
  * the sync runs beside the writes, so it delays no record that only has to be written (D5). */
-void redo_hasten(struct redo *redo, uint16_t shard, uint64_t position);
+void redo_sync_early(struct redo *redo, uint16_t shard, uint64_t position);
 /* Makes the next flush write and sync a batch even if there is no record, which tests the disk. */
 void redo_want_probe(struct redo *redo);
 /* The progress of the log's writes and syncs, from which the store tells that its disk stalls. */

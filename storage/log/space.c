@@ -16,7 +16,7 @@
  * afterwards.
  *
  *     idle -> switching -> idle, and the checkpoint begins
- *     idle -> resting -> switching          after a checkpoint that did not fit
+ *     idle -> backoff -> switching          after a checkpoint that did not fit
  *
  *   (SPACE-1) The space is measured after each R / 16 bytes of log, so that the writes which are
  *       admitted between two measurements fit into the margin of R above the reserve.
@@ -37,18 +37,18 @@
 /* A compaction waits this long for the records in the old segment to be applied. */
 #define SWITCH_US 1000000
 /* The backoff after a checkpoint ran out of disk space: short if the next may fit, else long. */
-#define REST_US_MIN     500000
-#define REST_US_MAX     30000000
+#define BACKOFF_US_MIN  500000
+#define BACKOFF_US_MAX  30000000
 #define NEVER_COMPACTED UINT64_MAX
 /* Free space counts as low below this multiple of the reserve, as pending writes could fill it. */
 #define LOW_RESERVES 32
 
-enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_RESTING };
+enum space_state { SPACE_IDLE, SPACE_SWITCHING, SPACE_BACKOFF };
 
 static const struct machine_state states[] = {
-    [SPACE_IDLE] = {"idle", TO(SPACE_SWITCHING) | TO(SPACE_RESTING)},
+    [SPACE_IDLE] = {"idle", TO(SPACE_SWITCHING) | TO(SPACE_BACKOFF)},
     [SPACE_SWITCHING] = {"switching", TO(SPACE_IDLE)},
-    [SPACE_RESTING] = {"resting", TO(SPACE_SWITCHING)},
+    [SPACE_BACKOFF] = {"backoff", TO(SPACE_SWITCHING)},
 };
 
 struct space {
@@ -173,10 +173,10 @@ static bool has_switched(const struct space *space, uint64_t now_us) {
     return redo_replay_lsn(redo) >= first_lsn || now_us >= space->state_us + SWITCH_US;
 }
 
-static bool has_rested(const struct space *space, uint64_t now_us) {
+static bool backoff_is_over(const struct space *space, uint64_t now_us) {
     bool may_fit =
         space->level < DISK_SCARCE || shrunk_share(space, space->failed_memory_bytes) > 8;
-    return now_us >= space->state_us + (may_fit ? REST_US_MIN : REST_US_MAX);
+    return now_us >= space->state_us + (may_fit ? BACKOFF_US_MIN : BACKOFF_US_MAX);
 }
 
 bool space_has_plan(const struct space *space) {
@@ -191,10 +191,10 @@ bool space_begins_checkpoint(struct space *space, uint64_t now_us) {
         if (!space_has_plan(space)) return true;
         space->failed_count = checkpoint_failed_count(space->options.checkpoint);
         space->failed_memory_bytes = space->memory_bytes;
-        space_move(space, SPACE_RESTING, now_us);
+        space_move(space, SPACE_BACKOFF, now_us);
         return false;
-    case SPACE_RESTING:
-        if (has_rested(space, now_us)) compaction_begin(space, now_us);
+    case SPACE_BACKOFF:
+        if (backoff_is_over(space, now_us)) compaction_begin(space, now_us);
         return false;
     case SPACE_SWITCHING:
         if (!has_switched(space, now_us)) return false;

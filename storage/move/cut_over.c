@@ -30,9 +30,9 @@
  * are better, because each makes the SQL daemons retry a request with a new map. */
 #define DRAIN_SHORT_US 5000
 /* The backoff after a failed transfer attempt. It doubles each time that all buckets stay busy. */
-#define REST_US            100000u
-#define REST_DOUBLINGS_MAX 4u
-#define POLL_US            10000
+#define BACKOFF_US            100000u
+#define BACKOFF_DOUBLINGS_MAX 4u
+#define POLL_US               10000
 /* Old snapshots are reported as an obstacle after this long; the GC horizon normally lags less. */
 #define AGING_QUIET_US 500000
 
@@ -104,15 +104,15 @@ static bool order_has_free_bucket(const struct shard *shard) {
 
 static void drain_fail(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
-    uint32_t doublings = MIN(export->drain_failure_count, REST_DOUBLINGS_MAX);
+    uint32_t doublings = MIN(export->drain_failure_count, BACKOFF_DOUBLINGS_MAX);
     export->drain_failure_count++;
-    export->drain_us = shard->store->now_us + (REST_US << doublings);
+    export->drain_us = shard->store->now_us + (BACKOFF_US << doublings);
     export->obstacle = MOVE_OBSTACLE_TRANSACTION;
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     store_want_turn_end(shard->store);
     /* Abort and move other buckets first, so that a long transaction delays only its own. */
-    if (doublings == REST_DOUBLINGS_MAX && order_has_free_bucket(shard)) export_end(shard, out);
+    if (doublings == BACKOFF_DOUBLINGS_MAX && order_has_free_bucket(shard)) export_end(shard, out);
 }
 
 static void cut_over_drain(struct shard *shard, struct effects *out) {
@@ -143,7 +143,7 @@ static void round_give_up(struct shard *shard, enum move_obstacle obstacle, stru
     machine_move(&export->machine, EXPORT_FOLLOWING);
     export->obstacle = obstacle;
     /* Back off for twice as long as requests were blocked, so that retries cannot starve them. */
-    export->not_before_us = now_us + MAX(2 * (now_us - export->since_us), (uint64_t)REST_US);
+    export->not_before_us = now_us + MAX(2 * (now_us - export->since_us), (uint64_t)BACKOFF_US);
     round_refuse(shard, export->target, export->round, out);
     store_want_turn_end(shard->store);
 }

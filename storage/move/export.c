@@ -177,7 +177,7 @@ void export_on_imported(struct shard *shard, const struct imported *reply) {
 }
 
 /* Copies rows until the work budget is used up. Returns whether the copy is complete. */
-static bool export_copy_slice(struct shard *shard) {
+static bool export_copy_chunk(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     const struct fragment_listener listener = {&export->remaining, shard, export_on_copied};
     struct fragment *fragment;
@@ -193,11 +193,11 @@ static void export_copy(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
     if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
-    const uint32_t slice_rows = walk_renew(shard, &export->walk);
+    const uint32_t chunk_rows = walk_renew(shard, &export->walk);
     export->copied_rows = 0;
-    bool is_complete = export_copy_slice(shard);
+    bool is_complete = export_copy_chunk(shard);
     /* Throttle mainly by copied rows. Skipped rows of other buckets cause no log writes. */
-    uint32_t row_count = MIN(slice_rows, export->copied_rows + slice_rows / SKIPPED_DIVISOR);
+    uint32_t row_count = MIN(chunk_rows, export->copied_rows + chunk_rows / SKIPPED_DIVISOR);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
     if (export->copied_bytes > portion_bytes_max(shard) && bucket_count > 1) {
         export->portion_max = bucket_count / 2; /* retry with half as many buckets (EXPORT-3) */

@@ -94,7 +94,7 @@ uint64_t move_free_bytes(const struct shard *shard) {
 
 /* ---- reports ---- */
 
-bool move_is_at_rest(const struct shard *shard) {
+bool move_is_quiescent(const struct shard *shard) {
     const struct move *move = shard->move;
     return move->export.machine.state == EXPORT_IDLE && move_adopt_state(shard) == ADOPT_IDLE &&
            !move->import.is_open && move->ledger.cession_bytes.size == 0;

@@ -68,7 +68,7 @@ void move_work(struct shard *shard, struct effects *out);
 /* Measures the latency of the log. A primary calls it when the confirmed position has advanced. */
 void move_on_confirmed(struct shard *shard);
 /* Returns whether the shard takes no part in a move now (SCHEDULE-2). */
-bool move_is_at_rest(const struct shard *shard);
+bool move_is_quiescent(const struct shard *shard);
 uint64_t move_deadline(const struct shard *shard);
 void move_on_deadline(struct shard *shard);
 /* Returns whether all moves are finished here: none is ordered or running, the last transfer is

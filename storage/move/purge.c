@@ -12,7 +12,7 @@
  *       rows that the scan found after their bucket had returned, but then imports them again.
  */
 #include "storage/move/private.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 
 #define PURGE_DELAY_US 100000
 /* The pause for each row while the node serves clients, and the pause when a row cannot be removed
@@ -81,7 +81,7 @@ static void purge_end_pass(struct shard *shard) {
 }
 
 /* Removes one chunk of rows. Returns FULL or BUSY if the next row cannot be removed yet. */
-static enum status purge_slice(struct shard *shard) {
+static enum status purge_chunk(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     if (purge->machine.state == PURGE_WAITING) {
         machine_move(&purge->machine, PURGE_PASSING);
@@ -101,11 +101,11 @@ static enum status purge_slice(struct shard *shard) {
 
 /* The purge waits while this replica receives a full copy, which may bring more stale rows. */
 static bool purge_may_work(const struct shard *shard) {
-    return move_has_stale_rows(shard) && backup_follows_log(shard);
+    return move_has_stale_rows(shard) && backup_replica_follows_log(shard);
 }
 
 bool move_make_room(struct shard *shard) {
-    return purge_may_work(shard) && purge_slice(shard) == STATUS_OK;
+    return purge_may_work(shard) && purge_chunk(shard) == STATUS_OK;
 }
 
 enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
@@ -115,14 +115,14 @@ enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) 
         bucket_set_subtract(&shard->move->purge.passing, buckets);
         return STATUS_OK;
     }
-    return purge_slice(shard) == STATUS_FULL ? STATUS_FULL : STATUS_END;
+    return purge_chunk(shard) == STATUS_FULL ? STATUS_FULL : STATUS_END;
 }
 
 void purge_work(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     struct store_common *store = shard->store;
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
-    enum status status = purge_slice(shard);
+    enum status status = purge_chunk(shard);
     if (purge->machine.state != PURGE_PASSING) return;
     /* Slow down for client traffic, unless memory is short and the clients need it freed. */
     bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE &&

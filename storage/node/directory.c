@@ -5,7 +5,7 @@
 #include "row/table/dictionary_table.h"
 #include "storage/log/checkpoint.h"
 #include "storage/node/store_private.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "wire/pack.h"
 
 void directory_open(struct directory *directory, struct chunk_source *source) {
@@ -133,7 +133,7 @@ void directory_describe(const struct store *store, struct register_node *request
         const struct shard *shard = store->shards[i];
         /* A replica with an incomplete copy reports zeros, like one with a new disk, so that it is
          * not chosen as primary. */
-        uint64_t position = backup_is_complete(shard) ? shard->log.appended : 0;
+        uint64_t position = backup_replica_is_complete(shard) ? shard->log.appended : 0;
         pack_u16(&logs, shard->id);
         pack_u32(&logs, position == 0 ? 0 : shard_log_term(shard, position));
         pack_u64(&logs, position);

@@ -44,7 +44,7 @@ void schedule_enter_all(struct store *store) {
 
 /* Consumes a store_want_turn_end request. Its caller is unknown, so every shard that ran in this
  * step stays active until the end of the turn. */
-static void schedule_take_wish(struct store *store) {
+static void schedule_take_turn_end_request(struct store *store) {
     if (!store->common.is_turn_end_wanted) return;
     store->common.is_turn_end_wanted = false;
     store->schedule.is_turn_end_due = true;
@@ -67,7 +67,7 @@ void schedule_on_deadline(struct store *store, struct effects *out) {
 }
 
 void schedule_turn_end(struct store *store, struct effects *out) {
-    schedule_take_wish(store);
+    schedule_take_turn_end_request(store);
     store->schedule.is_turn_end_due = false;
     LIST_EACH(link, &store->schedule.active) {
         struct shard *shard = SCHEDULE_SHARD(link);
@@ -92,13 +92,13 @@ static void shard_end_step(struct store *store, struct shard *shard, struct effe
         deadline_arm(&store->schedule.deadlines, &own->deadline, at_us);
     }
     /* A store's only shard stays active, because skipping it would save nothing. */
-    if (store->shard_count > 1 && !own->is_turn_end_owed && shard_is_at_rest(shard))
+    if (store->shard_count > 1 && !own->is_turn_end_owed && shard_is_quiescent(shard))
         shard_deactivate(store, shard);
 }
 
 void schedule_end_step(struct store *store, struct effects *out) {
     struct schedule *schedule = &store->schedule;
-    schedule_take_wish(store);
+    schedule_take_turn_end_request(store);
     for (struct list_link *link; (link = list_pop_first(&schedule->entered)) != NULL;)
         shard_end_step(store, CONTAINER_OF(link, struct shard, schedule.entered), out);
     effects_deadline(out, schedule->is_turn_end_due ? store->common.now_us

@@ -24,12 +24,12 @@
 #include "storage/log/space.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
-#include "storage/txn/backup_read.h"
+#include "storage/txn/follower_read.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 #include "wire/pack.h"
@@ -177,7 +177,7 @@ bool store_make_room(struct shard *shard) {
         struct shard *other = store->shards[i];
         /* A shard that is receiving a full copy from its primary is skipped, because it must keep
          * its tombstones until the copy is complete. */
-        bool may_collect = !store->common.is_recovered || backup_follows_log(other);
+        bool may_collect = !store->common.is_recovered || backup_replica_follows_log(other);
         if (other != shard && may_collect && shard_make_room(other)) return true;
     }
     return false;
@@ -292,7 +292,7 @@ static enum status checkpoint_next(void *context, struct buffer *items, size_t b
 
 static bool store_has_copy_under_way(const struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
-        enum copy_stage stage = backup_copy_stage(store->shards[i]);
+        enum copy_stage stage = backup_replica_copy_stage(store->shards[i]);
         if (stage == COPY_DISCARDING || stage == COPY_RECEIVING || stage == COPY_REPLAYING)
             return true;
     }
@@ -319,7 +319,7 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
     if (checkpoint_published_count(store->common.checkpoint) > published) {
         schedule_enter_all(store);
         for (uint32_t i = 0; i < store->shard_count; i++)
-            backup_on_checkpoint(store->shards[i], out);
+            backup_replica_on_checkpoint(store->shards[i], out);
     }
     if (checkpoint_is_running(store->common.checkpoint)) return;
     checkpoint_scan_close(store);
@@ -339,7 +339,7 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
 static void store_measure_space(struct store *store, struct effects *out) {
     struct space_rows rows = {.memory_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++)
-        rows.has_unlogged |= !backup_is_complete(store->shards[i]);
+        rows.has_unlogged |= !backup_replica_is_complete(store->shards[i]);
     space_measure(store->space, rows, store->common.now_us, out);
 }
 
@@ -357,7 +357,7 @@ static void sink_forget(void *context) {
     directory_forget(&store->directory);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         shard_forget(store->shards[i]);
-        backup_forget(store->shards[i]);
+        backup_replica_forget(store->shards[i]);
     }
 }
 
@@ -476,7 +476,7 @@ static void store_on_log_release(struct store *store, const struct message *mess
         uint64_t position = reader_u64(&positions);
         if (shard == NULL) continue;
         shard_binlog_release(shard, message->header.from_node, position);
-        if (!shard_is_primary(shard) || replica_is_at_rest(shard)) continue;
+        if (!shard_is_primary(shard) || replica_is_quiescent(shard)) continue;
         schedule_enter(store, shard);
         replica_on_release(shard, out);
     }
@@ -684,7 +684,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "locks", lock_count(shard->locks));
     json_add_number(&json, "outcomes", outcome_count(&shard->outcomes));
     json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
-    json_add_number(&json, "backup_reads", backup_read_count(shard));
+    json_add_number(&json, "backup_reads", follower_read_count(shard));
     orphan_resolver_describe(shard, &json);
     compare_describe(shard, &json);
     retirement_describe(shard, &json);

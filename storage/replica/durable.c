@@ -45,11 +45,11 @@ bool durable_covers(const struct shard *shard, uint64_t position) {
            store_has_fault(shard->store, FAULT_TRUST_UNSYNCED);
 }
 
-void durable_hasten(struct shard *shard) {
+void durable_sync_early(struct shard *shard) {
     if (shard->configured.durability != DURABILITY_REPLICATED) return;
     if (store_has_fault(shard->store, FAULT_TRUST_UNSYNCED)) return;
     shard->replication->urgent = shard->log.appended;
-    redo_hasten(shard->store->redo, shard->id, shard->log.appended);
+    redo_sync_early(shard->store->redo, shard->id, shard->log.appended);
 }
 
 /* Copies the only field of variable size that these kinds of message have. */

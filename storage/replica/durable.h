@@ -28,7 +28,7 @@ void durable_close(struct durable *durable);
 bool durable_covers(const struct shard *shard, uint64_t position);
 /* Makes all replicas sync the records appended so far at once, instead of within 10 ms. The request
  * travels with the last record, so call this in the step that appends it. */
-void durable_hasten(struct shard *shard);
+void durable_sync_early(struct shard *shard);
 /* Passes a copy of the message to leader_check_answer when the log is durable up to `position`. If
  * too many messages wait, a reply is replaced by a refusal with BUSY, and a COMPLETE is dropped. */
 void durable_send(struct shard *shard, const struct message *message, uint64_t position,

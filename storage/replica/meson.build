@@ -1,5 +1,5 @@
 sources = files(
-    'backup.c',
+    'backup_replica.c',
     'disks.c',
     'durable.c',
     'gap.c',

@@ -369,7 +369,7 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     }
 }
 
-bool replica_is_at_rest(const struct shard *shard) {
+bool replica_is_quiescent(const struct shard *shard) {
     const struct replication *replication = shard->replication;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];

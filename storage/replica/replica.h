@@ -168,7 +168,7 @@ void replica_copy_give(struct replica_copy *copy, struct slice part, enum status
 void replica_turn_end(struct shard *shard, struct effects *out);
 void replica_on_deadline(struct shard *shard, struct effects *out);
 /* Returns whether all peers of a primary are in sync, and have been sent its whole log. */
-bool replica_is_at_rest(const struct shard *shard);
+bool replica_is_quiescent(const struct shard *shard);
 uint64_t replica_deadline(const struct shard *shard);
 /* Returns the other nodes that commits must wait for (the required set), with bit n % 64 set for
  * node n. */

@@ -22,7 +22,7 @@
 #include "base/hash.h"
 #include "row/json/json_build.h"
 #include "storage/move/move.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
 
@@ -163,7 +163,7 @@ static bool walk_range(struct walk *walk) {
 /* Returns whether the rows contain no change after the applied position (COMPARE-1). The caller
  * must know that the next record is not partly applied. */
 static bool rows_are_exact(const struct shard *shard) {
-    return backup_is_complete(shard) && shard->log.reach <= shard->log.applied;
+    return backup_replica_is_complete(shard) && shard->log.reach <= shard->log.applied;
 }
 
 /* Returns a table's name for people, in `arena`. */

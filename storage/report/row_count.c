@@ -9,23 +9,23 @@
 #include "storage/state/message.h"
 
 /* Bounds memory: a table's counts take 30 KiB. Tables counted in one step do not keep theirs. */
-#define CENSUSES_MAX   2048
-#define CENSUS_IDLE_US 10000000
+#define COUNT_SCANS_MAX    2048
+#define COUNT_SCAN_IDLE_US 10000000
 /* Estimates scan only fragments with fewer rows, because a table may have 1,000 partitions. */
 #define ESTIMATED_ROWS_MIN 256u
 
-struct table_census {
+struct table_count_scan {
     struct list_link link;         /* in row_counts.all */
     struct list_link running_link; /* in row_counts.running until the scan is complete */
-    struct arena census_arena;     /* holds this struct too */
+    struct arena scan_arena;       /* holds this struct too */
     uint32_t table_id;
     uint64_t asked_us;
-    struct fragment_census census;
+    struct fragment_count_scan count_scan;
 };
 
 struct row_counts {
     struct map by_table;
-    struct list all; /* struct table_census, least recently requested first */
+    struct list all; /* struct table_count_scan, least recently requested first */
     struct list running;
     uint32_t count;
 };
@@ -38,26 +38,26 @@ struct row_counts *row_count_open(struct shard *shard) {
     return counts;
 }
 
-static struct table_census *census_begin(struct shard *shard, struct shard_table *table) {
+static struct table_count_scan *count_scan_begin(struct shard *shard, struct shard_table *table) {
     struct row_counts *counts = shard->row_counts;
     struct arena arena;
     arena_open(&arena, shard->store->options.source, 0);
-    struct table_census *entry = arena_new(&arena, struct table_census);
-    entry->census_arena = arena;
+    struct table_count_scan *entry = arena_new(&arena, struct table_count_scan);
+    entry->scan_arena = arena;
     entry->table_id = table->table_id;
-    entry->census.last_key = buffer_of(&entry->census_arena);
-    fragment_set_census(table->fragment, &entry->census);
+    entry->count_scan.last_key = buffer_of(&entry->scan_arena);
+    fragment_set_count_scan(table->fragment, &entry->count_scan);
     map_put(&counts->by_table, table->table_id, entry);
     list_push_last(&counts->all, &entry->link);
     counts->count++;
     return entry;
 }
 
-static void census_end(struct shard *shard, struct table_census *entry) {
+static void count_scan_end(struct shard *shard, struct table_count_scan *entry) {
     struct row_counts *counts = shard->row_counts;
     struct fragment *fragment = fragments_find(shard->fragments, entry->table_id);
-    struct arena arena = entry->census_arena;
-    if (fragment != NULL) fragment_set_census(fragment, NULL);
+    struct arena arena = entry->scan_arena;
+    if (fragment != NULL) fragment_set_count_scan(fragment, NULL);
     map_remove(&counts->by_table, entry->table_id);
     list_remove(&entry->link);
     if (list_holds(&entry->running_link)) list_remove(&entry->running_link);
@@ -67,7 +67,7 @@ static void census_end(struct shard *shard, struct table_census *entry) {
 
 void row_count_forget(struct shard *shard) {
     LIST_EACH(link, &shard->row_counts->all)
-    census_end(shard, CONTAINER_OF(link, struct table_census, link));
+    count_scan_end(shard, CONTAINER_OF(link, struct table_count_scan, link));
     map_close(&shard->row_counts->by_table);
 }
 
@@ -75,26 +75,27 @@ bool row_count_work(struct shard *shard, uint32_t budget) {
     struct row_counts *counts = shard->row_counts;
     if (counts->count == 0) return false;
     LIST_EACH(link, &counts->all) {
-        struct table_census *entry = CONTAINER_OF(link, struct table_census, link);
-        if (shard->store->now_us < entry->asked_us + CENSUS_IDLE_US) break;
-        census_end(shard, entry);
+        struct table_count_scan *entry = CONTAINER_OF(link, struct table_count_scan, link);
+        if (shard->store->now_us < entry->asked_us + COUNT_SCAN_IDLE_US) break;
+        count_scan_end(shard, entry);
     }
     if (list_is_empty(&counts->running)) return false;
-    struct table_census *entry =
-        CONTAINER_OF(list_first(&counts->running), struct table_census, running_link);
+    struct table_count_scan *entry =
+        CONTAINER_OF(list_first(&counts->running), struct table_count_scan, running_link);
     struct shard_table *table = schema_find(&shard->schema, entry->table_id);
     if (table == NULL)
-        census_end(shard, entry);
-    else if (fragment_census_advance(table->fragment, budget))
+        count_scan_end(shard, entry);
+    else if (fragment_count_scan_advance(table->fragment, budget))
         list_remove(&entry->running_link);
     return !list_is_empty(&counts->running);
 }
 
-static uint64_t census_sum(const struct fragment_census *census, const struct bucket_set *buckets) {
+static uint64_t count_scan_sum(const struct fragment_count_scan *count_scan,
+                               const struct bucket_set *buckets) {
     uint64_t sum = 0;
     for (uint32_t bucket = bucket_set_next(buckets, 0); bucket < BUCKET_COUNT;
          bucket = bucket_set_next(buckets, bucket + 1))
-        sum += census->row_counts[bucket];
+        sum += count_scan->row_counts[bucket];
     return sum;
 }
 
@@ -102,21 +103,21 @@ static uint64_t census_sum(const struct fragment_census *census, const struct bu
 static enum status count_hidden(struct shard *shard, struct shard_table *table,
                                 uint64_t *count_out) {
     struct row_counts *counts = shard->row_counts;
-    struct table_census *entry = map_find(&counts->by_table, table->table_id);
+    struct table_count_scan *entry = map_find(&counts->by_table, table->table_id);
     bool is_small = false;
     if (entry == NULL) {
-        if (counts->count == CENSUSES_MAX) return STATUS_BUSY;
-        entry = census_begin(shard, table);
-        is_small = fragment_census_advance(table->fragment, shard->store->options.step_rows);
+        if (counts->count == COUNT_SCANS_MAX) return STATUS_BUSY;
+        entry = count_scan_begin(shard, table);
+        is_small = fragment_count_scan_advance(table->fragment, shard->store->options.step_rows);
         if (!is_small) list_push_last(&counts->running, &entry->running_link);
         if (!is_small) store_want_turn_end(shard->store);
     }
     entry->asked_us = shard->store->now_us;
     list_remove(&entry->link);
     list_push_last(&counts->all, &entry->link);
-    if (!entry->census.is_complete) return STATUS_BUSY;
-    *count_out = census_sum(&entry->census, &shard->ownership.hidden);
-    if (is_small) census_end(shard, entry);
+    if (!entry->count_scan.is_complete) return STATUS_BUSY;
+    *count_out = count_scan_sum(&entry->count_scan, &shard->ownership.hidden);
+    if (is_small) count_scan_end(shard, entry);
     return STATUS_OK;
 }
 

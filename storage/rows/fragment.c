@@ -285,7 +285,7 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     CHECK(budget > 0);
     if (fragment->state == FRAGMENT_OPEN) place_remove(fragment->owner, fragment->table_id);
     fragment->state = FRAGMENT_DROPPING;
-    fragment->census = NULL;
+    fragment->count_scan = NULL;
     while (budget > 0) {
         uint32_t row = hash_index_take(&fragment->hash, &budget);
         if (row == MEMORY_NONE) break;

@@ -472,16 +472,16 @@ uint32_t fragment_index_sizes(const struct fragment *fragment,
 /* Returns the row_count of the statistics, without the cost of the estimates. */
 uint64_t fragment_row_count(const struct fragment *fragment);
 /* A scan that counts the rows of each bucket. Start with a zeroed struct and an empty last_key. */
-struct fragment_census {
+struct fragment_count_scan {
     bool is_complete;
     struct buffer last_key; /* the scan's cursor: rows up to this primary key are counted */
     uint64_t row_counts[BUCKET_COUNT];
 };
 /* Attaches per-bucket row counts, which every write then keeps up to date. NULL detaches them. */
-void fragment_set_census(struct fragment *fragment, struct fragment_census *census);
+void fragment_set_count_scan(struct fragment *fragment, struct fragment_count_scan *count_scan);
 /* Counts up to `budget` more rows, and returns whether the scan is complete. The schema must be
  * loaded. */
-bool fragment_census_advance(struct fragment *fragment, uint32_t budget);
+bool fragment_count_scan_advance(struct fragment *fragment, uint32_t budget);
 /* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
 /* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.

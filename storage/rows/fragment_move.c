@@ -98,7 +98,8 @@ void fragment_tell_listener(const struct fragment *fragment, uint32_t row,
 
 /* Replaces the row's only version by a tombstone with the lowest timestamp, so that any version
  * wins over it if the bucket is imported again. */
-static enum status row_bury(struct fragment *fragment, uint32_t row, uint64_t position) {
+static enum status row_replace_by_tombstone(struct fragment *fragment, uint32_t row,
+                                            uint64_t position) {
     const struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
     if (!version_is_tombstone(version_at(memory, anchor->newest))) {
@@ -124,7 +125,8 @@ static enum status row_purge(struct fragment *fragment, uint32_t row, uint64_t p
     walk_charge(walk, version_count * fragment->index_count * WALK_KEYS_PER_ROW);
     if (version_older(version_at(memory, anchor->newest)) != MEMORY_NONE) return STATUS_END;
     if ((anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) != 0)
-        return row_bury(fragment, row, position); /* a garbage queue still refers to the row */
+        return row_replace_by_tombstone(fragment, row,
+                                        position); /* a garbage queue still refers to the row */
     fragment_count_row(fragment, row, -row_live(fragment, row));
     version_drop(fragment, row, MEMORY_NONE, anchor->newest);
     row_remove(fragment, row);

@@ -115,14 +115,14 @@ struct fragment {
     uint32_t next_free; /* in state FREE: the next free slot */
     uint32_t table_id;
     uint32_t index_count;
-    uint32_t indexes_handle;        /* handle of `indexes` */
-    struct fragment_index *indexes; /* in the order of the table definition's indexes */
-    struct row_hash_index hash;     /* allocated when the first row is added */
-    uint64_t row_count;             /* rows whose newest version is no tombstone */
-    uint64_t row_bytes;             /* memory of rows and versions, without indexes */
-    uint64_t garbage_count;         /* garbage queue entries that refer to this slot */
-    uint64_t pending_count;         /* write set entries that refer to this slot */
-    struct fragment_census *census; /* borrowed; NULL unless rows are counted by bucket */
+    uint32_t indexes_handle;                /* handle of `indexes` */
+    struct fragment_index *indexes;         /* in the order of the table definition's indexes */
+    struct row_hash_index hash;             /* allocated when the first row is added */
+    uint64_t row_count;                     /* rows whose newest version is no tombstone */
+    uint64_t row_bytes;                     /* memory of rows and versions, without indexes */
+    uint64_t garbage_count;                 /* garbage queue entries that refer to this slot */
+    uint64_t pending_count;                 /* write set entries that refer to this slot */
+    struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
 };
 
@@ -217,11 +217,12 @@ void row_move_version_inline(struct fragment *fragment, uint32_t row);
 /* Returns 1 if the row counts toward row_count, and otherwise 0. Call it before and after changing
  * the newest version. */
 int32_t row_live(const struct fragment *fragment, uint32_t row);
-void fragment_census_note(struct fragment *fragment, uint32_t row, int32_t change);
+void fragment_count_scan_note(struct fragment *fragment, uint32_t row, int32_t change);
 /* Adds `change` (-1, 0 or 1) to row_count, and to the per-bucket counts if those are kept. */
 static inline void fragment_count_row(struct fragment *fragment, uint32_t row, int32_t change) {
     fragment->row_count += (uint64_t)(int64_t)change;
-    if (fragment->census != NULL && change != 0) fragment_census_note(fragment, row, change);
+    if (fragment->count_scan != NULL && change != 0)
+        fragment_count_scan_note(fragment, row, change);
 }
 /* Schedules an allocation to be freed at the end of the current step (the handling of one event).
  * All memory that a reader may still point to must be freed this way. */

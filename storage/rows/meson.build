@@ -1,7 +1,7 @@
 sources = files(
     'distinct.c',
     'fragment.c',
-    'fragment_census.c',
+    'fragment_count_scan.c',
     'fragment_collect.c',
     'fragment_commit.c',
     'fragment_index.c',

@@ -3,7 +3,7 @@
 #include "storage/shard/hand_over.h"
 
 #include "row/json/json_build.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/run.h"
 

@@ -13,19 +13,19 @@
 #include "storage/feed/feed.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
 #include "storage/report/compare.h"
 #include "storage/report/table_sizes.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
-#include "storage/txn/backup_read.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
+#include "storage/txn/follower_read.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/lock_report.h"
 #include "storage/txn/orphan_resolver.h"
@@ -74,8 +74,8 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->chains = chains_open(shard);
     shard->participants = participants_open(shard, shard_transaction_count_max(shard));
     shard->replication = replication_open(shard);
-    shard->following = backup_open(shard);
-    shard->backup_reads = backup_reads_open(shard);
+    shard->following = backup_replica_open(shard);
+    shard->follower_reads = follower_reads_open(shard);
     shard->leader_check = leader_check_open(shard);
     shard->durable = durable_open(shard);
     shard->orphan_resolver = orphan_resolver_open(shard);
@@ -103,7 +103,7 @@ void shard_close(struct shard *shard) {
     orphan_resolver_close(shard->orphan_resolver);
     durable_close(shard->durable);
     leader_check_close(shard->leader_check);
-    backup_reads_close(shard->backup_reads);
+    follower_reads_close(shard->follower_reads);
     replication_close(shard);
     inherited_range_forget(shard);
     bucket_use_abandon(shard);
@@ -150,8 +150,8 @@ void shard_settle(struct shard *shard, struct effects *out) {
     if (shard->log.is_apply_due) {
         move_on_confirmed(shard);
         (void)shard_log_apply(shard, out);
-        backup_on_applied(shard);
-        backup_read_on_applied(shard);
+        backup_replica_on_applied(shard);
+        follower_read_on_applied(shard);
     }
     if (shard_leads(shard)) {
         durable_send_covered(shard, out);
@@ -230,7 +230,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_FETCH:
     case MESSAGE_FENCE: system_on_message(shard, message, out); return;
     case MESSAGE_QUERY_UNDECIDED: retirement_on_query(shard, message, out); return;
-    case MESSAGE_READ_INDEX: backup_read_on_read_index(shard, message, out); return;
+    case MESSAGE_READ_INDEX: follower_read_on_read_index(shard, message, out); return;
     case MESSAGE_LOG_COVER: feed_on_cover(shard, message, out); return;
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
@@ -248,13 +248,13 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
  * yet. */
 static void shard_on_primary(struct shard *shard, const struct message *message,
                              struct effects *out) {
-    if (backup_message_has_newer_term(shard, message))
+    if (backup_replica_message_has_newer_term(shard, message))
         shard_raise_term(shard, message->header.term, out);
     if (message->header.kind == MESSAGE_JOINED) {
-        backup_on_joined(shard, message, out);
+        backup_replica_on_joined(shard, message, out);
         return;
     }
-    backup_on_append(shard, message, out);
+    backup_replica_on_append(shard, message, out);
     shard_settle(shard, out);
 }
 
@@ -264,7 +264,7 @@ static void shard_on_read(struct shard *shard, const struct message *message, st
     if (shard_daemon_is_ended(shard, message->header.from_incarnation))
         shard_refuse(shard, message, STATUS_ABORTED, out);
     else if (message->read.flags & READ_AT_BACKUP)
-        backup_read_on_request(shard, message, out);
+        follower_read_on_request(shard, message, out);
     else
         shard_on_request(shard, message, out);
 }
@@ -326,8 +326,9 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_RECALL:
     case MESSAGE_RESENT: hand_over_on_message(shard, message, out); return;
     case MESSAGE_COPY:
-        if (backup_wants_part(shard, message, out))
-            backup_on_part(shard, message, shard_take_part(shard, &message->copy, out), out);
+        if (backup_replica_wants_part(shard, message, out))
+            backup_replica_on_part(shard, message, shard_take_part(shard, &message->copy, out),
+                                   out);
         return;
     case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
     case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
@@ -353,8 +354,8 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;
     case MESSAGE_CHECK_LEADER: leader_check_on_request(shard, message, out); return;
-    case MESSAGE_READ_INDEX_REPLY: backup_read_on_read_index_reply(shard, message); return;
-    case MESSAGE_COVER: backup_read_on_cover(shard, message, out); return;
+    case MESSAGE_READ_INDEX_REPLY: follower_read_on_read_index_reply(shard, message); return;
+    case MESSAGE_COVER: follower_read_on_cover(shard, message, out); return;
     case MESSAGE_LOG_FETCH: feed_on_fetch(shard, message, out); return;
     case MESSAGE_READ: shard_on_read(shard, message, out); return;
     case MESSAGE_UNDECIDED: retirement_on_undecided(shard, message, out); return;
@@ -369,11 +370,11 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
 void shard_turn_end(struct shard *shard, struct effects *out) {
     shard_log_feed(shard);
     if (!shard_log_apply(shard, out)) store_want_turn_end(shard->store);
-    backup_on_applied(shard);
-    if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_on_kept(shard, out);
+    backup_replica_on_applied(shard);
+    if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_replica_on_kept(shard, out);
     participant_leave(shard);
     participant_renew_budget(shard);
-    backup_read_work(shard, out);
+    follower_read_work(shard, out);
     if (shard_leads(shard)) {
         participant_run(shard, out);
         participant_turn_end(shard, out);
@@ -384,7 +385,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     }
     shard_work(shard, out);
     move_work(shard, out);
-    if (backup_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
+    if (backup_replica_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
     if (!shard_leads(shard)) return;
     shard_read_copies(shard, out);
     replica_turn_end(shard, out);
@@ -397,7 +398,7 @@ void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct e
         replica_advance(shard);
         shard_settle(shard, out);
     } else if (shard->role.state != SHARD_IDLE) {
-        backup_on_kept(shard, out);
+        backup_replica_on_kept(shard, out);
     }
 }
 
@@ -411,21 +412,21 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
     system_on_daemon_gone(shard, peer->incarnation);
 }
 
-bool shard_is_at_rest(const struct shard *shard) {
+bool shard_is_quiescent(const struct shard *shard) {
     const struct shard_log *log = &shard->log;
     if (log->synced != log->appended || log->applied != log->appended) return false;
     if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
     if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
-    if (!hand_over_is_idle(shard) || !move_is_at_rest(shard)) return false;
-    if (shard->feed != NULL && !feed_is_at_rest(shard)) return false;
-    if (shard_is_primary(shard)) return replica_is_at_rest(shard);
-    return shard->role.state == SHARD_BACKUP && backup_is_complete(shard) &&
-           backup_read_is_at_rest(shard);
+    if (!hand_over_is_idle(shard) || !move_is_quiescent(shard)) return false;
+    if (shard->feed != NULL && !feed_is_quiescent(shard)) return false;
+    if (shard_is_primary(shard)) return replica_is_quiescent(shard);
+    return shard->role.state == SHARD_BACKUP && backup_replica_is_complete(shard) &&
+           follower_read_is_quiescent(shard);
 }
 
 uint64_t shard_deadline(const struct shard *shard) {
-    uint64_t earliest = deadline_min(backup_deadline(shard), replica_deadline(shard));
-    earliest = deadline_min(earliest, backup_read_deadline(shard));
+    uint64_t earliest = deadline_min(backup_replica_deadline(shard), replica_deadline(shard));
+    earliest = deadline_min(earliest, follower_read_deadline(shard));
     earliest = deadline_min(earliest, shard_work_deadline(shard));
     earliest = deadline_min(earliest, hand_over_deadline(shard));
     earliest = deadline_min(earliest, move_deadline(shard));
@@ -441,8 +442,8 @@ void shard_on_deadline(struct shard *shard, struct effects *out) {
     shard_work_on_deadline(shard);
     move_on_deadline(shard);
     hand_over_on_deadline(shard, out);
-    backup_on_deadline(shard, out);
-    backup_read_work(shard, out);
+    backup_replica_on_deadline(shard, out);
+    follower_read_work(shard, out);
     if (shard->feed != NULL) feed_serve(shard, out);
     if (!shard_leads(shard)) return;
     replica_on_deadline(shard, out);

@@ -37,7 +37,7 @@ void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct e
  * records and leader checks (D2, T10). */
 void shard_turn_end(struct shard *shard, struct effects *out);
 /* Returns whether only a message or the shard's deadline can give it work (SCHEDULE-2). */
-bool shard_is_at_rest(const struct shard *shard);
+bool shard_is_quiescent(const struct shard *shard);
 uint64_t shard_deadline(const struct shard *shard);
 void shard_on_deadline(struct shard *shard, struct effects *out);
 /* Applies newly confirmed log records, and releases the replies and commits whose leader check has

@@ -26,7 +26,7 @@
 #include "storage/feed/feed.h"
 #include "storage/log/redo.h"
 #include "storage/move/move.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
 #include "storage/shard/shard.h"
 #include "storage/system/system_shard.h"
@@ -349,7 +349,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
         times_end_scan(&shard->times, item->shard_end.position);
         /* A log position without any term means that the replica had discarded its data, so it must
          * request a full copy from the primary (SHARD-ITEMS-3). */
-        if (shard->log.applied > 0 && shard->log.term_count == 0) backup_give_up(shard);
+        if (shard->log.applied > 0 && shard->log.term_count == 0) backup_replica_give_up(shard);
         return STATUS_OK;
     case ITEM_TABLE:
         return schema_restore(&shard->schema, item->table.table_id, item->table.version,
@@ -427,7 +427,7 @@ void shard_read_copies(struct shard *shard, struct effects *out) {
 /* Discards the replica's data, a bounded amount in each call. The log on disk is reset last, so
  * that a crash before that point leaves the old data intact. */
 void shard_discard_data(struct shard *shard, struct effects *out) {
-    CHECK(backup_copy_stage(shard) == COPY_DISCARDING);
+    CHECK(backup_replica_copy_stage(shard) == COPY_DISCARDING);
     struct redo *redo = shard->store->redo;
     uint64_t position = redo_appended_position(redo, shard->id);
     store_abandon_checkpoint(shard->store, out);
@@ -439,13 +439,13 @@ void shard_discard_data(struct shard *shard, struct effects *out) {
     if (!is_empty) return;
     shard_forget(shard);
     shard_log_begin_at(shard, position);
-    backup_on_emptied(shard);
+    backup_replica_on_emptied(shard);
 }
 
 /* Discards the replica's state and restarts its log at the copy's position. `item` must be the
  * SHARD item that begins the copy (BACKUP-4). */
 static enum status copy_begin(struct shard *shard, const struct item *item, struct effects *out) {
-    CHECK(backup_copy_stage(shard) == COPY_RECEIVING);
+    CHECK(backup_replica_copy_stage(shard) == COPY_RECEIVING);
     if (item->kind != ITEM_SHARD || item->shard.shard != shard->id) return STATUS_CORRUPT;
     store_abandon_checkpoint(shard->store, out);
     shard_forget(shard);

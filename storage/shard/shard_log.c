@@ -5,7 +5,7 @@
  * position, and finishes its own work when the position is confirmed. Every other record is applied
  * from its bytes, as on a backup.
  */
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
 #include "storage/shard/shard.h"
@@ -100,7 +100,7 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log->is_apply_due = false;
     /* A replica that is receiving a full copy of the shard applies no log records until all rows
      * have arrived. */
-    if (!backup_follows_log(shard)) return true;
+    if (!backup_replica_follows_log(shard)) return true;
     /* A former primary must first finish marking the rows of its earlier commits as committed,
      * before it applies later records (PARTICIPANT-REPLICA-2). */
     if (shard->participants->leaving_committed > 0) return false;
@@ -162,7 +162,7 @@ static void shard_log_recover_reset(struct shard *shard, uint64_t position) {
     shard_log_begin_at(shard, position);
     /* The replica stopped while it received a full copy of the shard, before a checkpoint had saved
      * that copy. It must request a new one. */
-    backup_give_up(shard);
+    backup_replica_give_up(shard);
 }
 
 enum status shard_log_recover(struct shard *shard, const struct record *record,

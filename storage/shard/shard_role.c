@@ -16,7 +16,7 @@
  */
 #include "storage/feed/feed.h"
 #include "storage/move/move.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
 #include "storage/shard/hand_over.h"
@@ -95,7 +95,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
 static void shard_take_over(struct shard *shard, struct effects *out) {
     CHECK(!shard_leads(shard) && list_is_empty(&shard->log.waiters));
     machine_move(&shard->role, SHARD_EQUALISING);
-    backup_take_over(shard);
+    backup_replica_take_over(shard);
     replica_take_over(shard);
     struct record record = {
         .kind = RECORD_TERM,
@@ -267,7 +267,7 @@ static void shard_follow(struct shard *shard, enum shard_role role, struct effec
     if (shard_leads(shard)) shard_step_down(shard, out);
     if (shard->role.state == role) return;
     machine_move(&shard->role, (uint8_t)role);
-    backup_rejoin(shard);
+    backup_replica_rejoin(shard);
 }
 
 void shard_on_configuration(struct shard *shard, const struct cluster_configuration *configuration,
@@ -306,7 +306,7 @@ void shard_on_configuration(struct shard *shard, const struct cluster_configurat
         shard_follow(shard, SHARD_BACKUP, out);
     } else if (!leads) {
         shard_follow(shard, node->group == entry->group ? SHARD_LEARNER : SHARD_IDLE, out);
-        if (was_in_sync && listed == NULL) backup_join_again(shard);
+        if (was_in_sync && listed == NULL) backup_replica_join_again(shard);
     }
     if (shard_leads(shard)) {
         replica_on_nodes(shard, configuration, out);

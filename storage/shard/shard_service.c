@@ -28,7 +28,7 @@
  * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
 #include "storage/move/move.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/report/row_count.h"
 #include "storage/shard/shard.h"
 #include "storage/txn/run.h"
@@ -295,7 +295,7 @@ static bool shard_end_snapshot(struct shard *shard) {
 static void shard_collect(struct shard *shard) {
     /* A full copy of the shard delivers rows out of log order. While this replica receives one, it
      * collects no garbage, because tombstones must stay until the copy is complete. */
-    bool may_collect = shard->horizon.complete_below > 0 && backup_follows_log(shard);
+    bool may_collect = shard->horizon.complete_below > 0 && backup_replica_follows_log(shard);
     if (!shard->is_collect_due || !may_collect) return;
     const struct fragment_horizon horizon = shard_horizon(shard);
     uint32_t budget = shard->store->step_rows;
@@ -333,8 +333,8 @@ static void shard_work_on_schema(struct shard *shard) {
     struct store_common *store = shard->store;
     if (store->now_us < shard->service->work_resume_us) return;
     shard->service->work_resume_us = 0;
-    bool has_census = row_count_work(shard, store->step_rows / 2 + 1);
-    if (!schema_work(&shard->schema, store->step_rows / 2 + 1) && !has_census) return;
+    bool has_count_scan = row_count_work(shard, store->step_rows / 2 + 1);
+    if (!schema_work(&shard->schema, store->step_rows / 2 + 1) && !has_count_scan) return;
     bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
     if (serves_clients && !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT))
         shard->service->work_resume_us =

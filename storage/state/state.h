@@ -41,7 +41,7 @@ struct service;
 struct orphan_resolver;
 struct system_shard;
 struct chains;
-struct backup_reads;
+struct follower_reads;
 struct comparison;
 struct carried;
 struct retirement;
@@ -99,7 +99,7 @@ struct shard {
     struct service *service;
     struct replication *replication;
     struct following *following;
-    struct backup_reads *backup_reads;
+    struct follower_reads *follower_reads;
     struct leader_check *leader_check;
     struct durable *durable;
     struct orphan_resolver *orphan_resolver;

@@ -29,7 +29,7 @@
 #define LIST_BYTES_MAX  ((size_t)16 * MIB)
 #define CYCLE_BYTES_MAX MIB /* enough for a cycle of 30,000 transactions */
 #define LIST_EXPIRY_US  (5 * WAIT_EDGES_REFRESH_US)
-#define REST_US         5000 /* the pause between two searches for cycles */
+#define PAUSE_US        5000 /* the pause between two searches for cycles */
 
 enum { PASS_IDLE, PASS_BUILDING, PASS_SEARCHING };
 
@@ -143,7 +143,7 @@ void deadlock_on_edges(struct shard *shard, const struct message *message) {
     uint64_t key = (uint64_t)edges->from_shard << 32 | edges->group;
     deadlock->has_new_waits = true;
     if (deadlock->pass.state == PASS_IDLE)
-        deadlock->due_us = MAX(shard->store->now_us, deadlock->rest_until_us);
+        deadlock->due_us = MAX(shard->store->now_us, deadlock->pause_until_us);
     if (edges->waits.size == 0 || deadlock->list_bytes + edges->waits.size > LIST_BYTES_MAX) {
         struct wait_group *known = map_find(&deadlock->by_group, key);
         if (known != NULL) group_remove(system, known);
@@ -285,8 +285,8 @@ static void pass_end(struct system_deadlock *deadlock, uint64_t now_us) {
     machine_move(&deadlock->pass, PASS_IDLE);
     map_close(&deadlock->nodes);
     arena_reset(&deadlock->graph_arena);
-    deadlock->rest_until_us = now_us + REST_US;
-    deadlock->due_us = deadlock->has_new_waits ? deadlock->rest_until_us : UINT64_MAX;
+    deadlock->pause_until_us = now_us + PAUSE_US;
+    deadlock->due_us = deadlock->has_new_waits ? deadlock->pause_until_us : UINT64_MAX;
 }
 
 static void search_next(struct shard *shard, struct effects *out) {

@@ -54,7 +54,7 @@ struct system_deadlock {
     struct list groups;
     size_t list_bytes; /* total size of the wait lists of all groups */
     uint64_t due_us;   /* when the next step runs, or UINT64_MAX if there is nothing to do */
-    uint64_t rest_until_us;
+    uint64_t pause_until_us;
     /* whether a list of lock waits has arrived since the current search began */
     bool has_new_waits;
     struct machine pass; /* this and the following fields describe the current search pass */

@@ -29,7 +29,7 @@ enum owner_state {
 };
 
 struct range_owner {
-    struct shard_txn stand_in; /* the local lock owner; it gets a slot with its first range */
+    struct shard_txn proxy; /* the local lock owner; it gets a slot with its first range */
     struct slice ranges;
     enum owner_state state;
 };
@@ -152,9 +152,9 @@ bool inherited_range_list_is_valid(struct slice ranges) {
 /* ---- proxy lock owners, on the primary ---- */
 
 static void owner_guard(struct shard *shard, struct range_owner *owner) {
-    struct shard_txn *stand_in = &owner->stand_in;
-    if (stand_in->slot == WRITER_NONE && txn_give_slot(shard, stand_in) != STATUS_OK) return;
-    struct range_request range = {.owner = stand_in->slot, .need = MEMORY_APPLY};
+    struct shard_txn *proxy = &owner->proxy;
+    if (proxy->slot == WRITER_NONE && txn_give_slot(shard, proxy) != STATUS_OK) return;
+    struct range_request range = {.owner = proxy->slot, .need = MEMORY_APPLY};
     struct reader ranges = reader_of(owner->ranges);
     while (take_range(&ranges, &range))
         if (range_lock(shard->locks, &range) != STATUS_OK) return;
@@ -162,13 +162,13 @@ static void owner_guard(struct shard *shard, struct range_owner *owner) {
 }
 
 static void owner_release(struct shard *shard, struct range_owner *owner) {
-    const uint32_t slot = owner->stand_in.slot;
+    const uint32_t slot = owner->proxy.slot;
     owner->state = OWNER_ENDED;
     if (slot == WRITER_NONE) return;
     while (!lock_release_all(shard->locks, slot, STEP_ROWS_MAX)) {}
     writer_close(shard->writers, slot);
     shard->participants->by_slot[slot] = NULL;
-    owner->stand_in.slot = WRITER_NONE;
+    owner->proxy.slot = WRITER_NONE;
 }
 
 /* Installs inherited ranges in the lock table. If memory is lacking, their buckets' writers
@@ -200,7 +200,7 @@ static void inheritance_open_owners(const struct shard *shard, struct inheritanc
     inheritance->blocked_us = inheritance->poll_at_us = shard->store->now_us;
     list = reader_of(inheritance->list);
     for (uint32_t i = 0; take_owner(&list, &id, &ranges); i++) {
-        txn_open_stand_in(&inheritance->owners[i].stand_in, id, inheritance);
+        txn_open_proxy(&inheritance->owners[i].proxy, id, inheritance);
         inheritance->owners[i].ranges = ranges;
     }
 }
@@ -226,11 +226,11 @@ void inherited_range_step_down(struct shard *shard) {
     inheritances_guard(shard);
 }
 
-bool inherited_range_blocks(struct shard *shard, const struct shard_txn *stand_in,
+bool inherited_range_blocks(struct shard *shard, const struct shard_txn *proxy,
                             const struct shard_txn *writer, uint32_t bucket) {
-    struct inheritance *inheritance = stand_in->inheritance;
+    struct inheritance *inheritance = proxy->inheritance;
     const uint64_t now_us = shard->store->now_us;
-    if (ids_are_equal(stand_in->id, writer->id)) return false;
+    if (ids_are_equal(proxy->id, writer->id)) return false;
     /* An inherited range applies only to the buckets that came with it (INHERITED-RANGE-2). */
     if (!bucket_set_has(&inheritance->buckets, bucket)) return false;
     inheritance->blocked_us = now_us;
@@ -314,7 +314,7 @@ uint32_t inherited_range_blockers(const struct shard *shard, const struct bucket
             continue;
         for (uint32_t i = 0; i < inheritance->owner_count && count < count_max; i++)
             if (inheritance->owners[i].state != OWNER_ENDED)
-                ids_out[count++] = inheritance->owners[i].stand_in.id;
+                ids_out[count++] = inheritance->owners[i].proxy.id;
     }
     return count;
 }
@@ -397,7 +397,7 @@ void inherited_range_on_ended(struct shard *shard, const struct message *message
     for (uint32_t at = 0; reader_left(&names) >= NAME_BYTES;) {
         const struct writer_id id = wait_edges_take_name(&names);
         while (at < inheritance->owner_count &&
-               !ids_are_equal(inheritance->owners[at].stand_in.id, id))
+               !ids_are_equal(inheritance->owners[at].proxy.id, id))
             at++;
         if (at == inheritance->owner_count) break;
         owner_end(shard, inheritance, &inheritance->owners[at++], out);
@@ -419,7 +419,7 @@ static void inheritance_poll(struct shard *shard, struct inheritance *inheritanc
         struct range_owner *owner = &inheritance->owners[i];
         /* A retired shard has no open transaction (INHERITED-RANGE-4). */
         if (is_retired) owner_end(shard, inheritance, owner, out);
-        if (owner->state != OWNER_ENDED) wait_edges_put_name(&names, owner->stand_in.id);
+        if (owner->state != OWNER_ENDED) wait_edges_put_name(&names, owner->proxy.id);
     }
     const uint16_t node = store_primary_of(shard->store, inheritance->source);
     if (node == 0 || names.size == 0) return;

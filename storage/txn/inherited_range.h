@@ -7,7 +7,7 @@
  *                     --- RANGE_OWNERS_ENDED -----> it releases their ranges
  *                                                   after the last, it logs RANGES_RELEASED
  *
- * A stand-in is a lock owner that has the id of the transaction for which it holds the ranges. So a
+ * A proxy is a lock owner that has the id of the transaction for which it holds the ranges. So a
  * blocked writer waits as for any range lock, and the deadlock detector sees an edge to the real
  * transaction (X10). That transaction may be open in the target too, where its proxy does not block
  * it.
@@ -88,7 +88,7 @@ MUST_USE enum status inherited_range_list(struct shard *shard, size_t bytes_max,
 void inherited_range_subtract_buckets(const struct shard *shard, struct bucket_set *buckets_io);
 /* Returns whether a range lock inherited from another shard blocks the writer's new row in this
  * bucket. If so, that shard is polled more often for the end of the lock's transaction. */
-bool inherited_range_blocks(struct shard *shard, const struct shard_txn *stand_in,
+bool inherited_range_blocks(struct shard *shard, const struct shard_txn *proxy,
                             const struct shard_txn *writer, uint32_t bucket);
 
 #endif

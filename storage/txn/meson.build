@@ -1,5 +1,5 @@
 sources = files(
-    'backup_read.c',
+    'follower_read.c',
     'branch.c',
     'bucket_use.c',
     'carry.c',

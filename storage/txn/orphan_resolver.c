@@ -184,8 +184,9 @@ static uint64_t orphan_age_us(const struct shard *shard, const struct shard_txn 
 }
 
 static uint64_t orphan_ask_again_at(const struct shard *shard, const struct shard_txn *txn) {
-    uint64_t rest_us = MIN(orphan_age_us(shard, txn) / 8, (uint64_t)ORPHAN_RESOLVER_REST_US);
-    return shard->store->now_us + MAX(rest_us, (uint64_t)ORPHAN_RESOLVER_RETRY_US);
+    uint64_t backoff_us =
+        MIN(orphan_age_us(shard, txn) / 8, (uint64_t)ORPHAN_RESOLVER_RETRY_US_MAX);
+    return shard->store->now_us + MAX(backoff_us, (uint64_t)ORPHAN_RESOLVER_RETRY_US);
 }
 
 /* Returns the transaction's resolution state, and creates it if necessary. Returns NULL if the pool
@@ -432,7 +433,7 @@ static void abort_marker_place(struct shard *shard, struct writer_id id, struct 
     struct record record = {.kind = RECORD_ABORT_MARKER,
                             .abort_marker = {id.incarnation, id.txn_number}};
     replica_append(shard, &record, out);
-    durable_hasten(shard);
+    durable_sync_early(shard);
     abort_marker->id = id;
     list_push_last(&shard->orphan_resolver->placing, &abort_marker->link);
     shard_wait_for_log(shard, &abort_marker->waiter, WAITER_ABORT_MARKER);

@@ -34,9 +34,9 @@ struct json_builder;
 #define ORPHAN_RESOLVER_QUERY_US 5000
 /* After this long without an outcome, a prepared transaction counts as abandoned by its SQL daemon
  * (an orphan), and the shards finish it themselves (X4). */
-#define ORPHAN_RESOLVER_ORPHAN_US 200000
-#define ORPHAN_RESOLVER_RETRY_US  50000
-#define ORPHAN_RESOLVER_REST_US   1000000 /* the longest interval between two inquiries */
+#define ORPHAN_RESOLVER_ORPHAN_US    200000
+#define ORPHAN_RESOLVER_RETRY_US     50000
+#define ORPHAN_RESOLVER_RETRY_US_MAX 1000000 /* the longest interval between two inquiries */
 /* age at which the status reports a transaction as in doubt */
 #define ORPHAN_RESOLVER_AWAY_US 1000000
 

@@ -231,7 +231,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     txn->position = replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, txn->timestamp);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
-    durable_hasten(shard); /* sync soon, because the locks are held until then (D5) */
+    durable_sync_early(shard); /* sync soon, because the locks are held until then (D5) */
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
     txn->prepare_record = arena_copy(&txn->transaction_arena, bytes);
     return WAITER_PREPARE;
@@ -531,7 +531,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
     replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, timestamp);
-    if (transaction_is_branch(txn)) durable_hasten(shard); /* XA COMMIT waits for the sync. */
+    if (transaction_is_branch(txn)) durable_sync_early(shard); /* XA COMMIT waits for the sync. */
     txn->timestamp = timestamp;
     deadline_disarm(&shard->participants->finish_deadlines, &txn->finish_deadline);
     orphan_resolver_forget(shard, txn);

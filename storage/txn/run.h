@@ -135,7 +135,7 @@ bool txn_may_wait_for_memory(const struct run *run);
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
 /* Initializes a zeroed struct as a proxy that will hold range locks for a transaction of another
  * shard. It has no slot yet. */
-void txn_open_stand_in(struct shard_txn *txn, struct writer_id id, struct inheritance *inheritance);
+void txn_open_proxy(struct shard_txn *txn, struct writer_id id, struct inheritance *inheritance);
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
 size_t txn_op_bytes_max(const struct shard *shard);

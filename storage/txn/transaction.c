@@ -116,8 +116,7 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     return txn;
 }
 
-void txn_open_stand_in(struct shard_txn *txn, struct writer_id id,
-                       struct inheritance *inheritance) {
+void txn_open_proxy(struct shard_txn *txn, struct writer_id id, struct inheritance *inheritance) {
     machine_open(&txn->machine, states, TXN_ACTIVE);
     txn->id = id;
     txn->slot = WRITER_NONE;

@@ -135,8 +135,8 @@ static struct shard_txn *find_active(const struct shard *shard, struct writer_id
 
 /* Returns whether the transaction waits for range locks that `holder` took in another shard, and
  * that a proxy holds here since their buckets moved (E6). */
-static bool waits_for_stand_in(const struct shard *shard, const struct shard_txn *waiter,
-                               struct writer_id holder) {
+static bool waits_for_proxy(const struct shard *shard, const struct shard_txn *waiter,
+                            struct writer_id holder) {
     uint32_t cursor = 0, slot;
     if (!lock_holder_next(shard->locks, waiter->slot, &cursor, &slot)) return false;
     const struct shard_txn *txn = shard->participants->by_slot[slot];
@@ -151,7 +151,7 @@ static bool edge_exists(const struct shard *shard, const struct cycle_edge *edge
     if (waiter == NULL || !lock_wait_of(shard->locks, waiter->slot, &wait)) return false;
     return wait.wait_id == edge->wait_id &&
            ((holder != NULL && lock_waits_for(shard->locks, waiter->slot, holder->slot)) ||
-            waits_for_stand_in(shard, waiter, edge->holder));
+            waits_for_proxy(shard, waiter, edge->holder));
 }
 
 /* Reports the confirmed waits of a cycle in this shard, for the list of the last deadlocks. */

@@ -32,7 +32,7 @@ cluster_tests = [
     'dictionary/store',
     'txn/sequence',
     'txn/snapshot',
-    'rpc/backup_read',
+    'rpc/follower_read',
     'txn/txn',
 ]
 

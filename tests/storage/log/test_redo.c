@@ -44,12 +44,12 @@ Test(redo, replicated_mode_acknowledges_on_write_and_syncs_within_ten_ms) {
     world_close(world);
 }
 
-Test(redo, a_hastened_record_is_stored_before_its_sync_which_begins_at_once) {
+Test(redo, an_urgent_record_is_stored_before_its_sync_which_begins_at_once) {
     struct log_world *world = fresh(2);
     redo_set_durability(world->redo, WORLD_SHARD(1), DURABILITY_REPLICATED);
     uint64_t now_us = world->now_us;
     world_append(world, 1, 100);
-    redo_hasten(world->redo, WORLD_SHARD(1), 1);
+    redo_sync_early(world->redo, WORLD_SHARD(1), 1);
     world_flush(world);
     while (redo_kept_position(world->redo, WORLD_SHARD(1)) == 0) cr_assert(world_disk_step(world));
     cr_assert_eq(redo_synced_position(world->redo, WORLD_SHARD(1)), 0);

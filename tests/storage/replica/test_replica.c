@@ -2,7 +2,7 @@
 #include "tests/storage/shard_world.h"
 
 #include "storage/inspect.h"
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/replica/private.h"
 
 #include <criterion/criterion.h>
@@ -256,7 +256,7 @@ Test(replica, half_a_copy_does_not_become_whole_by_a_checkpoint_and_a_restart) {
     while (world_shard(world, 1, 1) == NULL || world_shard(world, 1, 1)->following->copy_part < 3)
         world_run_messages(world, 1);
     world->drops = drops_joins;
-    backup_give_up(world_shard(world, 1, 1));
+    backup_replica_give_up(world_shard(world, 1, 1));
     world_run_for(world, 50000);
     store_want_checkpoint(&world->nodes[1].store->common);
     world_run_for(world, 500000);
@@ -289,12 +289,12 @@ Test(replica, an_in_sync_replica_never_discards_its_log_for_a_copy) {
     world_start(world, 1);
     world_run_for(world, 1000000);
     cr_assert_eq(world->shards[0].replica_count, 2);
-    cr_assert(backup_is_complete(world_shard(world, 1, 1)));
+    cr_assert(backup_replica_is_complete(world_shard(world, 1, 1)));
     cr_assert_geq(world_shard(world, 1, 1)->log.appended, 100);
     world->drops = NULL;
     world_run_for(world, 4000000);
     cr_assert_eq(world->shards[0].replica_count, 2);
-    cr_assert(backup_is_complete(world_shard(world, 1, 1)));
+    cr_assert(backup_replica_is_complete(world_shard(world, 1, 1)));
     cr_assert_eq(digest(world, 0), digest(world, 1));
     world_close(world);
 }
@@ -580,9 +580,9 @@ Test(replica, a_copy_is_not_asked_for_again_while_its_checkpoint_is_made) {
     struct following following = {.join_sent_us = 1, .copy_stage = COPY_CHECKPOINTING};
     learner.role.state = SHARD_LEARNER;
     learner.following = &following;
-    cr_assert_eq(backup_deadline(&learner), UINT64_MAX);
+    cr_assert_eq(backup_replica_deadline(&learner), UINT64_MAX);
     following.copy_stage = COPY_COMPLETE;
-    cr_assert_neq(backup_deadline(&learner), UINT64_MAX);
+    cr_assert_neq(backup_replica_deadline(&learner), UINT64_MAX);
     world_close(world);
 }
 
@@ -600,9 +600,9 @@ Test(replica, a_copy_whose_checkpoint_was_abandoned_asks_for_another) {
     struct effects effects;
     arena_open(&arena, &world->chunks, 0);
     effects_open(&effects, &arena);
-    backup_on_checkpoint(shard, &effects);
+    backup_replica_on_checkpoint(shard, &effects);
     cr_assert(shard->store->is_checkpoint_wanted);
-    cr_assert_eq(backup_copy_stage(shard), COPY_CHECKPOINTING);
+    cr_assert_eq(backup_replica_copy_stage(shard), COPY_CHECKPOINTING);
     shard->following = before;
     arena_close(&arena);
     world_close(world);

@@ -98,7 +98,7 @@ static enum status ask_briefly(struct shard_world *world, struct message *reques
     return status_of(world, request);
 }
 
-Test(bucket_use, a_drain_holds_newcomers_briefly_and_lets_users_finish) {
+Test(bucket_use, a_drain_holds_new_transactions_briefly_and_lets_users_finish) {
     struct shard_world *world = world_with_rows(1);
     struct shard *shard = primary_of(world, 1);
     struct bucket_set draining = set_of(world, 1);

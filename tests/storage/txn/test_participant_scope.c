@@ -189,7 +189,7 @@ static struct message *exact_count(struct shard_world *world, uint32_t version) 
     return count;
 }
 
-/* Imports go on changing hidden rows after the census has begun. */
+/* Imports go on changing hidden rows after the counting scan has begun. */
 Test(participant_scope, an_exact_count_leaves_hidden_rows_out) {
     enum { LARGE = 2500 };
     struct shard_world *world = world_with_rows(1, LARGE);

@@ -1,11 +1,11 @@
-/* backup_read.c: a feedback loop that moves reads from an overloaded primary to its backups.
+/* follower_read.c: a feedback loop that moves reads from an overloaded primary to its backups.
  *
  * The fraction of a shard's reads that goes to backups changes by 1/16 every 10 ms. It rises while
  * the primary is at least 80% busy and clearly busier than its backups, and falls otherwise. It
  * therefore settles where the replicas have nearly equal load. It stays 0 when all nodes are
  * equally busy, because a read costs more on a backup than on the primary.
  */
-#include "cluster/rpc/backup_read.h"
+#include "cluster/rpc/follower_read.h"
 
 #include "cluster/cluster_private.h"
 

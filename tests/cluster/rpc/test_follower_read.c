@@ -1,4 +1,4 @@
-/* test_backup_read.c: leader checks by the SQL daemon (T10), and reads from backups (T11). */
+/* test_follower_read.c: leader checks by the SQL daemon (T10), and reads from backups (T11). */
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"

@@ -1,27 +1,27 @@
-/* backup_read.c: batches the reads on a backup, and decides when its rows are recent enough for
+/* follower_read.c: batches the reads on a backup, and decides when its rows are recent enough for
  * them.
  *
  *     reads:  arrived --request a read index--> batch --reached--> ready --> answered
  *     batch:  NONE -> ASKED -> APPLYING -> NONE        (one batch at a time)
  *
- *   (BACKUP-READ-1) A batch may run when the log is applied up to its read index, and every PREPARE
- *       up to there is decided. A backup keeps a prepared transaction only as a log record, so a
- *       reader would not notice its rows (T7).
- *   (BACKUP-READ-2) After that, nothing more commits at or below the batch's largest snapshot (T2).
- *       Later reads up to that snapshot therefore need no message.
- *   (BACKUP-READ-3) A read of the newest versions needs consistent rows (T8). No record may be
+ *   (FOLLOWER-READ-1) A batch may run when the log is applied up to its read index, and every
+ *       PREPARE up to there is decided. A backup keeps a prepared transaction only as a log record,
+ *       so a reader would not notice its rows (T7).
+ *   (FOLLOWER-READ-2) After that, nothing more commits at or below the batch's largest snapshot
+ *       (T2). Later reads up to that snapshot therefore need no message.
+ *   (FOLLOWER-READ-3) A read of the newest versions needs consistent rows (T8). No record may be
  *       partly applied, and no PREPARE may be undecided unless the read has a single key. Otherwise
  *       the read is refused with TOO_LARGE, and the SQL daemon repeats it with a snapshot.
- *   (BACKUP-READ-4) A batch does not wait for an XA branch, which may stay prepared for long, or
+ *   (FOLLOWER-READ-4) A batch does not wait for an XA branch, which may stay prepared for long, or
  *       for a primary that has refused. Its reads are refused, and the SQL daemon asks the primary.
- *   (BACKUP-READ-5) A COVER waits for a batch like a read, but for longer, because no client waits
- *       for it. A batch may thus outlast its reads.
- *   (BACKUP-READ-6) A primary covers a snapshot with the end of its own log as the read index. It
+ *   (FOLLOWER-READ-5) A COVER waits for a batch like a read, but for longer, because no client
+ *       waits for it. A batch may thus outlast its reads.
+ *   (FOLLOWER-READ-6) A primary covers a snapshot with the end of its own log as the read index. It
  *       has made no leader check, so it must not rely on that result once it has become a backup.
  */
-#include "storage/txn/backup_read.h"
+#include "storage/txn/follower_read.h"
 
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
@@ -38,7 +38,7 @@ static const struct machine_state states[] = {
     [APPLYING] = {"applying", TO(NONE)},
 };
 
-struct backup_reads {
+struct follower_reads {
     struct request_queue queue;
     struct list arrived, batch;
     struct list covers;     /* the waiting COVER requests, of this batch and of the next */
@@ -47,13 +47,13 @@ struct backup_reads {
     bool is_refused;        /* the primary has given no read index */
     uint64_t request_id, asked_us, snapshot, position;
     /* This backup has applied every commit up to this snapshot, so reads up to it need not ask the
-     * primary (BACKUP-READ-2). */
+     * primary (FOLLOWER-READ-2). */
     uint64_t snapshot_covered;
     uint64_t count;
 };
 
-struct backup_reads *backup_reads_open(struct shard *shard) {
-    struct backup_reads *reads = arena_new(&shard->store->store_arena, struct backup_reads);
+struct follower_reads *follower_reads_open(struct shard *shard) {
+    struct follower_reads *reads = arena_new(&shard->store->store_arena, struct follower_reads);
     request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
     list_open(&reads->arrived);
     list_open(&reads->batch);
@@ -62,16 +62,16 @@ struct backup_reads *backup_reads_open(struct shard *shard) {
     return reads;
 }
 
-void backup_reads_close(struct backup_reads *reads) { request_queue_close(&reads->queue); }
+void follower_reads_close(struct follower_reads *reads) { request_queue_close(&reads->queue); }
 
-uint64_t backup_read_count(const struct shard *shard) { return shard->backup_reads->count; }
+uint64_t follower_read_count(const struct shard *shard) { return shard->follower_reads->count; }
 
 /* ---- one read ---- */
 
 static bool backup_serves(const struct shard *shard, uint32_t term) {
     return shard->role.state == SHARD_BACKUP && shard->term == term &&
            shard->configured.term == term && shard->configured.primary != 0 &&
-           backup_is_complete(shard) && participant_has_left(shard);
+           backup_replica_is_complete(shard) && participant_has_left(shard);
 }
 
 static bool replica_covers(const struct shard *shard, uint32_t term) {
@@ -99,7 +99,7 @@ static bool read_is_of_one_key(const struct read *read) {
 }
 
 /* Returns whether the rows are consistent enough for this read of the newest versions
- * (BACKUP-READ-3). */
+ * (FOLLOWER-READ-3). */
 static bool rows_are_consistent(const struct shard *shard, const struct read *read) {
     return shard->log.applied >= MAX(shard->log.confirmed, shard->log.reach) &&
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
@@ -114,18 +114,19 @@ static void read_run(struct shard *shard, const struct message *message, struct 
     } else {
         struct run_end end = participant_read(&run);
         CHECK(end.result == RUN_DONE); /* a backup replica has no pending versions to wait for */
-        shard->backup_reads->count++;
+        shard->follower_reads->count++;
     }
 }
 
 /* Returns whether the backup may serve the read at once, without asking the primary for a read
- * index, because it has applied every commit up to the read's snapshot (BACKUP-READ-2). Schema
+ * index, because it has applied every commit up to the read's snapshot (FOLLOWER-READ-2). Schema
  * changes have no timestamp, so the backup must also have the schema version that the read names.
  */
 static bool read_is_covered(struct shard *shard, const struct message *message) {
     const struct read *read = &message->read;
     if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
-    if (read->snapshot == 0 || read->snapshot > shard->backup_reads->snapshot_covered) return false;
+    if (read->snapshot == 0 || read->snapshot > shard->follower_reads->snapshot_covered)
+        return false;
     const struct shard_table *table = schema_peek(&shard->schema, read->table_id);
     return table != NULL && table->version >= message->header.schema_version;
 }
@@ -133,7 +134,7 @@ static bool read_is_covered(struct shard *shard, const struct message *message) 
 /* Queues the read for the next read index. Returns false if the queue is full, or if a prepared
  * transaction has been undecided for so long that the read would probably time out. */
 static bool read_wait(struct shard *shard, const struct message *message) {
-    struct backup_reads *reads = shard->backup_reads;
+    struct follower_reads *reads = shard->follower_reads;
     const struct shard_txn *oldest = undecided_up_to(shard, UINT64_MAX);
     if (oldest != NULL && shard->store->now_us > oldest->prepared_us + PATIENCE_US) return false;
     struct request *request = request_take(&reads->queue, message);
@@ -143,8 +144,8 @@ static bool read_wait(struct shard *shard, const struct message *message) {
     return true;
 }
 
-void backup_read_on_request(struct shard *shard, const struct message *message,
-                            struct effects *out) {
+void follower_read_on_request(struct shard *shard, const struct message *message,
+                              struct effects *out) {
     const struct read *read = &message->read;
     if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX) {
         shard_refuse(shard, message, STATUS_INVALID, out);
@@ -158,8 +159,9 @@ void backup_read_on_request(struct shard *shard, const struct message *message,
 
 /* ---- COVER: waiting until a snapshot can be read here ---- */
 
-void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+void follower_read_on_cover(struct shard *shard, const struct message *message,
+                            struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
     uint64_t snapshot = message->cover.snapshot;
     if (store_has_fault(shard->store, FAULT_COVER_AT_ONCE))
         reads->snapshot_covered = MAX(reads->snapshot_covered, snapshot);
@@ -181,7 +183,7 @@ void backup_read_on_cover(struct shard *shard, const struct message *message, st
 
 /* Answers the COVER requests whose snapshot this replica has now caught up with. */
 static void covers_answer(struct shard *shard, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+    struct follower_reads *reads = shard->follower_reads;
     LIST_EACH(link, &reads->covers) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         if (request->message->cover.snapshot > reads->snapshot) continue;
@@ -196,12 +198,12 @@ static void reads_refuse(struct shard *shard, struct list *list, struct effects 
     LIST_EACH(link, list) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         shard_refuse(shard, request->message, STATUS_BUSY, out);
-        request_give(&shard->backup_reads->queue, request);
+        request_give(&shard->follower_reads->queue, request);
     }
 }
 
 static void batch_ask(struct shard *shard, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+    struct follower_reads *reads = shard->follower_reads;
     machine_move(&reads->machine, ASKED);
     list_append(&reads->batch, &reads->arrived);
     LIST_EACH(link, &reads->batch) {
@@ -215,7 +217,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     reads->term = shard->term;
     reads->is_refused = false;
     reads->asked_us = shard->store->now_us;
-    if (shard_is_primary(shard)) { /* its own log end is the read index (BACKUP-READ-6) */
+    if (shard_is_primary(shard)) { /* its own log end is the read index (FOLLOWER-READ-6) */
         times_raise_max_read(&shard->times, reads->snapshot);
         reads->position = shard->log.appended;
         machine_move(&reads->machine, APPLYING);
@@ -229,8 +231,8 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     leader_check_confirm_own(shard->store, request);
 }
 
-void backup_read_on_read_index(struct shard *shard, const struct message *message,
-                               struct effects *out) {
+void follower_read_on_read_index(struct shard *shard, const struct message *message,
+                                 struct effects *out) {
     struct message answer;
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
     /* Later commits must stay invisible to the backup replica's readers (T2). */
@@ -241,8 +243,8 @@ void backup_read_on_read_index(struct shard *shard, const struct message *messag
     leader_check_answer(shard, &answer, ANSWER_AFTER_CHECK, out);
 }
 
-void backup_read_on_read_index_reply(struct shard *shard, const struct message *message) {
-    struct backup_reads *reads = shard->backup_reads;
+void follower_read_on_read_index_reply(struct shard *shard, const struct message *message) {
+    struct follower_reads *reads = shard->follower_reads;
     if (reads->machine.state != ASKED || message->header.request_id != reads->request_id) return;
     if (message->read_index_reply.status != STATUS_OK || message->header.term != reads->term) {
         reads->is_refused = true;
@@ -254,15 +256,15 @@ void backup_read_on_read_index_reply(struct shard *shard, const struct message *
     store_want_turn_end(shard->store);
 }
 
-void backup_read_on_applied(struct shard *shard) {
-    if (shard->backup_reads->machine.state == APPLYING) store_want_turn_end(shard->store);
+void follower_read_on_applied(struct shard *shard) {
+    if (shard->follower_reads->machine.state == APPLYING) store_want_turn_end(shard->store);
 }
 
 /* Returns whether the waiting reads may run. The backup must have applied the log up to the
  * position that the primary named (the read index), and know the outcome of every transaction
- * prepared up to there (BACKUP-READ-1). */
+ * prepared up to there (FOLLOWER-READ-1). */
 static bool batch_is_covered(const struct shard *shard) {
-    const struct backup_reads *reads = shard->backup_reads;
+    const struct follower_reads *reads = shard->follower_reads;
     return reads->machine.state == APPLYING && shard->log.applied >= reads->position &&
            undecided_up_to(shard, reads->position) == NULL;
 }
@@ -270,16 +272,16 @@ static bool batch_is_covered(const struct shard *shard) {
 /* Returns the oldest transaction for which the batch waits if that is an XA branch, or else NULL.
  */
 static const struct shard_txn *batch_awaited_branch(const struct shard *shard) {
-    const struct backup_reads *reads = shard->backup_reads;
+    const struct follower_reads *reads = shard->follower_reads;
     if (reads->machine.state != APPLYING) return NULL;
     const struct shard_txn *oldest = undecided_up_to(shard, reads->position);
     return oldest != NULL && oldest->branch.size > 0 ? oldest : NULL;
 }
 
-/* Refuses the requests that should not wait any longer (BACKUP-READ-4, BACKUP-READ-5), and ends the
- * batch if none is left. */
+/* Refuses the requests that should not wait any longer (FOLLOWER-READ-4, FOLLOWER-READ-5), and ends
+ * the batch if none is left. */
 static void batch_give_up(struct shard *shard, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+    struct follower_reads *reads = shard->follower_reads;
     const struct shard_txn *branch = batch_awaited_branch(shard);
     uint64_t now_us = shard->store->now_us;
     bool has_failed = reads->is_refused || !replica_covers(shard, reads->term) ||
@@ -296,13 +298,13 @@ static void batch_give_up(struct shard *shard, struct effects *out) {
 }
 
 static void batch_settle(struct shard *shard, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+    struct follower_reads *reads = shard->follower_reads;
     if (!replica_covers(shard, reads->term) || !batch_is_covered(shard)) {
         batch_give_up(shard, out);
         return;
     }
     machine_move(&reads->machine, NONE);
-    /* A primary has made no leader check, so it must not cache the result (BACKUP-READ-6). */
+    /* A primary has made no leader check, so it must not cache the result (FOLLOWER-READ-6). */
     if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot;
     LIST_EACH(link, &reads->batch) {
         request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));
@@ -313,7 +315,7 @@ static void batch_settle(struct shard *shard, struct effects *out) {
 /* Runs ready reads. As on a primary, no read starts once half of the step's work budget is spent.
  */
 static void reads_run_ready(struct shard *shard, struct effects *out) {
-    struct request_queue *queue = &shard->backup_reads->queue;
+    struct request_queue *queue = &shard->follower_reads->queue;
     uint32_t half = shard->store->step_rows / 2;
     for (uint32_t i = 0; i < STEP_READS && shard->participants->work_left > half; i++) {
         struct request *request = request_next_ready(queue);
@@ -324,12 +326,12 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
     if (!list_is_empty(&queue->ready)) store_want_turn_end(shard->store);
 }
 
-bool backup_read_is_at_rest(const struct shard *shard) {
-    return list_is_empty(&shard->backup_reads->queue.all);
+bool follower_read_is_quiescent(const struct shard *shard) {
+    return list_is_empty(&shard->follower_reads->queue.all);
 }
 
-void backup_read_work(struct shard *shard, struct effects *out) {
-    struct backup_reads *reads = shard->backup_reads;
+void follower_read_work(struct shard *shard, struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
     if (list_is_empty(&reads->queue.all)) return;
     if (reads->machine.state != NONE) batch_settle(shard, out);
     if (!backup_serves(shard, shard->term)) reads_refuse(shard, &reads->arrived, out);
@@ -339,8 +341,8 @@ void backup_read_work(struct shard *shard, struct effects *out) {
     reads_run_ready(shard, out);
 }
 
-uint64_t backup_read_deadline(const struct shard *shard) {
-    const struct backup_reads *reads = shard->backup_reads;
+uint64_t follower_read_deadline(const struct shard *shard) {
+    const struct follower_reads *reads = shard->follower_reads;
     if (reads->machine.state == NONE) return UINT64_MAX;
     bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
     return reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US);

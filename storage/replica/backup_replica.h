@@ -1,5 +1,5 @@
-/* storage/replica/backup.h: the receiving side of replication. A backup or learner stores the
- * primary's log records, and applies those that the primary reports as confirmed (R3).
+/* storage/replica/backup_replica.h: the receiving side of replication. A backup or learner stores
+ * the primary's log records, and applies those that the primary reports as confirmed (R3).
  *
  *   (BACKUP-1) A replica refuses an APPEND of an older term with OLD_TERM (R2). If its log does not
  *       contain the record that precedes the APPEND, it answers CORRUPT with the last position at
@@ -25,8 +25,8 @@
  *       because it has the only copy of an acknowledged commit (N4b). With `replicated` durability,
  *       a power failure has cost the shard that record, and the learner asks for a full copy (D5).
  */
-#ifndef STORAGE_REPLICA_BACKUP_H
-#define STORAGE_REPLICA_BACKUP_H
+#ifndef STORAGE_REPLICA_BACKUP_REPLICA_H
+#define STORAGE_REPLICA_BACKUP_REPLICA_H
 
 #include "storage/replica/copy.h"
 #include "storage/state/state.h"
@@ -59,50 +59,55 @@ struct following {
     uint64_t copy_checkpoint;
 };
 
-struct following *backup_open(struct shard *shard);
+struct following *backup_replica_open(struct shard *shard);
 /* Resets the replication state, because recovery starts over from another checkpoint. */
-void backup_forget(struct shard *shard);
+void backup_replica_forget(struct shard *shard);
 /* Resets the replication state when this replica becomes the primary. */
-void backup_take_over(struct shard *shard);
+void backup_replica_take_over(struct shard *shard);
 /* Returns whether the replica's data is complete. It is incomplete during every stage of receiving
  * a full copy of the shard from the primary (BACKUP-4). */
-bool backup_is_complete(const struct shard *shard);
-enum copy_stage backup_copy_stage(const struct shard *shard);
+bool backup_replica_is_complete(const struct shard *shard);
+enum copy_stage backup_replica_copy_stage(const struct shard *shard);
 /* Returns whether log records may be applied. They may not while the rows are being discarded or
  * copied. */
-bool backup_follows_log(const struct shard *shard);
+bool backup_replica_follows_log(const struct shard *shard);
 /* Starts to discard the replica's data. When it is empty, the replica requests a full copy of the
  * shard from the primary (BACKUP-6). */
-void backup_give_up(struct shard *shard);
-void backup_on_emptied(struct shard *shard);
+void backup_replica_give_up(struct shard *shard);
+void backup_replica_on_emptied(struct shard *shard);
 /* Makes a learner send a new JOIN at once, which is its request to the primary to catch up. */
-void backup_rejoin(struct shard *shard);
+void backup_replica_rejoin(struct shard *shard);
 /* Repeats an unanswered JOIN (a learner's request to catch up) at once. The primary may have
  * ignored it because this node's previous process was still in the in-sync set, which has now
  * changed (REPLICA-6). */
-void backup_join_again(struct shard *shard);
+void backup_replica_join_again(struct shard *shard);
 
 /* Returns whether an APPEND or JOINED message carries a later term that this replica must adopt.
  * The caller raises the term before it handles the message (R2). */
-bool backup_message_has_newer_term(const struct shard *shard, const struct message *message);
-void backup_on_append(struct shard *shard, const struct message *message, struct effects *out);
-void backup_on_joined(struct shard *shard, const struct message *message, struct effects *out);
+bool backup_replica_message_has_newer_term(const struct shard *shard,
+                                           const struct message *message);
+void backup_replica_on_append(struct shard *shard, const struct message *message,
+                              struct effects *out);
+void backup_replica_on_joined(struct shard *shard, const struct message *message,
+                              struct effects *out);
 /* Returns whether this COPY message is the next expected part. If so, the caller applies its items
- * and reports the result to backup_on_part. A part that is out of order is answered here. */
-bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out);
-void backup_on_part(struct shard *shard, const struct message *message, enum status status,
-                    struct effects *out);
+ * and reports the result to backup_replica_on_part. A part that is out of order is answered
+ * here. */
+bool backup_replica_wants_part(struct shard *shard, const struct message *message,
+                               struct effects *out);
+void backup_replica_on_part(struct shard *shard, const struct message *message, enum status status,
+                            struct effects *out);
 /* While a full copy of the shard is being received, moves on to checkpointing it once the log is
  * applied up to the newest copied row. */
-void backup_on_applied(struct shard *shard);
+void backup_replica_on_applied(struct shard *shard);
 /* Sends a CONFIRM to the primary if the local disk has stored more of the log. */
-void backup_on_kept(struct shard *shard, struct effects *out);
+void backup_replica_on_kept(struct shard *shard, struct effects *out);
 /* Marks a received copy of the shard as complete if the checkpoint that makes it durable has been
  * published (BACKUP-4). */
-void backup_on_checkpoint(struct shard *shard, struct effects *out);
+void backup_replica_on_checkpoint(struct shard *shard, struct effects *out);
 /* Sends JOIN, which asks the primary for the log records that this learner lacks. */
-void backup_join(struct shard *shard, struct effects *out);
-void backup_on_deadline(struct shard *shard, struct effects *out);
-uint64_t backup_deadline(const struct shard *shard);
+void backup_replica_join(struct shard *shard, struct effects *out);
+void backup_replica_on_deadline(struct shard *shard, struct effects *out);
+uint64_t backup_replica_deadline(const struct shard *shard);
 
 #endif

@@ -1,5 +1,5 @@
-/* storage/txn/backup_read.h: follower reads. An in-sync backup serves non-locking reads to relieve
- * a busy primary (T11).
+/* storage/txn/follower_read.h: follower reads. An in-sync backup serves non-locking reads to
+ * relieve a busy primary (T11).
  *
  *     READ --> backup --READ_INDEX: largest snapshot--> primary raises its max read timestamp
  *                     <--reply: the end of its log-----
@@ -9,34 +9,35 @@
  * extended to snapshots. A backup refuses a read that it cannot answer soon, and the SQL daemon
  * then sends the read to the primary.
  */
-#ifndef STORAGE_TXN_BACKUP_READ_H
-#define STORAGE_TXN_BACKUP_READ_H
+#ifndef STORAGE_TXN_FOLLOWER_READ_H
+#define STORAGE_TXN_FOLLOWER_READ_H
 
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-struct backup_reads *backup_reads_open(struct shard *shard);
-void backup_reads_close(struct backup_reads *reads);
+struct follower_reads *follower_reads_open(struct shard *shard);
+void follower_reads_close(struct follower_reads *reads);
 /* Returns how many reads this replica has served as a backup. */
-uint64_t backup_read_count(const struct shard *shard);
+uint64_t follower_read_count(const struct shard *shard);
 
 /* Serves, queues or refuses a READ with the flag READ_AT_BACKUP. The replica may be in any role. */
-void backup_read_on_request(struct shard *shard, const struct message *message,
-                            struct effects *out);
+void follower_read_on_request(struct shard *shard, const struct message *message,
+                              struct effects *out);
 /* On the primary, answers a backup's request for a read index, which is the log position that the
  * backup must apply before it may serve its waiting reads. */
-void backup_read_on_read_index(struct shard *shard, const struct message *message,
-                               struct effects *out);
-void backup_read_on_read_index_reply(struct shard *shard, const struct message *message);
+void follower_read_on_read_index(struct shard *shard, const struct message *message,
+                                 struct effects *out);
+void follower_read_on_read_index_reply(struct shard *shard, const struct message *message);
 /* Handles COVER, with which a SQL daemon asks to be told when this replica has applied all commits
  * up to a snapshot. Reads at that snapshot then need not wait (E8). */
-void backup_read_on_cover(struct shard *shard, const struct message *message, struct effects *out);
+void follower_read_on_cover(struct shard *shard, const struct message *message,
+                            struct effects *out);
 /* Schedules the waiting reads for another check, because more of the log is applied. */
-void backup_read_on_applied(struct shard *shard);
+void follower_read_on_applied(struct shard *shard);
 /* Requests a read index for new reads, runs those that are ready, and refuses those that waited too
  * long. It runs at the end of a turn and at the deadline. */
-void backup_read_work(struct shard *shard, struct effects *out);
-bool backup_read_is_at_rest(const struct shard *shard);
-uint64_t backup_read_deadline(const struct shard *shard);
+void follower_read_work(struct shard *shard, struct effects *out);
+bool follower_read_is_quiescent(const struct shard *shard);
+uint64_t follower_read_deadline(const struct shard *shard);
 
 #endif

@@ -1,4 +1,5 @@
-/* backup.c: receiving log records and copies from the primary. The invariants are in backup.h.
+/* backup_replica.c: receiving log records and copies from the primary. The invariants are in
+ * backup_replica.h.
  *
  *     APPEND -> check the preceding record -> truncate a conflicting suffix -> append
  *            -> disk write -> CONFIRM
@@ -6,34 +7,34 @@
  * Each APPEND also carries the primary's confirmed position. The replica applies its log up to
  * there, as far as it is known to match the primary's log.
  */
-#include "storage/replica/backup.h"
+#include "storage/replica/backup_replica.h"
 
 #include "storage/log/redo.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
 
-struct following *backup_open(struct shard *shard) {
+struct following *backup_replica_open(struct shard *shard) {
     struct following *following = arena_new(&shard->store->store_arena, struct following);
     CHECK(following->copy_stage == COPY_COMPLETE);
     return following;
 }
 
-void backup_forget(struct shard *shard) { *shard->following = (struct following){0}; }
+void backup_replica_forget(struct shard *shard) { *shard->following = (struct following){0}; }
 
-void backup_take_over(struct shard *shard) {
+void backup_replica_take_over(struct shard *shard) {
     CHECK(shard_leads(shard));
-    backup_forget(shard);
+    backup_replica_forget(shard);
 }
 
-bool backup_is_complete(const struct shard *shard) {
+bool backup_replica_is_complete(const struct shard *shard) {
     return shard->following->copy_stage == COPY_COMPLETE;
 }
 
-enum copy_stage backup_copy_stage(const struct shard *shard) {
+enum copy_stage backup_replica_copy_stage(const struct shard *shard) {
     return shard->following->copy_stage;
 }
 
-bool backup_follows_log(const struct shard *shard) {
+bool backup_replica_follows_log(const struct shard *shard) {
     switch (shard->following->copy_stage) {
     case COPY_COMPLETE:
     case COPY_REPLAYING:
@@ -45,22 +46,22 @@ bool backup_follows_log(const struct shard *shard) {
     UNREACHABLE();
 }
 
-void backup_give_up(struct shard *shard) {
+void backup_replica_give_up(struct shard *shard) {
     shard->following->copy_stage = COPY_DISCARDING;
     store_want_turn_end(shard->store);
-    backup_rejoin(shard);
+    backup_replica_rejoin(shard);
 }
 
-void backup_on_emptied(struct shard *shard) {
+void backup_replica_on_emptied(struct shard *shard) {
     CHECK(shard->following->copy_stage == COPY_DISCARDING);
     shard->following->copy_stage = COPY_EMPTY;
 }
 
-void backup_rejoin(struct shard *shard) { shard->following->join_sent_us = 0; }
+void backup_replica_rejoin(struct shard *shard) { shard->following->join_sent_us = 0; }
 
-void backup_join_again(struct shard *shard) {
+void backup_replica_join_again(struct shard *shard) {
     const struct following *following = shard->following;
-    if (following->join_sent_us != following->joined_us) backup_rejoin(shard);
+    if (following->join_sent_us != following->joined_us) backup_replica_rejoin(shard);
 }
 
 #define COPY_FULL_US 10000000 /* delay before a copy that ran out of memory is requested again */
@@ -94,14 +95,14 @@ static void backup_confirm(struct shard *shard, uint64_t held, struct effects *o
     struct confirm *confirm = backup_answer(shard, STATUS_OK, out);
     /* While a full copy of the shard is incomplete, confirm position 0, so that the primary does
      * not count this node as a replica (BACKUP-4). */
-    confirm->position = backup_is_complete(shard) ? held : 0;
+    confirm->position = backup_replica_is_complete(shard) ? held : 0;
     confirm->held_position = held;
     confirm->synced_position = following->synced_sent = MIN(shard->log.synced, confirm->position);
     following->confirm_sent = MAX(following->confirm_sent, held);
     following->is_confirm_owed = held < following->matched;
 }
 
-void backup_on_kept(struct shard *shard, struct effects *out) {
+void backup_replica_on_kept(struct shard *shard, struct effects *out) {
     CHECK(!shard_leads(shard));
     const struct following *following = shard->following;
     if (following->node == 0) return;
@@ -109,7 +110,7 @@ void backup_on_kept(struct shard *shard, struct effects *out) {
     bool has_stored = following->is_confirm_owed && held > following->confirm_sent;
     uint64_t synced = MIN(shard->log.synced, MIN(held, following->confirm_sent));
     bool has_synced = synced > following->synced_sent && following->term == shard->term &&
-                      backup_is_complete(shard);
+                      backup_replica_is_complete(shard);
     if (has_stored || has_synced) backup_confirm(shard, held, out);
 }
 
@@ -173,7 +174,7 @@ static void backup_follow(struct shard *shard, const struct message *message) {
 
 /* The rows of a full copy are read while commits continue. They are consistent once the log is
  * applied up to the newest copied row, and a checkpoint can then save them. */
-void backup_on_applied(struct shard *shard) {
+void backup_replica_on_applied(struct shard *shard) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_REPLAYING || shard->log.applied < shard->log.reach) return;
     following->copy_stage = COPY_CHECKPOINTING;
@@ -190,14 +191,16 @@ static bool backup_awaits(const struct shard *shard, const struct message *joine
            request_id != following->joined_us;
 }
 
-bool backup_message_has_newer_term(const struct shard *shard, const struct message *message) {
+bool backup_replica_message_has_newer_term(const struct shard *shard,
+                                           const struct message *message) {
     if (message->header.term <= shard->term) return false;
     if (message->header.kind == MESSAGE_JOINED) return backup_awaits(shard, message);
     CHECK(message->header.kind == MESSAGE_APPEND);
     return message->append.first_position != 0 && shard->role.state != SHARD_IDLE;
 }
 
-void backup_on_append(struct shard *shard, const struct message *message, struct effects *out) {
+void backup_replica_on_append(struct shard *shard, const struct message *message,
+                              struct effects *out) {
     CHECK(message->header.kind == MESSAGE_APPEND);
     const struct append *append = &message->append;
     struct following *following = shard->following;
@@ -208,10 +211,10 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
         return;
     }
     if (append->first_position == 0 || shard->role.state == SHARD_IDLE) return;
-    /* the caller has raised the term (backup_message_has_newer_term) */
+    /* the caller has raised the term (backup_replica_message_has_newer_term) */
     CHECK(message->header.term <= shard->term);
     backup_follow(shard, message);
-    if (shard_leads(shard) || !backup_follows_log(shard)) return;
+    if (shard_leads(shard) || !backup_replica_follows_log(shard)) return;
     following->round = MAX(following->round, append->round);
     following->heard_us = shard->store->now_us;
     uint64_t previous = append->first_position - 1;
@@ -228,8 +231,8 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
     uint64_t last = previous + append->record_count;
     following->matched = MIN(MAX(following->matched, last), shard->log.appended);
     if (append->urgent_position > shard->log.synced)
-        redo_hasten(shard->store->redo, shard->id,
-                    MIN(append->urgent_position, following->matched));
+        redo_sync_early(shard->store->redo, shard->id,
+                        MIN(append->urgent_position, following->matched));
     shard_log_confirm(shard, MIN(append->confirmed_position, following->matched));
     uint64_t held = backup_held(shard);
     following->is_confirm_owed = true;
@@ -238,14 +241,15 @@ void backup_on_append(struct shard *shard, const struct message *message, struct
 
 /* ---- joining ---- */
 
-void backup_join(struct shard *shard, struct effects *out) {
+void backup_replica_join(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
     uint16_t primary = shard->configured.primary;
     following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
     if (primary == 0 || primary == shard->store->options.node) return;
     struct message *message = shard_message(shard, MESSAGE_JOIN, primary, shard->id, out);
-    message->join.last_position = backup_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
-    if (backup_is_complete(shard))
+    message->join.last_position =
+        backup_replica_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
+    if (backup_replica_is_complete(shard))
         message->join.term_history = shard_log_history(shard, out->arena);
     /* identifies the reply to this JOIN (BACKUP-5) */
     message->header.request_id = following->join_sent_us;
@@ -255,7 +259,7 @@ void backup_join(struct shard *shard, struct effects *out) {
  * confirmed its own (BACKUP-7). */
 static bool backup_has_lost_commits(const struct shard *shard, struct slice primary_history) {
     uint64_t confirmed = shard->log.confirmed;
-    if (!backup_is_complete(shard) || !shard_log_is_history(primary_history)) return false;
+    if (!backup_replica_is_complete(shard) || !shard_log_is_history(primary_history)) return false;
     uint32_t own_term = shard_log_term(shard, confirmed), primary_term = 0;
     for (struct reader history = reader_of(primary_history); reader_left(&history) > 0;) {
         uint32_t term = reader_u32(&history);
@@ -293,7 +297,8 @@ static void backup_log_loss(const struct shard *shard, uint16_t primary, struct 
     effects_log(out, LOG_LEVEL_WARNING, slice_of_text(text));
 }
 
-void backup_on_joined(struct shard *shard, const struct message *message, struct effects *out) {
+void backup_replica_on_joined(struct shard *shard, const struct message *message,
+                              struct effects *out) {
     CHECK(message->header.kind == MESSAGE_JOINED);
     const struct joined *joined = &message->joined;
     struct following *following = shard->following;
@@ -310,7 +315,7 @@ void backup_on_joined(struct shard *shard, const struct message *message, struct
     /* Only an empty replica can receive a full copy of the shard. The replica therefore discards
      * its data first, and then joins again (BACKUP-6). */
     if (has_lost_commits || (joined->copy && following->copy_stage != COPY_EMPTY)) {
-        backup_give_up(shard);
+        backup_replica_give_up(shard);
         return;
     }
     if (joined->copy) {
@@ -321,7 +326,8 @@ void backup_on_joined(struct shard *shard, const struct message *message, struct
     }
     if (joined->cut_position < following->matched) return; /* the reply is outdated (BACKUP-5) */
     if (joined->cut_position < shard->log.confirmed || joined->cut_position > shard->log.appended) {
-        backup_give_up(shard); /* the logs have diverged, so only a copy can repair this replica */
+        backup_replica_give_up(
+            shard); /* the logs have diverged, so only a copy can repair this replica */
         return;
     }
     shard_log_cut(shard, joined->cut_position);
@@ -338,7 +344,8 @@ static void backup_answer_part(struct shard *shard, const struct message *messag
     copied->copied.part_number = message->copy.part_number;
 }
 
-bool backup_wants_part(struct shard *shard, const struct message *message, struct effects *out) {
+bool backup_replica_wants_part(struct shard *shard, const struct message *message,
+                               struct effects *out) {
     CHECK(message->header.kind == MESSAGE_COPY);
     const struct copy *copy = &message->copy;
     struct following *following = shard->following;
@@ -354,14 +361,14 @@ bool backup_wants_part(struct shard *shard, const struct message *message, struc
     return false; /* the part is a duplicate, or an earlier one was lost */
 }
 
-void backup_on_part(struct shard *shard, const struct message *message, enum status status,
-                    struct effects *out) {
+void backup_replica_on_part(struct shard *shard, const struct message *message, enum status status,
+                            struct effects *out) {
     struct following *following = shard->following;
     CHECK(following->copy_stage == COPY_RECEIVING);
     backup_answer_part(shard, message, status, out);
     if (status != STATUS_OK) {
-        backup_give_up(shard);       /* starts over with a new copy */
-        if (status == STATUS_FULL) { /* wait first, because an immediate retry would fail too */
+        backup_replica_give_up(shard); /* starts over with a new copy */
+        if (status == STATUS_FULL) {   /* wait first, because an immediate retry would fail too */
             following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
             following->heard_us = shard->store->now_us + COPY_FULL_US;
         }
@@ -372,12 +379,12 @@ void backup_on_part(struct shard *shard, const struct message *message, enum sta
     following->copy_stage = COPY_REPLAYING;
     following->matched = shard->log.appended;
     following->is_confirm_owed = true;
-    backup_on_applied(shard);
+    backup_replica_on_applied(shard);
 }
 
 /* ---- checkpoints and deadlines ---- */
 
-void backup_on_checkpoint(struct shard *shard, struct effects *out) {
+void backup_replica_on_checkpoint(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_CHECKPOINTING) return;
     if (store_checkpoint_count(shard->store) < following->copy_checkpoint) {
@@ -392,7 +399,7 @@ void backup_on_checkpoint(struct shard *shard, struct effects *out) {
      * position 0, so the primary has counted nothing yet. */
     following->confirm_sent = 0;
     following->is_confirm_owed = true;
-    if (!shard_leads(shard)) backup_on_kept(shard, out);
+    if (!shard_leads(shard)) backup_replica_on_kept(shard, out);
 }
 
 /* Returns when a learner sends its next JOIN, the request to catch up. It sends none while it
@@ -407,12 +414,12 @@ static uint64_t backup_join_at(const struct shard *shard) {
     return MAX(following->join_sent_us, following->heard_us) + BACKUP_JOIN_US;
 }
 
-void backup_on_deadline(struct shard *shard, struct effects *out) {
+void backup_replica_on_deadline(struct shard *shard, struct effects *out) {
     CHECK(shard->store->is_recovered);
-    if (shard->store->now_us >= backup_join_at(shard)) backup_join(shard, out);
+    if (shard->store->now_us >= backup_join_at(shard)) backup_replica_join(shard, out);
 }
 
-uint64_t backup_deadline(const struct shard *shard) {
+uint64_t backup_replica_deadline(const struct shard *shard) {
     uint64_t at_us = backup_join_at(shard);
     return at_us == UINT64_MAX ? at_us : MAX(at_us, shard->store->now_us);
 }
