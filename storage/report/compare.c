@@ -49,7 +49,7 @@ struct comparison {
      * COMPARE that waits for its position. */
     const struct message *request;
     struct arena request_arena;
-    uint32_t term, version; /* the configuration for which `backup replicas` was listed */
+    uint32_t term, version; /* the configuration for which `backups` was listed */
     struct compared_backup backups[GROUP_NODES_MAX];
     uint32_t backup_count;
     uint32_t attempt_count;
