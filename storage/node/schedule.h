@@ -4,7 +4,7 @@
  * not depend on the others (N6).
  *
  *     quiescent --a message, its deadline, an event for the whole store--> active
- *        ^-------- the end of a step: shard_is_quiescent, and no turn end is owed ---'
+ *        ^-- the end of a step: shard_is_quiescent, and no turn end is owed --'
  *
  *   (SCHEDULE-1) A shard's code runs only after schedule_enter. Only such a shard can have changed
  *       its deadline or its term, or have memory to free at the end of the step.

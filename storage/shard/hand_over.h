@@ -110,7 +110,7 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
 bool hand_over_may_succeed(const struct shard *shard, const struct configuration_replica *replica);
 /* Handles the messages of wire/hand_over.h that a shard receives, and DECIDED. */
 void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out);
-/* Moves the hand-over to its next state if the condition that it waits for now holds. */
+/* Moves the hand-over to its next state once the awaited condition holds. */
 void hand_over_advance(struct shard *shard, struct effects *out);
 /* A primary calls this when it steps down, before it refuses its waiting requests. */
 void hand_over_step_down(struct shard *shard, struct effects *out);
