@@ -7,7 +7,7 @@
 #ifndef META_ADMIN_H
 #define META_ADMIN_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct pending_request;

@@ -10,10 +10,10 @@
 #include "base/list.h"
 #include "base/machine.h"
 #include "meta/admin.h"
+#include "meta/core/event_log.h"
+#include "meta/core/placement_store.h"
 #include "meta/dictionary/dictionary_store.h"
-#include "meta/event_log.h"
 #include "meta/leader/election.h"
-#include "meta/leader/placement_store.h"
 #include "meta/member/clocks.h"
 #include "meta/member/reachability.h"
 #include "meta/member/registration.h"
@@ -24,7 +24,7 @@
 #include "meta/placement/move.h"
 #include "meta/placement/recover.h"
 #include "meta/placement/shape.h"
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 
@@ -250,8 +250,7 @@ struct changes {
     /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
      * (struct pending_request). */
     struct list answers;
-    struct running_job
-        *jobs;     /* One for each of the META_JOBS_MAX slots (meta/job/job_private.h). */
+    struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job/job.h). */
     uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
     struct running_job *deciding; /* The job whose step the current decision has, or NULL. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */

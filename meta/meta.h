@@ -90,7 +90,7 @@ struct controller_options {
     bool is_shape_fixed;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
-     * the controller forgets which account owns each dictionary entry (meta/dictionary/owner.h). */
+     * the controller forgets which account owns each dictionary entry (meta/state/owner.h). */
     bool forgets_owners;
     /* Enable two more such bugs. With the first, the controller ignores the reports of unreachable
      * nodes. With the second, only the balancing of primaries ignores them (N5). */

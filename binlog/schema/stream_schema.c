@@ -14,7 +14,8 @@
 #include "row/table/dictionary_table.h"
 
 #define TABLE_KEY_PREFIX SLICE_LITERAL("table/")
-/* In the value of such a key, the definition follows a version and an index id (meta/state.h). */
+/* In the value of such a key, the definition follows a version and an index id
+ * (meta/state/state.h). */
 #define TABLE_VALUE_HEAD_BYTES 8
 
 /* A published table, in one allocation:  | struct | ids | definition | */

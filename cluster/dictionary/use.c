@@ -1,5 +1,5 @@
 /* use.c: asks the controller how many bytes each account has in the dictionary
- * (meta/dictionary/owner.h). */
+ * (meta/state/owner.h). */
 #include "cluster/cluster_private.h"
 
 #define ANSWER_TIMEOUT_MS 1000

@@ -4,7 +4,7 @@
  *     free --kept_renew, if the shards still serve the snapshot---> held
  *
  * The dictionary is a table of the system shard (V7), so the snapshot itself tells which dictionary
- * version belongs to it, and which definition each table had. meta/state.h lists the keys.
+ * version belongs to it, and which definition each table had. meta/state/state.h lists the keys.
  *
  *   (LEASE-1) A lease exists before its snapshot is requested, and while its dictionary version is
  *       the daemon's newest. Every report of a later version therefore mentions the lease, and the

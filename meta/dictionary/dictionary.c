@@ -30,7 +30,7 @@
  */
 
 #include "base/hash.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/json/json_build.h"
 #include "wire/pack.h"
 

@@ -4,7 +4,7 @@
 #define META_DICTIONARY_DICTIONARY_STORE_H
 
 #include "base/machine.h"
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 

@@ -15,7 +15,7 @@
  */
 #include <stdlib.h>
 
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/table/dictionary_table.h"
 
 /* A decision repeats definitions until it has this many bytes of them. */

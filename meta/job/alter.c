@@ -2,7 +2,7 @@
  *
  * alter_step.c computes the sequence of definitions that leads to the target of such a change.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/text/collation.h"
 
 /* Rows store ENUM and SET values by position, so new members may only be appended. */

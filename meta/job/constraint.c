@@ -18,7 +18,7 @@
  *       waits a second time in the same way. Only then does the requesting SQL daemon validate the
  *       rows.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 /* How many times the controller waits for the open transactions that have written to a table,
  * before the rows are validated against a new constraint (CONSTRAINT-3). */

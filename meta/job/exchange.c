@@ -20,7 +20,7 @@
  *       requester that cancels or times out gets OK.
  *   (EXCHANGE-3) Neither table reuses an index id that either of them has used (JOB-2).
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 static struct table_definition *partition_of(const struct table_definition *partitioned,
                                              const struct job *job, struct arena *arena) {

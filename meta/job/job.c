@@ -31,7 +31,7 @@
  *   (JOB-5) A job rolls back if the system shard cannot store a step up to its commit. That step
  *       may rewrite many child tables, so repeating it would delay all other changes.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 /* ---- encoding ---- */
 

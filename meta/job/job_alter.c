@@ -18,7 +18,7 @@
  *       constraint, because those transactions may violate it (V12). The requester then has set
  *       `confirms`, and takes the table lock before it answers the last BUSY.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 bool job_alter_is_settled(const struct job *job) {
     return job->is_committed || job->status != STATUS_OK;

@@ -1,7 +1,7 @@
 /* job_begin.c: validates CREATE, TRUNCATE and ALTER TABLE requests, and builds the first step of
  * their schema change job (job.c). */
 #include "base/hash.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/table/object_name.h"
 
 void job_assign_ids(struct decision *decision, struct table_definition *definition,

@@ -8,7 +8,7 @@
  *   (JOB-SELECT-2) The hidden table has its final name, so it keeps other tables from taking that
  *       name, and the errors of the INSERT name it correctly.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 bool job_is_select(const struct job *job) { return job->kind == DDL_CREATE_TABLE && job->confirms; }
 

@@ -23,7 +23,7 @@
  * meta/README.md. */
 #include <inttypes.h>
 
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 /* ---- starting the job ---- */
 

@@ -15,7 +15,7 @@
  *   (REBUILD-ONLINE-2) One decision undoes any step, because no reader has seen the successor.
  *       Statements that still mirror their writes do no harm.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 void rebuild_online_begin(struct decision *decision, struct job *job,
                           const struct table_definition *old, struct slice conversion) {

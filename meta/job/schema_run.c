@@ -9,7 +9,7 @@
  * have finished, and the run no longer waits for one that was removed.
  */
 #include "base/grow.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 #define BUSY_US  5000
 #define AGAIN_US 3000000

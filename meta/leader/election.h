@@ -38,7 +38,7 @@
 #include "base/machine.h"
 #include "meta/leader/abdication.h"
 #include "meta/leader/takeover.h"
-#include "meta/state.h"
+#include "meta/state/state.h"
 #include "wire/leader.h"
 
 struct controller;

@@ -6,7 +6,7 @@
 #ifndef META_MEMBER_HOSTS_H
 #define META_MEMBER_HOSTS_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct pending_request;

@@ -18,7 +18,7 @@
 #ifndef META_MEMBER_REACHABILITY_H
 #define META_MEMBER_REACHABILITY_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 #include "wire/message.h"
 
 struct controller;

@@ -7,7 +7,7 @@
 #ifndef META_MEMBER_REGISTRATION_H
 #define META_MEMBER_REGISTRATION_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct member;

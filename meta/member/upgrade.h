@@ -12,7 +12,7 @@
 #ifndef META_MEMBER_UPGRADE_H
 #define META_MEMBER_UPGRADE_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct pending_request;

@@ -15,7 +15,7 @@
 #ifndef META_MEMBER_ZONES_H
 #define META_MEMBER_ZONES_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct json_builder;

@@ -12,7 +12,7 @@
 #ifndef META_PLACEMENT_BINLOG_H
 #define META_PLACEMENT_BINLOG_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct pending_request;

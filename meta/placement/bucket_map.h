@@ -24,7 +24,7 @@
 #ifndef META_PLACEMENT_BUCKET_MAP_H
 #define META_PLACEMENT_BUCKET_MAP_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 #include "wire/bucket_set.h"
 
 #define BUCKET_ORDERS_MAX 32

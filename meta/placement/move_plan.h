@@ -23,7 +23,7 @@
 #ifndef META_PLACEMENT_MOVE_PLAN_H
 #define META_PLACEMENT_MOVE_PLAN_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 /* These facts describe a storage node. The sizes are 0 until the node has reported them. */
 struct move_node {

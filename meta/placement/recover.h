@@ -7,7 +7,7 @@
 #ifndef META_PLACEMENT_RECOVER_H
 #define META_PLACEMENT_RECOVER_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct controller;
 struct pending_request;

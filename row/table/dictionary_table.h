@@ -3,7 +3,7 @@
  *     mysql.tessera_dictionary          (name, piece) -> value
  *     mysql.tessera_dictionary_history  (id) -> version, commit_timestamp, database_name, statement
  *
- * The first table holds the key-value pairs that meta/state.h lists. A long value is cut into
+ * The first table holds the key-value pairs that meta/state/state.h lists. A long value is cut into
  * pieces, so that no row is too long for a log record. The second table has a row for each recent
  * statement that has changed the dictionary. Both definitions are fixed, because the dictionary
  * cannot describe the tables from which it is loaded.

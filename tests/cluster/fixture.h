@@ -108,7 +108,7 @@ void test_cluster_post(struct test_cluster *test_cluster, const struct message *
 /* Returns the fragment of a table on the system shard's primary, or NULL if there is none. */
 const struct fragment *test_cluster_system_fragment(struct test_cluster *test_cluster,
                                                     uint32_t table_id);
-/* Returns how many keys of the stored dictionary (meta/state.h) begin with `prefix`. */
+/* Returns how many keys of the stored dictionary (meta/state/state.h) begin with `prefix`. */
 uint32_t test_cluster_dictionary_count(struct test_cluster *test_cluster, const char *prefix);
 /* Starts `run` as a fiber on that SQL daemon. It executes while the cluster is being run. */
 struct test_cluster_fiber *test_cluster_spawn(struct test_cluster *test_cluster, uint16_t sql_node,

@@ -1,8 +1,7 @@
 # The file test_<name>.c tests meta/<name>.c. Schema changes need real shards and SQL daemons, so
 # their tests are in tests/cluster/dictionary/test_ddl.c.
 meta_tests = [
-    'decision',
-    'dictionary/claim',
+    'job/claim',
     'leader/election',
     'member/clocks',
     'member/hosts',
@@ -15,6 +14,7 @@ meta_tests = [
     'placement/move_plan',
     'placement/placement',
     'placement/shape_plan',
+    'state/decision',
 ]
 
 meta_world_lib = static_library('meta_world', 'meta_world.c', 'fake_store.c', dependencies: meta_dep)

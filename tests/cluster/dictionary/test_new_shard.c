@@ -1,5 +1,5 @@
 /* test_new_shard.c: schema changes while a new shard gets its tables
- * (meta/placement/shard_load.c). */
+ * (meta/dictionary/shard_load.c). */
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"

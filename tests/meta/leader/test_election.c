@@ -2,7 +2,7 @@
  * runs three of them together (sim/fault/election.c). */
 #include <criterion/criterion.h>
 
-#include "meta/leader/placement_store.h"
+#include "meta/core/placement_store.h"
 #include "tests/meta/meta_world.h"
 #include "wire/admin_command.h"
 

@@ -9,7 +9,7 @@
  * A request that is refused adds nothing to the decision.
  */
 #include "base/grow.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "wire/pack.h"
 
 #define RENAMES_MAX 1024 /* The most tables in one RENAME. */

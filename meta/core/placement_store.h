@@ -1,4 +1,4 @@
-/* meta/leader/placement_store.h: the placement as one value of the configuration store (N1).
+/* meta/core/placement_store.h: the placement as one value of the configuration store (N1).
  *
  * The controller decides in key-value pairs (state.h). This module packs them into the value of the
  * key `cluster`, so that a decision of any size is one compare-and-set of one key.
@@ -22,10 +22,10 @@
  *       epochs, above PLACEMENT_MOVED_FLOOR. A controller that runs on an old copy of the own store
  *       thus outranks no later one, and its numbers are no evidence against the shared store.
  */
-#ifndef META_LEADER_PLACEMENT_STORE_H
-#define META_LEADER_PLACEMENT_STORE_H
+#ifndef META_CORE_PLACEMENT_STORE_H
+#define META_CORE_PLACEMENT_STORE_H
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 #define PLACEMENT_PACKED      128
 #define PLACEMENT_MOVED_FLOOR 10000

@@ -17,7 +17,7 @@
  *       tables. Until then, a replica that restarts with an empty log may become its primary.
  */
 #include "base/grow.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/table/dictionary_table.h"
 
 #define REFUSED_US 1000000

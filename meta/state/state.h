@@ -1,7 +1,7 @@
-/* meta/state.h: the controller's durable state, as key-value pairs and as structs.
+/* meta/state/state.h: the controller's durable state, as key-value pairs and as structs.
  *
  * The placement is one value of the configuration store, which packs these pairs
- * (meta/leader/placement_store.h):
+ * (meta/core/placement_store.h):
  *
  *     key                 value (little endian; a string has a varint length)
  *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
@@ -40,7 +40,7 @@
  *     database/NAME       u32 version, bytes
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
  *     object/DB\0NAME     u32 version, bytes
- *     owner/KIND KEY      the account that is charged for that entry (meta/dictionary/owner.h)
+ *     owner/KIND KEY      the account that is charged for that entry (meta/state/owner.h)
  *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *                         or: u32 first version without some of the table's columns, u8 1
@@ -54,13 +54,13 @@
  *   (STATE-2) The in-memory state changes only through pairs that are committed. The same
  *       function, state_apply, handles pairs that were loaded and pairs that were just written.
  */
-#ifndef META_STATE_H
-#define META_STATE_H
+#ifndef META_STATE_STATE_H
+#define META_STATE_STATE_H
 
 #include "base/map.h"
 #include "base/slice_map.h"
-#include "meta/dictionary/owner.h"
 #include "meta/meta.h"
+#include "meta/state/owner.h"
 #include "row/table/table.h"
 #include "wire/join.h"
 #include "wire/pack.h"

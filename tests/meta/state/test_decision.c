@@ -1,7 +1,7 @@
 /* test_decision.c: tests for building the key-value pairs of one compare-and-set. */
 #include <criterion/criterion.h>
 
-#include "meta/state.h"
+#include "meta/state/state.h"
 #include "tests/base/chunks.h"
 #include "tests/base/cpu_limit.h"
 

@@ -1,5 +1,5 @@
 /* event_log.c: a ring of the controller's latest events. */
-#include "meta/event_log.h"
+#include "meta/core/event_log.h"
 
 #include "meta/controller_private.h"
 #include "row/json/json_build.h"

@@ -1,7 +1,7 @@
 /* test_claim.c: tests for the controller's record of the names that have changed (CLAIM-2). */
 #include <criterion/criterion.h>
 
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "tests/meta/meta_world.h"
 
 static struct meta_world world;

@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "base/grow.h"
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena) {
     const struct placement *from = &state->placement;

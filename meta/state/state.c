@@ -4,7 +4,7 @@
  * parsed. A value that cannot be decoded gives STATUS_CORRUPT. The controller then stops, because
  * it would otherwise decide on an incomplete state.
  */
-#include "meta/state.h"
+#include "meta/state/state.h"
 #include "row/table/dictionary_table.h"
 
 #define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))

@@ -10,7 +10,7 @@
  * altered. If a child has changed since that check, the controller refuses the request, and the
  * daemon checks again.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 
 static bool foreign_key_names(const struct foreign_key_definition *foreign_key,
                               struct slice database, struct slice name) {

@@ -4,7 +4,7 @@
  * for a metadata lock. The controller builds the list on demand. The reply to a DDL request tells
  * how long it has waited in this way, for the slow log.
  */
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "wire/pack.h"
 
 /* Every phase of a job needs a round trip to the shards or to the SQL daemons. Only a phase that

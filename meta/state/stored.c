@@ -19,7 +19,7 @@
  */
 #include <stdlib.h>
 
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/text/collation.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */

@@ -1,10 +1,10 @@
-/* meta/event_log.h: the controller's latest events, which the table tessera.events shows.
+/* meta/core/event_log.h: the controller's latest events, which the table tessera.events shows.
  *
  * They are in memory only, because a failover must not wait for a further write. Each controller
  * keeps those of its own time as the leader, and a reader merges them.
  */
-#ifndef META_EVENT_LOG_H
-#define META_EVENT_LOG_H
+#ifndef META_CORE_EVENT_LOG_H
+#define META_CORE_EVENT_LOG_H
 
 #include "wire/step.h"
 

@@ -30,7 +30,7 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
-#include "meta/job/job_private.h"
+#include "meta/job/job.h"
 #include "row/table/object_name.h"
 
 #define DROPPED_DATABASES_MAX 4096 /* The most that keep an entry in database_versions. */

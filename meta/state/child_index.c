@@ -4,7 +4,7 @@
  * accounts and the failure detector on one thread, so that search must not depend on the size of
  * the dictionary. The index is derived from the definitions, and a parent need not exist.
  */
-#include "meta/state.h"
+#include "meta/state/state.h"
 
 struct parent {
     struct slice key; /* Like meta_table.key. The bytes are stored directly after the struct. */

@@ -1,4 +1,4 @@
-/* meta/dictionary/owner.h: the ledger that charges each entry of the data dictionary to an account.
+/* meta/state/owner.h: the ledger that charges each entry of the data dictionary to an account.
  *
  * Every SQL daemon keeps the whole dictionary in memory, so no account may be allowed to fill it.
  * The controller enforces the quota, because it decides the requests of all daemons one after the
@@ -19,8 +19,8 @@
  * Entries that the server creates for itself, and those from releases without this ledger, have no
  * owner and are not counted.
  */
-#ifndef META_DICTIONARY_OWNER_H
-#define META_DICTIONARY_OWNER_H
+#ifndef META_STATE_OWNER_H
+#define META_STATE_OWNER_H
 
 #include "base/list.h"
 #include "base/slice_map.h"

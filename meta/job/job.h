@@ -1,6 +1,6 @@
-/* meta/job/job_private.h: schema change jobs, which change a table in several steps (job.c). */
-#ifndef META_JOB_JOB_PRIVATE_H
-#define META_JOB_JOB_PRIVATE_H
+/* meta/job/job.h: schema change jobs, which change a table in several steps (job.c). */
+#ifndef META_JOB_JOB_H
+#define META_JOB_JOB_H
 
 #include "meta/controller_private.h"
 
@@ -28,7 +28,7 @@ enum job_step {
      * statements from before the swap have ended (EXCHANGE-2). */
     EXCHANGE_SETTLE = 5,
 };
-/* A schema change in progress. It is stored under the key of its slot (meta/state.h), so it
+/* A schema change in progress. It is stored under the key of its slot (meta/state/state.h), so it
  * survives a restart of the controller. */
 struct job {
     uint16_t slot; /* The slot is part of the key, and not of the stored value. */
