@@ -1,46 +1,22 @@
 /* admin.c: queues the commands of the `tessera` tool, dispatches them, and sends the replies. */
-#include <stdarg.h>
-#include <stdio.h>
 
-#include "meta/controller_private.h"
+#include "meta/admin.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
 #include "meta/member/hosts.h"
+#include "meta/member/upgrade.h"
+#include "meta/member/zones.h"
+#include "meta/placement/binlog.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/move.h"
+#include "meta/placement/shape.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
-enum { WAITING_MAX = 32, REASON_BYTES_MAX = 1024 };
-
-static struct admin_reply *reply_send(struct controller *controller, const struct message *request,
-                                      enum status status, const char *reason) {
-    struct message *reply =
-        controller_message(controller, MESSAGE_ADMIN_REPLY, request->header.from_node);
-    reply->admin_reply.nonce = request->admin.nonce;
-    reply->admin_reply.status = (uint8_t)status;
-    if (reason != NULL)
-        reply->admin_reply.reason = arena_copy(controller->out->arena, slice_of_text(reason));
-    return &reply->admin_reply;
-}
-
-void admin_reply_now(struct controller *controller, const struct message *request,
-                     enum status status, const char *reason) {
-    struct admin_reply *reply = reply_send(controller, request, status, reason);
-    if (status == STATUS_WRONG_PRIMARY && request->admin.command == ADMIN_JOIN)
-        reply->payload = hosts_list_controllers(controller);
-}
-
-void admin_refuse(struct pending_request *pending_request, enum status status, const char *format,
-                  ...) {
-    char text[REASON_BYTES_MAX];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    pending_request->status = status;
-    pending_request->reason =
-        arena_text(&pending_request->pending_request_arena, slice_of_text(text));
-}
+enum { WAITING_MAX = 32 };
 
 void admin_on_request(struct controller *controller, const struct message *message) {
-    if (controller->recover.is_active) {
+    if (controller->is_recovering) {
         admin_reply_now(
             controller, message, STATUS_UNAVAILABLE,
             "the controller is recovering the cluster. Finish `tessera recover` first.");
@@ -118,7 +94,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
 }
 
 void admin_answer(struct controller *controller, const struct pending_request *pending_request) {
-    struct admin_reply *reply = reply_send(controller, pending_request->message,
-                                           pending_request->status, pending_request->reason);
+    struct admin_reply *reply = admin_reply_now(controller, pending_request->message,
+                                                pending_request->status, pending_request->reason);
     reply->payload = arena_copy(controller->out->arena, pending_request->payload);
 }

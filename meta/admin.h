@@ -18,11 +18,5 @@ void admin_on_request(struct controller *controller, const struct message *messa
 void admin_decide(struct controller *controller, struct decision *decision,
                   struct pending_request *pending_request);
 void admin_answer(struct controller *controller, const struct pending_request *pending_request);
-/* Answers an ADMIN message that is not queued. `reason` is copied, and may be NULL. */
-void admin_reply_now(struct controller *controller, const struct message *request,
-                     enum status status, const char *reason);
-/* Stores a refusal as the reply to a queued command. The arguments are those of printf. */
-void admin_refuse(struct pending_request *pending_request, enum status status, const char *format,
-                  ...) PRINTF_LIKE(3, 4);
 
 #endif

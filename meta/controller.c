@@ -17,8 +17,26 @@
  *   - Requests that arrive before the first load also wait, so a slow store causes no refusals.
  */
 
-#include "meta/controller_private.h"
+#include "meta/admin.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/core/mediator.h"
+#include "meta/core/placement_store.h"
+#include "meta/decision_log.h"
+#include "meta/dictionary/dictionary.h"
+#include "meta/dictionary/dictionary_store.h"
+#include "meta/job/ddl_state.h"
+#include "meta/job/job.h"
+#include "meta/leader/election.h"
 #include "meta/member/hosts.h"
+#include "meta/member/membership.h"
+#include "meta/member/zones.h"
+#include "meta/placement/binlog.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/move.h"
+#include "meta/placement/placement.h"
+#include "meta/placement/recover.h"
+#include "meta/placement/shape.h"
 #include "row/json/json_build.h"
 
 #define RETRY_US           100000
@@ -35,6 +53,52 @@ static const struct machine_state states[] = {
     [DECIDING] = {"deciding", TO(LEADING) | TO(LOADING)},
 };
 
+/* The state machine that writes decisions about the placement. */
+struct decider {
+    struct machine machine;
+    struct decision decision;
+    struct arena decision_arena;
+    uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
+    uint64_t reviewed_us;   /* When a step last checked the timeouts of all nodes. */
+};
+
+/* The state of all parts that only a leader runs. It is cleared when the leader is deposed. */
+struct leader_parts {
+    struct decider decider;
+    struct clocks clocks;
+    struct log_floors log_floors;
+    struct reachability reachability;
+    struct zones zones;
+    struct balancer balancer;
+    struct moves moves;
+    struct shape shape;
+    struct bucket_map bucket_map;
+    struct bucket_orders bucket_orders;
+    struct recover recover;
+    struct changes changes;
+    struct dictionary_store dictionary_store;
+};
+
+static void parts_allocate(struct controller *controller, struct arena *arena) {
+    struct leader_parts *parts = controller->leader_parts = arena_new(arena, struct leader_parts);
+    controller->event_log = event_log_open(arena);
+    controller->placement_store = arena_new(arena, struct placement_store);
+    controller->election = arena_new(arena, struct election);
+    controller->decider = &parts->decider;
+    controller->clocks = &parts->clocks;
+    controller->log_floors = &parts->log_floors;
+    controller->reachability = &parts->reachability;
+    controller->zones = &parts->zones;
+    controller->balancer = &parts->balancer;
+    controller->moves = &parts->moves;
+    controller->shape = &parts->shape;
+    controller->bucket_map = &parts->bucket_map;
+    controller->bucket_orders = &parts->bucket_orders;
+    controller->recover = &parts->recover;
+    controller->changes = &parts->changes;
+    controller->dictionary_store = &parts->dictionary_store;
+}
+
 /* Opens the state that a controller drops when it becomes a standby. */
 static void controller_begin(struct controller *controller) {
     struct chunk_source *source = controller->options.source;
@@ -44,14 +108,14 @@ static void controller_begin(struct controller *controller) {
     map_open(&controller->member_by_node, source);
     controller->expected_us = controller->now_us;
     controller->retry_at_us = controller->beat_at_us = UINT64_MAX;
-    arena_open(&controller->load_arena, source, 0);
+    arena_open(&controller->decider->decision_arena, source, 0);
     state_open(&controller->state, source);
     list_open(&controller->inbox);
     list_open(&controller->free_pending_requests);
     dictionary_open(controller);
     dictionary_store_open(controller);
     recover_open(controller);
-    machine_open(&controller->machine, states, LOADING);
+    machine_open(&controller->decider->machine, states, LOADING);
 }
 
 static void controller_end(struct controller *controller) {
@@ -63,7 +127,7 @@ static void controller_end(struct controller *controller) {
     arena_close(&CONTAINER_OF(link, struct pending_request, link)->pending_request_arena);
     map_close(&controller->member_by_node);
     state_close(&controller->state);
-    arena_close(&controller->load_arena);
+    arena_close(&controller->decider->decision_arena);
     arena_close(&controller->controller_arena);
 }
 
@@ -76,7 +140,7 @@ struct controller *controller_open(const struct controller_options *options, uin
     controller->options.node_name = arena_copy(&arena, options->node_name);
     controller->options.node_address = arena_copy(&arena, options->node_address);
     controller->options.node_host = arena_copy(&arena, options->node_host);
-    controller->event_log = event_log_open(&arena);
+    parts_allocate(controller, &arena);
     controller->process_arena = arena;
     controller->out = out;
     controller->now_us = now_us;
@@ -99,8 +163,7 @@ void controller_close(struct controller *controller) {
 void controller_start_over(struct controller *controller) {
     LIST_EACH(link, &controller->inbox) {
         const struct message *request = CONTAINER_OF(link, struct pending_request, link)->message;
-        if (request->header.kind == MESSAGE_ADMIN)
-            admin_reply_now(controller, request, STATUS_WRONG_PRIMARY, NULL);
+        if (request->header.kind == MESSAGE_ADMIN) election_redirect_admin(controller, request);
     }
     uint32_t member_count = controller->member_count;
     struct member *members = arena_array(controller->out->arena, struct member, member_count + 1);
@@ -108,39 +171,13 @@ void controller_start_over(struct controller *controller) {
     controller_end(controller);
     size_t kept_bytes = offsetof(struct controller, controller_arena);
     memset((uint8_t *)controller + kept_bytes, 0, sizeof *controller - kept_bytes);
+    memset(controller->leader_parts, 0, sizeof *controller->leader_parts);
     controller->options.is_recovering = false;
     controller_begin(controller);
     for (uint32_t i = 0; i < member_count; i++) member_keep_connection(controller, &members[i]);
 }
 
 /* ---- sending ---- */
-
-struct message *controller_message(struct controller *controller, enum message_kind kind,
-                                   uint16_t to_node) {
-    struct message *message = effects_message(controller->out, kind);
-    message->header.from_node = controller->options.node;
-    message->header.from_incarnation = controller->election.incarnation;
-    message->header.to_node = to_node;
-    message->header.controller_epoch = controller->election.epoch;
-    return message;
-}
-
-struct message *controller_message_to_shard(struct controller *controller, enum message_kind kind,
-                                            const struct configuration_shard *shard) {
-    struct message *message = controller_message(controller, kind, shard->primary);
-    message->header.shard = shard->shard;
-    message->header.to_incarnation = shard->primary_incarnation;
-    message->header.term = shard->term;
-    message->header.config_version = shard->version;
-    return message;
-}
-
-void controller_push_configuration(struct controller *controller, uint16_t node) {
-    struct message *message = controller_message(controller, MESSAGE_CONFIGURATION, node);
-    const struct placement *placement = &controller->state.placement;
-    message->configuration.revision = placement->revision;
-    message->configuration.configuration = placement_encode(placement, controller->out->arena);
-}
 
 /* All receivers share one encoding of the configuration (N6). */
 static void controller_push_all(struct controller *controller) {
@@ -160,7 +197,7 @@ static void controller_push_all(struct controller *controller) {
 static void controller_load_again(struct controller *controller) {
     LIST_EACH(link, &controller->inbox)
     CONTAINER_OF(link, struct pending_request, link)->is_decided = false;
-    machine_move(&controller->machine, LOADING);
+    machine_move(&controller->decider->machine, LOADING);
     /* A retry time of now makes this same call of controller_step start to reload the configuration
      * store. */
     controller->retry_at_us = controller->now_us;
@@ -226,50 +263,24 @@ static void on_loaded(struct controller *controller, const struct config_store_d
         return;
     }
     recover_on_load(controller);
-    if (!controller->recover.is_active && !election_on_loaded(controller)) return;
-    machine_move(&controller->machine, LEADING);
+    if (!controller->is_recovering && !election_on_loaded(controller)) return;
+    machine_move(&controller->decider->machine, LEADING);
     controller->is_decision_wanted = true;
-    controller->placement_changed_us = controller->now_us;
-    if (controller->recover.is_active) return;
-    controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
+    controller->balancer->placement_changed_us = controller->now_us;
+    if (controller->is_recovering) return;
+    controller->balancer->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
     members_on_load(controller);
     abdication_on_placement(controller);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     controller_push_all(controller);
 }
 
-/* ---- pending requests ---- */
-
-struct pending_request *pending_request_take(struct controller *controller,
-                                             const struct message *message) {
-    struct list_link *link = list_pop_first(&controller->free_pending_requests);
-    struct pending_request *pending_request;
-    if (link != NULL) {
-        pending_request = CONTAINER_OF(link, struct pending_request, link);
-    } else {
-        pending_request = arena_new(&controller->controller_arena, struct pending_request);
-        arena_open(&pending_request->pending_request_arena, controller->options.source, 0);
-    }
-    pending_request->message = message_copy(&pending_request->pending_request_arena, message);
-    pending_request->is_decided = false;
-    pending_request->status = STATUS_OK;
-    pending_request->since_us = controller->now_us;
-    pending_request->blocked_since_us = pending_request->blocked_us = 0;
-    pending_request->blocked_claim = (struct claim){0};
-    pending_request->wide_claims = (struct claims){0};
-    return pending_request;
-}
-
-void pending_request_give(struct controller *controller, struct pending_request *pending_request) {
-    if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
-    arena_reset(&pending_request->pending_request_arena);
-    list_push_first(&controller->free_pending_requests, &pending_request->link);
-}
+/* ---- deciding ---- */
 
 /* Queues a REGISTER or PROPOSE message. A repeated REGISTER replaces the undecided one of the same
  * node. */
 static void inbox_add(struct controller *controller, const struct message *message) {
-    if (controller->recover.is_active) {
+    if (controller->is_recovering) {
         if (message->header.kind == MESSAGE_REGISTER) recover_on_register(controller, message);
         return;
     }
@@ -285,8 +296,6 @@ static void inbox_add(struct controller *controller, const struct message *messa
     list_push_last(&controller->inbox, &pending_request_take(controller, message)->link);
     controller->is_decision_wanted = true;
 }
-
-/* ---- deciding ---- */
 
 static void inbox_decide(struct controller *controller, struct decision *decision,
                          enum message_kind kind) {
@@ -382,12 +391,6 @@ static void cluster_form(struct controller *controller, struct decision *decisio
     maps_form(decision);
 }
 
-void controller_take_decision_wish(struct controller *controller) {
-    controller->is_placement_due |= controller->is_decision_wanted;
-    controller->dictionary_store.is_decision_due |= controller->is_decision_wanted;
-    controller->is_decision_wanted = false;
-}
-
 static void decision_build(struct controller *controller, struct decision *decision) {
     if (!decision->proposed.is_formed) cluster_form(controller, decision);
     registration_decide_own(controller, decision);
@@ -409,12 +412,12 @@ static void decision_build(struct controller *controller, struct decision *decis
 
 static void controller_decide(struct controller *controller) {
     controller_take_decision_wish(controller);
-    if (controller->machine.state != LEADING || !controller->is_placement_due) return;
+    if (controller->decider->machine.state != LEADING || !controller->is_placement_due) return;
     controller->is_placement_due = false;
-    struct decision *decision = &controller->decision;
-    arena_reset(&controller->load_arena);
-    decision_open(decision, &controller->state, &controller->load_arena);
-    if (controller->recover.is_active)
+    struct decision *decision = &controller->decider->decision;
+    arena_reset(&controller->decider->decision_arena);
+    decision_open(decision, &controller->state, &controller->decider->decision_arena);
+    if (controller->is_recovering)
         recover_decide(controller, decision);
     else
         decision_build(controller, decision);
@@ -427,16 +430,16 @@ static void controller_decide(struct controller *controller) {
         inbox_answer(controller);
         return;
     }
-    machine_move(&controller->machine, DECIDING);
+    machine_move(&controller->decider->machine, DECIDING);
     placement_store_write(controller, decision);
 }
 
 /* Logs when the disk of the configuration store becomes full, and when it is writable again.
  * Requesters only see a delay, so the log is the operator's way to learn the cause. */
 static void log_store_full(struct controller *controller, enum status status) {
-    bool was_full = controller->full_since_us != 0, is_full = status == STATUS_FULL;
+    bool was_full = controller->decider->full_since_us != 0, is_full = status == STATUS_FULL;
     if (was_full == is_full || (was_full && status != STATUS_OK)) return;
-    controller->full_since_us = is_full ? controller->now_us : 0;
+    controller->decider->full_since_us = is_full ? controller->now_us : 0;
     const char *text = is_full ? "the disk of the configuration store is full, so failovers are "
                                  "blocked. Free space on that disk."
                                : "the configuration store is writable again";
@@ -445,10 +448,10 @@ static void log_store_full(struct controller *controller, enum status status) {
 }
 
 static void on_changed(struct controller *controller, const struct config_store_done *done) {
-    struct decision *decision = &controller->decision;
+    struct decision *decision = &controller->decider->decision;
     log_store_full(controller, done->status);
     placement_store_on_written(controller, done);
-    if (done->status != STATUS_OK || controller->recover.is_active) {
+    if (done->status != STATUS_OK || controller->is_recovering) {
         /* The write may or may not have committed, or another controller has changed the store.
          * Reload it to find out (CONTROLLER-1). A rebuilt placement is always loaded afresh. */
         controller_load_again(controller);
@@ -465,13 +468,13 @@ static void on_changed(struct controller *controller, const struct config_store_
         enum status status = state_apply(&controller->state, pair);
         CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
     }
-    machine_move(&controller->machine, LEADING);
+    machine_move(&controller->decider->machine, LEADING);
     election_on_committed(controller);
     abdication_on_placement(controller);
     controller->is_decision_wanted = true;
     if (decision->is_placement_changed) { /* It is not if only log floors were written. */
-        controller->placement_changed_us = controller->now_us;
-        controller->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
+        controller->balancer->placement_changed_us = controller->now_us;
+        controller->balancer->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
         controller_push_all(controller);
     }
     if (decision->has_ended_daemon) dictionary_on_daemon_ended(controller);
@@ -483,31 +486,16 @@ static void on_changed(struct controller *controller, const struct config_store_
 
 static void on_config_store_done(struct controller *controller,
                                  const struct config_store_done *done) {
-    if (done->tag == controller->placement_store.probe_tag)
+    if (done->tag == controller->placement_store->probe_tag)
         placement_store_on_probed(controller, done);
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
-    if (controller->machine.state == DECIDING)
+    if (controller->decider->machine.state == DECIDING)
         on_changed(controller, done);
     else if (done->kind == STORE_CHANGE && done->status == STATUS_OK)
         placement_store_read(controller); /* The placement was copied to the shared store. */
     else
         on_loaded(controller, done);
-}
-
-static void on_learned(struct controller *controller, const struct message *message) {
-    const struct learned *learned = &message->learned;
-    struct member *member = member_of(controller, learned->node);
-    const struct meta_node *node = placement_node(&controller->state.placement, learned->node);
-    if (member == NULL || node == NULL || node->incarnation != message->header.from_incarnation)
-        return;
-    member_on_learned(controller, member, learned);
-    uint32_t version = controller->state.dictionary.version;
-    /* The daemon already has the whole dictionary. */
-    if (learned->version >= version) transfer_end(&member->transfer);
-    if (learned->version < version && member->is_registered && learned->version == 0)
-        dictionary_push_whole(controller, learned->node);
-    controller->is_decision_wanted = true;
 }
 
 static void on_status_request(struct controller *controller, const struct message *message) {
@@ -558,7 +546,7 @@ static void on_message(struct controller *controller, const struct message *mess
     case MESSAGE_DDL: dictionary_on_ddl(controller, message); return;
     case MESSAGE_DICTIONARY_USE: on_dictionary_use(controller, message); return;
     case MESSAGE_LOCK_WAITS: wait_list_answer(controller, message); return;
-    case MESSAGE_LEARNED: on_learned(controller, message); return;
+    case MESSAGE_LEARNED: dictionary_on_learned(controller, message); return;
     case MESSAGE_DICTIONARY_NEXT: dictionary_on_next(controller, message); return;
     case MESSAGE_DONE:
         if (!dictionary_store_on_reply(controller, message))
@@ -573,7 +561,7 @@ static void on_message(struct controller *controller, const struct message *mess
 static void on_deadline(struct controller *controller) {
     if (controller->retry_at_us <= controller->now_us) {
         controller->retry_at_us = UINT64_MAX;
-        if (controller->machine.state == LOADING && controller->operation_tag == 0)
+        if (controller->decider->machine.state == LOADING && controller->operation_tag == 0)
             placement_store_read(controller);
     }
     members_on_deadline(controller);
@@ -591,13 +579,13 @@ static void controller_set_deadline(struct controller *controller) {
     at_us = MIN(at_us, MIN(election_deadline(controller), abdication_deadline(controller)));
     /* While the controller loads the configuration store or writes to it, it cannot decide the
      * placement, so these deadlines apply only in the state LEADING. */
-    if (controller->machine.state == LEADING) {
+    if (controller->decider->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, MIN(log_floors_deadline(controller), binlog_deadline(controller)));
         at_us = MIN(at_us, MIN(moves_deadline(controller), zones_deadline(controller)));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
-    if (controller->machine.state != LOADING)
+    if (controller->decider->machine.state != LOADING)
         at_us = MIN(at_us, bucket_orders_deadline(controller));
     if (election_is_standby(controller)) at_us = election_deadline(controller);
     at_us = MAX(at_us, controller->now_us);
@@ -609,7 +597,7 @@ static void controller_set_deadline(struct controller *controller) {
  * would be quadratic work (N6). After a heartbeat that asks for no decision, this function puts the
  * rest off by at most REVIEW_US, and returns true. */
 static bool controller_defers_review(struct controller *controller, const struct event *event) {
-    uint64_t review_us = MIN(controller->expected_us, controller->reviewed_us + REVIEW_US);
+    uint64_t review_us = MIN(controller->expected_us, controller->decider->reviewed_us + REVIEW_US);
     bool is_beat = event->kind == EVENT_MESSAGE && event->message->header.kind == MESSAGE_BEAT;
     if (!is_beat || controller->member_count <= FEW_MEMBERS || controller->is_decision_wanted ||
         controller->now_us >= review_us)
@@ -624,7 +612,7 @@ void controller_step(struct controller *controller, const struct event *event,
     controller->out = out;
     wait_list_count_time(controller, event->now_us);
     controller->now_us = event->now_us;
-    node_clock_on_event(&controller->clocks.own, event);
+    node_clock_on_event(&controller->clocks->own, event);
     bool is_late =
         controller->expected_us != UINT64_MAX && event->now_us > controller->expected_us + STALL_US;
     if (is_late) {
@@ -643,14 +631,14 @@ void controller_step(struct controller *controller, const struct event *event,
     case EVENT_DISK_DONE: UNREACHABLE(); /* The controller issues no disk operations. */
     }
     if (controller_defers_review(controller, event)) return;
-    controller->reviewed_us = controller->now_us;
+    controller->decider->reviewed_us = controller->now_us;
     abdication_work(controller);
     election_work(controller);
     if (!election_is_standby(controller)) {
         on_deadline(controller);
         dictionary_store_work(controller);
         controller_decide(controller);
-        if (controller->machine.state != LOADING) bucket_orders_work(controller);
+        if (controller->decider->machine.state != LOADING) bucket_orders_work(controller);
     }
     controller_set_deadline(controller);
 }
@@ -700,17 +688,18 @@ void controller_describe(const struct controller *controller, struct json_builde
                        &shards);
     json_add_text(json, "role", "meta");
     json_add_text(json, "state",
-                  election_is_standby(controller) ? "standby"
-                                                  : machine_state_name(&controller->machine));
+                  election_is_standby(controller)
+                      ? "standby"
+                      : machine_state_name(&controller->decider->machine));
     election_describe(controller, json);
     json_add_number(json, "revision", placement->revision);
     json_add_number(json, "replicas", placement->replicas_wanted);
     json_add_number(json, "format_level", placement->format_level);
     json_add(json, "nodes", &nodes.value);
-    json_add_bool(json, "config_store_is_full", controller->full_since_us != 0);
+    json_add_bool(json, "config_store_is_full", controller->decider->full_since_us != 0);
     json_add(json, "shards", &shards.value);
     json_add_text(json, "dictionary_state",
-                  machine_state_name(&controller->dictionary_store.machine));
+                  machine_state_name(&controller->dictionary_store->machine));
     dictionary_describe(controller, json);
     recover_describe(controller, json);
     moves_describe(controller, json);

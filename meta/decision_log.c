@@ -3,7 +3,12 @@
  * A decision is logged after the store has committed it and before it is applied. At that moment,
  * both the old placement and the new one are in memory and can be compared.
  */
-#include "meta/controller_private.h"
+#include "meta/decision_log.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/member/membership.h"
+#include "meta/placement/move.h"
+#include "meta/placement/shape.h"
 
 struct report {
     struct controller *controller;

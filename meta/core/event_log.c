@@ -1,7 +1,6 @@
 /* event_log.c: a ring of the controller's latest events. */
 #include "meta/core/event_log.h"
-
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
 #include "row/json/json_build.h"
 
 enum { EVENTS_MAX = 256, TEXT_BYTES_MAX = 255, SHARDS_NAMED_MAX = 8 };

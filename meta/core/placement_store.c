@@ -1,6 +1,8 @@
 /* placement_store.c: packs the placement into one stored value, and moves it between stores. The
  * format and the invariants are in placement_store.h. */
-#include "meta/controller_private.h"
+#include "meta/core/placement_store.h"
+#include "meta/core/context.h"
+#include "meta/core/mediator.h"
 
 #define KEY      SLICE_LITERAL("cluster")
 #define PROBE_US 300000
@@ -12,7 +14,7 @@ enum { VOTER_COUNT = 3 };
 
 void placement_store_open(struct controller *controller) {
     const struct controller_options *options = &controller->options;
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     store->place = options->is_joined && !options->has_external_store ? STORE_SHARED : STORE_OWN;
     store->failing_since_us = NEVER_US;
     arena_open(&store->value_arena, options->source, 0);
@@ -20,13 +22,13 @@ void placement_store_open(struct controller *controller) {
 }
 
 void placement_store_close(struct controller *controller) {
-    arena_close(&controller->placement_store.value_arena);
-    arena_close(&controller->placement_store.next_arena);
+    arena_close(&controller->placement_store->value_arena);
+    arena_close(&controller->placement_store->next_arena);
 }
 
 bool placement_store_is_shared(const struct controller *controller) {
     return controller->options.has_external_store ||
-           controller->placement_store.place == STORE_SHARED;
+           controller->placement_store->place == STORE_SHARED;
 }
 
 bool placement_store_predates_move(const struct placement *placement, uint64_t number) {
@@ -40,12 +42,12 @@ const char *placement_store_name(const struct controller *controller) {
 }
 
 bool placement_store_fails_for(const struct controller *controller, uint64_t us) {
-    uint64_t since_us = controller->placement_store.failing_since_us;
+    uint64_t since_us = controller->placement_store->failing_since_us;
     return since_us != NEVER_US && controller->now_us >= MAX(since_us, controller->resumed_us) + us;
 }
 
 static void operation_begin(struct controller *controller, struct config_store_op op) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     store->failing_since_us = MIN(store->failing_since_us, controller->now_us);
     op.store = store->place;
     op.tag = controller->operation_tag = ++controller->tag_last;
@@ -54,17 +56,9 @@ static void operation_begin(struct controller *controller, struct config_store_o
 
 /* ---- the packed value ---- */
 
-static void bytes_pack(struct buffer *packed, struct slice bytes) {
-    uint8_t head[10];
-    struct writer writer = writer_of(head, sizeof head);
-    writer_varint(&writer, bytes.size);
-    buffer_append(packed, writer_written(&writer));
-    buffer_append(packed, bytes);
-}
-
 static void pair_pack(struct buffer *packed, const struct config_store_pair *pair) {
-    bytes_pack(packed, pair->key);
-    bytes_pack(packed, pair->value);
+    state_append_text(packed, pair->key);
+    state_append_text(packed, pair->value);
 }
 
 bool placement_store_next_pair(struct reader *reader, struct config_store_pair *pair_out) {
@@ -110,7 +104,7 @@ static enum status value_unpack(struct placement_store *store,
 
 /* Returns the stored value with the changes of the decision, in next_arena. */
 static struct slice value_merge(struct controller *controller, const struct decision *decision) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     struct slice_map changed;
     slice_map_open(&changed, controller->options.source, 0);
     arena_reset(&store->next_arena);
@@ -132,7 +126,7 @@ static struct slice value_merge(struct controller *controller, const struct deci
 /* ---- reading and writing ---- */
 
 void placement_store_read(struct controller *controller) {
-    election_on_read_begun(controller);
+    controller_on_store_read(controller);
     operation_begin(controller, (struct config_store_op){.kind = STORE_READ});
 }
 
@@ -147,7 +141,7 @@ static void copy_begin(struct controller *controller) {
     struct arena *arena = controller->out->arena;
     struct config_store_pair *copy = arena_new(arena, struct config_store_pair);
     *copy =
-        (struct config_store_pair){KEY, arena_copy(arena, controller->placement_store.value), 0};
+        (struct config_store_pair){KEY, arena_copy(arena, controller->placement_store->value), 0};
     operation_begin(controller,
                     (struct config_store_op){.kind = STORE_CHANGE, .pairs = copy, .pair_count = 1});
 }
@@ -155,7 +149,7 @@ static void copy_begin(struct controller *controller) {
 enum status placement_store_on_read(struct controller *controller,
                                     const struct config_store_done *done,
                                     struct config_store_done *loaded_out) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     if (done->status != STATUS_OK) return STATUS_UNAVAILABLE;
     const struct config_store_pair *found = value_find(done);
     if (found == NULL && store->is_copy_due) {
@@ -163,7 +157,7 @@ enum status placement_store_on_read(struct controller *controller,
         return STATUS_BUSY;
     }
     bool may_form = !controller->options.is_joined && store->place == STORE_OWN;
-    if (found == NULL && !may_form && !controller->recover.is_active) return STATUS_UNAVAILABLE;
+    if (found == NULL && !may_form && !controller->is_recovering) return STATUS_UNAVAILABLE;
     if (store->is_copy_due)
         effects_log(controller->out, LOG_LEVEL_INFO, SLICE_LITERAL("the placement is in etcd"));
     /* A store that answers reads but no writes is still failing. */
@@ -180,7 +174,7 @@ enum status placement_store_on_read(struct controller *controller,
 }
 
 void placement_store_write(struct controller *controller, const struct decision *decision) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     struct arena *arena = controller->out->arena;
     store->next_value = value_merge(controller, decision);
     if (controller->options.fault == CONTROLLER_SKIPS_MARK && decision->proposed.is_shared &&
@@ -207,7 +201,7 @@ void placement_store_write(struct controller *controller, const struct decision 
 
 void placement_store_on_written(struct controller *controller,
                                 const struct config_store_done *done) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     bool has_failed = done->status == STATUS_UNKNOWN_OUTCOME || done->status == STATUS_UNAVAILABLE;
     if (!has_failed) store->failing_since_us = NEVER_US;
     store->is_write_due |= has_failed; /* PLACEMENT-STORE-3 */
@@ -225,7 +219,7 @@ void placement_store_on_written(struct controller *controller,
 /* ---- moving to the shared store ---- */
 
 bool placement_store_follow_mark(struct controller *controller) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     if (placement_store_is_shared(controller) || !controller->state.placement.is_shared)
         return false;
     store->place = STORE_SHARED; /* PLACEMENT-STORE-1 */
@@ -245,7 +239,7 @@ static bool placement_may_move(const struct controller *controller) {
 }
 
 void placement_store_probe(struct controller *controller) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     if (store->probe_tag != 0 || controller->now_us < store->probe_at_us ||
         !placement_may_move(controller))
         return;
@@ -257,7 +251,7 @@ void placement_store_probe(struct controller *controller) {
 
 void placement_store_on_probed(struct controller *controller,
                                const struct config_store_done *done) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     store->probe_tag = 0;
     store->probe_at_us = controller->now_us + PROBE_US;
     if (done->status != STATUS_OK || !placement_may_move(controller)) return;
@@ -272,7 +266,7 @@ void placement_store_on_probed(struct controller *controller,
 }
 
 void placement_store_decide(struct controller *controller, struct decision *decision) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     struct placement *proposed = &decision->proposed;
     bool moves = store->is_move_due && !proposed->is_shared;
     store->is_move_due = false;

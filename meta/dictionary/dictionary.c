@@ -29,7 +29,11 @@
  *       size. Its claims are computed again only when the one that blocked it has become free.
  */
 
+#include "meta/dictionary/dictionary.h"
 #include "base/hash.h"
+#include "meta/core/context.h"
+#include "meta/dictionary/dictionary_store.h"
+#include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
 #include "row/json/json_build.h"
 #include "wire/pack.h"
@@ -48,9 +52,10 @@
 enum { TURN_QUEUE = META_JOBS_MAX, TURN_STREAM, TURN_COUNT };
 
 void dictionary_open(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     list_open(&changes->queue);
     list_open(&changes->answers);
+    map_open(&changes->daemons, controller->options.source);
     changes->jobs = arena_array(&controller->controller_arena, struct running_job, META_JOBS_MAX);
     for (uint16_t slot = 0; slot < META_JOBS_MAX; slot++) {
         struct running_job *running = &changes->jobs[slot];
@@ -68,7 +73,7 @@ void dictionary_open(struct controller *controller) {
 }
 
 void dictionary_close(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     list_append(&controller->free_pending_requests, &changes->queue);
     list_append(&controller->free_pending_requests, &changes->answers);
     map_close(&changes->database_versions);
@@ -81,24 +86,16 @@ void dictionary_close(struct controller *controller) {
         run_close(&changes->jobs[slot].run);
         arena_close(&changes->jobs[slot].phase_arena);
     }
-    for (uint32_t i = 0; i < controller->member_count; i++) {
-        transfer_end(&controller->members[i].transfer);
-        map_close(&controller->members[i].outdated);
+    uint64_t cursor = 0;
+    for (struct sql_daemon *daemon;
+         (daemon = map_next(&controller->changes->daemons, &cursor, NULL)) != NULL;) {
+        transfer_end(&daemon->transfer);
+        map_close(&daemon->outdated);
     }
+    map_close(&changes->daemons);
 }
 
 /* ---- requests ---- */
-
-void dictionary_answer(struct controller *controller, const struct message_header *request,
-                       const struct ddl_done *done) {
-    struct message *message = controller_message(controller, MESSAGE_DDL_DONE, request->from_node);
-    message->header.to_incarnation = request->from_incarnation;
-    message->header.request_id = request->request_id;
-    message->ddl_done = *done;
-    message->ddl_done.revision = controller->state.placement.revision;
-    if (controller->state.placement.format_level < FORMAT_LEVEL_KEYS)
-        message->ddl_done.blocked_us = 0;
-}
 
 /* Returns the job that the request with this nonce has started, or NULL. */
 static struct running_job *job_find(const struct changes *changes, uint64_t nonce) {
@@ -126,7 +123,7 @@ static bool pending_request_answer_again(struct controller *controller,
                                               .table_id = done->table_id,
                                               .blocked_us = pending_request->blocked_us};
     if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
-    list_push_last(&controller->changes.answers, &pending_request->link);
+    list_push_last(&controller->changes->answers, &pending_request->link);
     return true;
 }
 
@@ -164,7 +161,7 @@ static void pending_request_end(struct controller *controller,
     if (pending_request->blocked_since_us != 0)
         done.blocked_us = controller->now_us - pending_request->blocked_since_us;
     CHECK(!pending_request->is_decided);
-    dictionary_answer(controller, &pending_request->message->header, &done);
+    ddl_answer(controller, &pending_request->message->header, &done);
     pending_request_give(controller, pending_request);
     controller->is_decision_wanted = true; /* It may have kept later jobs from starting. */
 }
@@ -209,13 +206,13 @@ static bool ddl_is_late(const struct changes *changes, const struct message *mes
 
 /* Notes a request, and returns whether a later one of its sender has arrived before it. */
 static bool ddl_is_overtaken(struct controller *controller, const struct message_header *header) {
-    struct member *member = member_of(controller, header->from_node);
-    if (member == NULL || header->from_incarnation < member->ddl_incarnation) return false;
-    if (header->from_incarnation == member->ddl_incarnation &&
-        header->request_id < member->ddl_request_id)
+    struct sql_daemon *daemon = sql_daemon_of(controller, header->from_node);
+    if (header->from_incarnation < daemon->ddl_incarnation) return false;
+    if (header->from_incarnation == daemon->ddl_incarnation &&
+        header->request_id < daemon->ddl_request_id)
         return true;
-    member->ddl_incarnation = header->from_incarnation;
-    member->ddl_request_id = header->request_id;
+    daemon->ddl_incarnation = header->from_incarnation;
+    daemon->ddl_request_id = header->request_id;
     return false;
 }
 
@@ -228,7 +225,7 @@ static void ddl_send_back(struct controller *controller, const struct message_he
 }
 
 void dictionary_on_ddl(struct controller *controller, const struct message *message) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     if (ddl_is_late(changes, message)) return;
     bool is_overtaken = ddl_is_overtaken(controller, &message->header);
     uint8_t kind = message->ddl.ddl_kind;
@@ -266,7 +263,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
 }
 
 void dictionary_on_done(struct controller *controller, const struct message *message) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         if (run_on_done(controller, &changes->jobs[slot].run, message)) return;
     if (run_on_done(controller, &changes->fence_run, message)) return;
@@ -288,7 +285,7 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     uint64_t owner_hash = hash_bytes(ddl->owner), bytes = 0, own_bytes = 0;
     uint32_t own_count = 0;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        const struct running_job *running = &controller->changes.jobs[slot];
+        const struct running_job *running = &controller->changes->jobs[slot];
         bytes += dictionary->jobs[slot].size;
         if (running->job.kind == 0 || running->job.owner_hash != owner_hash) continue;
         own_count++;
@@ -317,11 +314,11 @@ static bool request_is_blocked(struct controller *controller, struct pending_req
     else if (!job_has_room(controller, ddl))
         return true;
     const struct claims last = {&pending->blocked_claim, pending->blocked_claim.key != 0};
-    if (claim_in_conflict(&controller->changes, &last, &awaited) != NULL) return true;
+    if (claim_in_conflict(controller->changes, &last, &awaited) != NULL) return true;
     struct arena scratch;
     arena_open(&scratch, controller->options.source, 0);
     const struct claims claims = claims_of_request(controller, ddl, &scratch);
-    const struct claim *conflict = claim_in_conflict(&controller->changes, &claims, &awaited);
+    const struct claim *conflict = claim_in_conflict(controller->changes, &claims, &awaited);
     bool is_blocked = conflict != NULL;
     if (is_blocked) {
         pending->blocked_claim = *conflict;
@@ -334,7 +331,7 @@ static bool request_is_blocked(struct controller *controller, struct pending_req
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
 static struct pending_request *queue_first(struct controller *controller, struct arena *arena) {
     struct claims awaited = {0}; /* The databases, or the dictionary, in which no job may start. */
-    LIST_EACH(link, &controller->changes.queue) {
+    LIST_EACH(link, &controller->changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!request_is_blocked(controller, pending_request, awaited)) return pending_request;
         if (pending_request->blocked_since_us == 0)
@@ -364,7 +361,7 @@ static enum status request_decide(struct controller *controller, struct decision
     const struct claims claims = claims_of_request(controller, ddl, decision->arena);
     bool is_checked = kind_is_job(ddl->ddl_kind) && ddl->definition.size > 0 &&
                       ddl->based_on != 0 && ddl->based_on < controller->state.dictionary.version;
-    if (is_checked && claims_have_changed(&controller->changes, &claims, ddl->based_on))
+    if (is_checked && claims_have_changed(controller->changes, &claims, ddl->based_on))
         return STATUS_OLD_SCHEMA;
     enum status status = ddl_decide(decision, request, refused_out);
     if (status == STATUS_OK && ddl->locked_names.size == 0)
@@ -387,7 +384,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
         CHECK(decision->by_key.count == pairs_before);
         pending_request->done.version = controller->state.dictionary.version;
         pending_request->done.table_id = refused;
-        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
+        ddl_answer(controller, &pending_request->message->header, &pending_request->done);
         pending_request_give(controller, pending_request);
         controller->is_decision_wanted = true;
         return true;
@@ -405,7 +402,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
 /* ---- dropped tables (DICTIONARY-4) ---- */
 
 static void drop_begin(struct controller *controller, const struct meta_drop *drop) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     /* Send the drop to every shard. A shard that never had the table answers OK. */
     run_begin(controller, &changes->drop_run, RUN_TO_ALL);
     struct schema_item item = {.change = drop->is_of_columns ? SCHEMA_RECLAIM : SCHEMA_DROP,
@@ -422,15 +419,15 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
 /* Begins the next drop of the current pass whose table no statement uses. A change of the map may
  * make a pass skip a drop, which the next pass then finds. */
 static void drop_begin_next(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     const struct map *drops = &controller->state.dictionary.drops;
     if (drops->count == 0 || controller->now_us < changes->drop_again_us) return;
     for (const struct meta_drop *drop;
          (drop = map_next(drops, &changes->drop_cursor, NULL)) != NULL;) {
-        if (members_have_left(controller, drop->version, &drop->table_id, 1) &&
-            members_have_left(controller, drop->version, drop->index_tables,
-                              drop->index_table_count) &&
-            !members_keep(controller, drop)) {
+        if (sql_daemons_have_left(controller, drop->version, &drop->table_id, 1) &&
+            sql_daemons_have_left(controller, drop->version, drop->index_tables,
+                                  drop->index_table_count) &&
+            !sql_daemons_keep(controller, drop)) {
             drop_begin(controller, drop);
             return;
         }
@@ -440,7 +437,7 @@ static void drop_begin_next(struct controller *controller) {
 }
 
 static void drop_work(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     if (changes->drop_table_id != 0 && changes->drop_run.has_met_busy) {
         changes->drop_table_id = 0;
         changes->drop_run.is_active = false;
@@ -450,7 +447,7 @@ static void drop_work(struct controller *controller) {
 }
 
 static void drop_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     if (changes->drop_table_id == 0) return;
     bool is_over = run_is_done(&changes->drop_run) || changes->drop_run.failed != STATUS_OK;
     if (is_over) decision_end_drop(decision, changes->drop_table_id);
@@ -459,14 +456,14 @@ static void drop_decide(struct controller *controller, struct decision *decision
 /* ---- fencing dead SQL daemons (V5) ---- */
 
 void dictionary_on_daemon_ended(struct controller *controller) {
-    controller->changes.is_fence_due = true;
-    controller->changes.fence_run.is_active = false;
+    controller->changes->is_fence_due = true;
+    controller->changes->fence_run.is_active = false;
 }
 
 /* Makes every shard confirm that it refuses the SQL daemons that were declared dead (V5). Only jobs
  * depend on that, so the shards are asked only while a job is running. */
 static void fence_work(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     struct schema_run *run = &changes->fence_run;
     if (!changes->is_fence_due) return;
     if (!run->is_active && controller->state.dictionary.job_count > 0) {
@@ -483,7 +480,7 @@ static void fence_work(struct controller *controller) {
 /* Removes from the queue the DDL requests that the dictionary shows as started or finished. This
  * also covers the requests that an earlier controller has decided. */
 static void queue_settle(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         pending_request->is_decided = false;
@@ -525,7 +522,7 @@ static void job_settle(struct controller *controller, struct running_job *runnin
 }
 
 void dictionary_on_load(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     changes->drop_table_id = 0;
     changes->drop_run.is_active = false;
     shard_load_reset(controller);
@@ -538,16 +535,16 @@ void dictionary_on_load(struct controller *controller) {
 }
 
 static void answers_work(struct controller *controller) {
-    LIST_EACH(link, &controller->changes.answers) {
+    LIST_EACH(link, &controller->changes->answers) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
-        if (!members_have_learned(controller, pending_request->done.version)) continue;
-        dictionary_answer(controller, &pending_request->message->header, &pending_request->done);
+        if (!sql_daemons_have_learned(controller, pending_request->done.version)) continue;
+        ddl_answer(controller, &pending_request->message->header, &pending_request->done);
         pending_request_give(controller, pending_request);
     }
 }
 
 void dictionary_work(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         bool is_given_up = pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE;
@@ -570,15 +567,15 @@ void dictionary_work(struct controller *controller) {
 void dictionary_on_peer(struct controller *controller, const struct peer *peer) {
     if (peer->peer_state != PEER_OPEN) return;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        run_on_open(controller, &controller->changes.jobs[slot].run, peer->node);
-    run_on_open(controller, &controller->changes.drop_run, peer->node);
-    run_on_open(controller, &controller->changes.fence_run, peer->node);
-    run_on_open(controller, &controller->changes.load.run, peer->node);
-    run_on_open(controller, &controller->changes.stream_run, peer->node);
+        run_on_open(controller, &controller->changes->jobs[slot].run, peer->node);
+    run_on_open(controller, &controller->changes->drop_run, peer->node);
+    run_on_open(controller, &controller->changes->fence_run, peer->node);
+    run_on_open(controller, &controller->changes->load.run, peer->node);
+    run_on_open(controller, &controller->changes->stream_run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
-    const struct changes *changes = &controller->changes;
+    const struct changes *changes = controller->changes;
     uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
     at_us = MIN(at_us, MIN(shard_load_deadline(controller), run_deadline(&changes->stream_run)));
     if (changes->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
@@ -600,9 +597,9 @@ uint64_t dictionary_deadline(const struct controller *controller) {
 
 /* Adds the next step of the job in this slot to the decision. Returns false if it has none yet. */
 static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
-    struct running_job *running = &controller->changes.jobs[slot];
+    struct running_job *running = &controller->changes->jobs[slot];
     if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;
-    controller->changes.deciding = running;
+    controller->changes->deciding = running;
     claims_note_change(controller, &running->claims, decision->dictionary_version);
     return true;
 }
@@ -615,7 +612,7 @@ static bool turn_decide(struct controller *controller, uint32_t turn, struct dec
 
 /* The jobs, the queue and a new binlog take turns, so that none of them starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     changes->deciding = NULL;
     drop_decide(controller, decision);
     for (uint32_t i = 0; i < TURN_COUNT; i++) {
@@ -629,7 +626,7 @@ void dictionary_decide(struct controller *controller, struct decision *decision)
 }
 
 void dictionary_on_decided(struct controller *controller) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     const struct meta_drop *drop =
         changes->drop_table_id == 0
             ? NULL
@@ -646,10 +643,10 @@ void dictionary_on_decided(struct controller *controller) {
 }
 
 bool dictionary_on_refused(struct controller *controller, enum status status) {
-    struct running_job *running = controller->changes.deciding;
+    struct running_job *running = controller->changes->deciding;
     if (running != NULL && !job_alter_is_settled(&running->job)) running->refusal = status;
     bool has_some = false;
-    LIST_EACH(link, &controller->changes.queue) {
+    LIST_EACH(link, &controller->changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!pending_request->is_decided) continue;
         pending_request->is_decided = false;
@@ -660,7 +657,7 @@ bool dictionary_on_refused(struct controller *controller, enum status status) {
 }
 
 void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     LIST_EACH(link, &changes->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->since_us > since_us) continue;
@@ -674,7 +671,7 @@ void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
         /* The request stays queued, so that a repetition of it is not taken for a new one. */
         struct ddl_done done = {.status = STATUS_UNKNOWN_OUTCOME,
                                 .nonce = pending_request->message->ddl.nonce};
-        dictionary_answer(controller, &pending_request->message->header, &done);
+        ddl_answer(controller, &pending_request->message->header, &done);
         pending_request->since_us = controller->now_us;
     }
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {

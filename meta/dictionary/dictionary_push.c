@@ -16,7 +16,11 @@
  *       changes in between to what it has received so far. So it ends with exactly the version of
  *       the last part (V6).
  */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/mediator.h"
+#include "meta/dictionary/dictionary.h"
+#include "meta/dictionary/dictionary_store.h"
+#include "meta/job/ddl_state.h"
 #include "wire/pack.h"
 
 /* The whole dictionary is sent in parts. A part ends with the entry that reaches this size. */
@@ -44,17 +48,9 @@ static size_t part_bytes(const struct controller *controller) {
     return bytes != 0 ? bytes : PUSH_PART_BYTES;
 }
 
-static void text_append(struct buffer *out, struct slice text) {
-    uint8_t head[10];
-    struct writer writer = writer_of(head, sizeof head);
-    writer_varint(&writer, text.size);
-    buffer_append(out, writer_written(&writer));
-    buffer_append(out, text);
-}
-
 static void entry_append(struct buffer *entries, uint8_t kind, const struct slice *texts) {
     buffer_append_byte(entries, kind);
-    for (uint32_t i = 0; i < 3; i++) text_append(entries, texts[i]);
+    for (uint32_t i = 0; i < 3; i++) state_append_text(entries, texts[i]);
 }
 
 static void table_append(struct buffer *entries, struct slice database, struct slice name,
@@ -133,10 +129,10 @@ static void dictionary_send(struct controller *controller, uint16_t node,
 
 /* Returns the controller's record of the node placement.nodes[place] if that is a registered SQL
  * daemon, and otherwise NULL. */
-static struct member *receiver_at(struct controller *controller, uint32_t place) {
+static struct sql_daemon *receiver_at(struct controller *controller, uint32_t place) {
     const struct meta_node *node = &controller->state.placement.nodes[place];
-    struct member *member = member_of(controller, node->node);
-    return node->role == ROLE_SQL && member != NULL && member->is_registered ? member : NULL;
+    if (node->role != ROLE_SQL || !controller_has_registered(controller, node->node)) return NULL;
+    return sql_daemon_of(controller, node->node);
 }
 
 /* Drops are sent before other entries, because TRUNCATE drops a table and gives its name to a new
@@ -154,8 +150,8 @@ bool dictionary_push(struct controller *controller, const struct decision *decis
             if (push.entries.size > CHANGE_PARTS_MAX * part_bytes(controller)) return false;
         }
     for (uint32_t i = 0; i < controller->state.placement.node_count; i++) {
-        const struct member *member = receiver_at(controller, i);
-        if (member != NULL) dictionary_send(controller, member->node, &push);
+        const struct sql_daemon *daemon = receiver_at(controller, i);
+        if (daemon != NULL) dictionary_send(controller, daemon->node, &push);
     }
     return true;
 }
@@ -170,7 +166,7 @@ static struct slice keys_of(const struct meta_dictionary *all, struct arena *are
     struct slice name;
     for (uint32_t at = 0; slice_map_next(&all->databases, &at, &name) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_DATABASE);
-        text_append(&keys, name);
+        state_append_text(&keys, name);
     }
     for (uint64_t cursor = 0, id; map_next(&all->tables, &cursor, &id) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_TABLE);
@@ -178,7 +174,7 @@ static struct slice keys_of(const struct meta_dictionary *all, struct arena *are
     }
     for (uint32_t at = 0; slice_map_next(&all->objects, &at, &name) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_OBJECT);
-        text_append(&keys, name);
+        state_append_text(&keys, name);
     }
     return buffer_slice(&keys);
 }
@@ -208,9 +204,9 @@ void transfer_end(struct transfer *transfer) {
     transfer->id = 0;
 }
 
-static void transfer_send_part(struct controller *controller, struct member *member) {
+static void transfer_send_part(struct controller *controller, struct sql_daemon *daemon) {
     const struct meta_dictionary *all = &controller->state.dictionary;
-    struct transfer *transfer = &member->transfer;
+    struct transfer *transfer = &daemon->transfer;
     struct dictionary_push push = {.transfer_id = transfer->id,
                                    .version = all->version,
                                    .part = transfer->next_part++,
@@ -218,38 +214,53 @@ static void transfer_send_part(struct controller *controller, struct member *mem
     while (reader_left(&transfer->keys) > 0 && push.entries.size < part_bytes(controller))
         push.entry_count += key_append(all, &transfer->keys, &push.entries);
     push.has_more = reader_left(&transfer->keys) > 0;
-    dictionary_send(controller, member->node, &push);
+    dictionary_send(controller, daemon->node, &push);
     if (!push.has_more) transfer_end(transfer);
 }
 
 void dictionary_push_whole(struct controller *controller, uint16_t node) {
     /* The end of the load begins a transfer to every daemon. */
     if (!dictionary_store_is_loaded(controller)) return;
-    struct member *member = member_of(controller, node);
-    struct transfer *transfer = &member->transfer;
+    struct sql_daemon *daemon = sql_daemon_of(controller, node);
+    struct transfer *transfer = &daemon->transfer;
     transfer_end(transfer);
     /* Each start of a controller raises incarnation_last. Using it as the upper half of the
      * transfer id keeps ids unique across restarts. */
     uint64_t generation = controller->state.placement.incarnation_last;
-    *transfer = (struct transfer){.id = generation << 32 | ++controller->changes.transfer_count};
+    *transfer = (struct transfer){.id = generation << 32 | ++controller->changes->transfer_count};
     arena_open(&transfer->keys_arena, controller->options.source, 0);
     transfer->keys = reader_of(keys_of(&controller->state.dictionary, &transfer->keys_arena));
-    transfer_send_part(controller, member);
+    transfer_send_part(controller, daemon);
 }
 
 void dictionary_push_to_all(struct controller *controller) {
     for (uint32_t i = 0; i < controller->state.placement.node_count; i++) {
-        const struct member *member = receiver_at(controller, i);
-        if (member != NULL) dictionary_push_whole(controller, member->node);
+        const struct sql_daemon *daemon = receiver_at(controller, i);
+        if (daemon != NULL) dictionary_push_whole(controller, daemon->node);
     }
 }
 
 /* Sends the next part when a SQL daemon requests it (DICTIONARY-PUSH-2). A repeated request, or one
  * for a replaced transfer, gets no reply. */
 void dictionary_on_next(struct controller *controller, const struct message *message) {
-    struct member *member = member_of(controller, message->header.from_node);
-    if (member == NULL || member->transfer.id == 0) return;
-    bool is_next = message->header.request_id == member->transfer.id &&
-                   message->dictionary_next.part == member->transfer.next_part;
-    if (is_next) transfer_send_part(controller, member);
+    struct sql_daemon *daemon = sql_daemon_of(controller, message->header.from_node);
+    if (daemon->transfer.id == 0) return;
+    bool is_next = message->header.request_id == daemon->transfer.id &&
+                   message->dictionary_next.part == daemon->transfer.next_part;
+    if (is_next) transfer_send_part(controller, daemon);
+}
+
+void dictionary_on_learned(struct controller *controller, const struct message *message) {
+    const struct learned *learned = &message->learned;
+    struct sql_daemon *daemon = sql_daemon_of(controller, learned->node);
+    const struct meta_node *node = placement_node(&controller->state.placement, learned->node);
+    if (node == NULL || node->incarnation != message->header.from_incarnation) return;
+    sql_daemon_on_learned(controller, daemon, learned);
+    uint32_t version = controller->state.dictionary.version;
+    /* The daemon already has the whole dictionary. */
+    if (learned->version >= version) transfer_end(&daemon->transfer);
+    if (learned->version < version && controller_has_registered(controller, learned->node) &&
+        learned->version == 0)
+        dictionary_push_whole(controller, learned->node);
+    controller->is_decision_wanted = true;
 }

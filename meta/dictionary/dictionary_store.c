@@ -27,7 +27,12 @@
  *       another id or a later epoch, or is missing although the configuration store has the mark.
  *       With a shared store, a later epoch only deposes it (ELECTION-6).
  */
-#include "meta/controller_private.h"
+#include "meta/dictionary/dictionary_store.h"
+#include "meta/core/context.h"
+#include "meta/core/mediator.h"
+#include "meta/core/placement_store.h"
+#include "meta/dictionary/dictionary.h"
+#include "meta/job/ddl_state.h"
 #include "row/table/dictionary_table.h"
 
 #define BUSY_US  2000
@@ -56,7 +61,7 @@ static const struct machine_state states[] = {
 };
 
 void dictionary_store_open(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     machine_open(&store->machine, states, WAITING);
     arena_open(&store->decision_arena, controller->options.source, 0);
     arena_open(&store->old_arena, controller->options.source, 0);
@@ -64,23 +69,23 @@ void dictionary_store_open(struct controller *controller) {
 }
 
 void dictionary_store_close(struct controller *controller) {
-    arena_close(&controller->dictionary_store.decision_arena);
-    arena_close(&controller->dictionary_store.old_arena);
+    arena_close(&controller->dictionary_store->decision_arena);
+    arena_close(&controller->dictionary_store->old_arena);
 }
 
 void dictionary_store_on_claim(struct controller *controller) {
-    controller->dictionary_store.stalled_at_us = controller->now_us + STALL_US;
+    controller->dictionary_store->stalled_at_us = controller->now_us + STALL_US;
 }
 
 bool dictionary_store_is_loaded(const struct controller *controller) {
-    return controller->dictionary_store.machine.state >= READY;
+    return controller->dictionary_store->machine.state >= READY;
 }
 
 bool dictionary_store_knows_empty(const struct controller *controller, uint16_t shard) {
     if (dictionary_store_is_loaded(controller))
         return shard != SHARD_SYSTEM && controller->state.dictionary.next_table_id == 1;
     if (controller->state.placement.has_dictionary) return false;
-    struct reader counters = reader_of(controller->dictionary_store.old_counters.value);
+    struct reader counters = reader_of(controller->dictionary_store->old_counters.value);
     (void)reader_u32(&counters);
     return reader_u32(&counters) <= 1; /* This is the next table id. */
 }
@@ -104,14 +109,14 @@ static bool has_request(const struct dictionary_store *store) {
 
 /* Moves to a state whose first request is due at once. */
 static void request_begin(struct controller *controller, uint8_t state) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state != state) machine_move(&store->machine, state);
     store->request_id = 0;
     store->again_us = controller->now_us;
 }
 
 static void write_begin(struct controller *controller, uint8_t state, struct store_write write) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     store->write = write;
     store->write.revision = ++store->revision_last;
     request_begin(controller, state);
@@ -136,7 +141,7 @@ static struct slice write_pack_part(struct store_write *write, struct arena *are
 }
 
 static struct dictionary_write write_message(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     struct store_write *write = &store->write;
     struct arena *arena = controller->out->arena;
     struct slice pieces = write_pack_part(write, arena);
@@ -154,7 +159,7 @@ static struct dictionary_write write_message(struct controller *controller) {
 }
 
 static void request_send(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     const struct configuration_shard *shard = system_shard(controller);
     if (!has_request(store) || shard == NULL) return;
     if (store->again_us > controller->now_us && store->term == shard->term) return;
@@ -163,7 +168,7 @@ static void request_send(struct controller *controller) {
         controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
     /* The epoch keeps a reply to an earlier controller from being taken for ours. */
     store->request_id = BIT(63) | (uint64_t)store->epoch << 31 |
-                        (++controller->changes.request_sequence & INT32_MAX);
+                        (++controller->changes->request_sequence & INT32_MAX);
     store->term = shard->term;
     store->again_us = controller->now_us + AGAIN_US;
     message->header.request_id = store->request_id;
@@ -176,7 +181,7 @@ static void request_send(struct controller *controller) {
 }
 
 void dictionary_store_on_peer(struct controller *controller, const struct peer *peer) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     const struct configuration_shard *shard = system_shard(controller);
     if (peer->peer_state == PEER_OPEN && shard != NULL && shard->primary == peer->node)
         store->again_us = controller->now_us;
@@ -187,7 +192,7 @@ void dictionary_store_on_peer(struct controller *controller, const struct peer *
 void dictionary_store_keep_old(struct controller *controller,
                                const struct config_store_done *done) {
     static const uint8_t first_counters[8] = {1, 0, 0, 0, 1, 0, 0, 0};
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     struct arena *arena = &store->old_arena;
     /* The old pairs never change, so a later read has nothing to add. */
     if (store->old_pairs != NULL) return;
@@ -207,7 +212,7 @@ void dictionary_store_keep_old(struct controller *controller,
 }
 
 static void copy_next(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     struct store_write write = {.pairs = store->old_pairs + store->copied_count};
     for (size_t bytes = 0; bytes < COPY_BYTES_MAX && write.pair_count < COPY_PAIRS_MAX &&
                            store->copied_count < store->old_count;) {
@@ -220,7 +225,7 @@ static void copy_next(struct controller *controller) {
 }
 
 void dictionary_store_decide_placement(struct controller *controller, struct decision *decision) {
-    const struct dictionary_store *store = &controller->dictionary_store;
+    const struct dictionary_store *store = controller->dictionary_store;
     struct placement *proposed = &decision->proposed;
     if (proposed->dictionary_id == 0) {
         proposed->dictionary_id = MAX(controller->options.registration_nonce, (uint64_t)1);
@@ -236,13 +241,15 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
 /* ---- loading ---- */
 
 static void claim_begin(struct controller *controller) {
-    for (uint32_t i = 0; i < controller->member_count; i++)
-        transfer_end(&controller->members[i].transfer);
+    uint64_t cursor = 0;
+    for (struct sql_daemon *daemon;
+         (daemon = map_next(&controller->changes->daemons, &cursor, NULL)) != NULL;)
+        transfer_end(&daemon->transfer);
     write_begin(controller, CLAIMING, (struct store_write){0});
 }
 
 static void read_begin(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     struct arena *arena = &store->decision_arena;
     arena_reset(arena);
     store->read = (struct store_read){buffer_of(arena), buffer_of(arena), buffer_of(arena), false};
@@ -252,7 +259,7 @@ static void read_begin(struct controller *controller) {
 
 /* Applies the pair whose pieces have been collected, if there is one. */
 static enum status read_apply(struct controller *controller) {
-    struct store_read *read = &controller->dictionary_store.read;
+    struct store_read *read = &controller->dictionary_store->read;
     const struct config_store_pair pair = {buffer_slice(&read->name), buffer_slice(&read->value),
                                            0};
     read->name.size = read->value.size = 0;
@@ -263,7 +270,7 @@ static enum status read_apply(struct controller *controller) {
 }
 
 static void read_end(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->read.is_complete) {
         machine_move(&store->machine, MARKING);
         controller->is_decision_wanted = true;
@@ -280,7 +287,7 @@ static void read_end(struct controller *controller) {
 }
 
 static void on_dictionary_rows(struct controller *controller, const struct dictionary_rows *rows) {
-    struct store_read *read = &controller->dictionary_store.read;
+    struct store_read *read = &controller->dictionary_store->read;
     struct reader pieces = reader_of(rows->pieces);
     enum status status = STATUS_OK;
     for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);) {
@@ -301,7 +308,7 @@ static void on_dictionary_rows(struct controller *controller, const struct dicti
 
 /* Begins to serve, once the configuration store has the mark. */
 static void load_finish(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->old_count > 0)
         store_log(controller, LOG_LEVEL_INFO,
                   "the data dictionary was moved from meta.sqlite into the system shard");
@@ -318,16 +325,16 @@ static void load_finish(struct controller *controller) {
     machine_move(&store->machine, READY);
     store->again_us = controller->now_us;
     controller->is_decision_wanted = true;
-    controller_confirm_registrations(controller);
+    controller_on_dictionary_loaded(controller);
     dictionary_on_load(controller);
 }
 
 /* ---- decisions ---- */
 
 static void decision_begin(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     struct decision *decision = &store->decision;
-    store->is_decision_due = false;
+    controller->is_dictionary_due = false;
     arena_reset(&store->decision_arena);
     decision_open(decision, &controller->state, &store->decision_arena);
     dictionary_decide(controller, decision);
@@ -343,7 +350,7 @@ static void decision_begin(struct controller *controller) {
 
 /* Logs when the system shard runs out of memory for the dictionary, and when it has some again. */
 static void log_full(struct controller *controller, enum status status) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->is_full == (status == STATUS_FULL)) return;
     store->is_full = !store->is_full;
     if (store->is_full)
@@ -355,7 +362,7 @@ static void log_full(struct controller *controller, enum status status) {
 }
 
 static void decision_apply(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     const struct decision *decision = &store->decision;
     log_full(controller, STATUS_OK);
     bool is_pushed = dictionary_push(controller, decision);
@@ -371,7 +378,7 @@ static void decision_apply(struct controller *controller) {
 
 /* Fails the requests of a refused decision. The step of a job is decided again after a pause. */
 static void decision_discard(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     machine_move(&store->machine, READY);
     controller->is_decision_wanted = true;
     if (!dictionary_on_refused(controller, store->refusal))
@@ -381,7 +388,7 @@ static void decision_discard(struct controller *controller) {
 /* ---- replies ---- */
 
 static void on_committed(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     store->revision = store->write.revision;
     uint8_t state = store->machine.state;
     if (state == WRITING)
@@ -396,7 +403,7 @@ static void on_committed(struct controller *controller) {
 
 /* Handles a refusal that a repetition of the same request would get again. */
 static void on_refused(struct controller *controller, enum status status) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (status == STATUS_FULL) log_full(controller, status);
     if (store->machine.state == WRITING) {
         store->refusal = status;
@@ -411,7 +418,7 @@ static void on_refused(struct controller *controller, enum status status) {
 }
 
 static void on_done(struct controller *controller, enum status status) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     /* A shard that has lost the earlier parts answers WRONG_ORDER, and the write begins again. */
     store->write.sent = status == STATUS_END ? store->write.next : (struct write_cursor){0};
     if (status == STATUS_OK)
@@ -426,7 +433,7 @@ static void on_done(struct controller *controller, enum status status) {
                          "is from another cluster, or an old copy. Put back this cluster's files.",
                          placement_store_name(controller)));
     else if (status == STATUS_OUT_OF_RANGE && placement_store_is_shared(controller))
-        election_on_fenced(controller);
+        controller_on_fenced(controller);
     else if (status == STATUS_OUT_OF_RANGE)
         effects_stop_as(controller->out, STOP_REFUSED,
                         "a later controller has written the data dictionary. Check that no second "
@@ -438,7 +445,7 @@ static void on_done(struct controller *controller, enum status status) {
 }
 
 bool dictionary_store_on_reply(struct controller *controller, const struct message *message) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->request_id == 0 || message->header.request_id != store->request_id) return false;
     store->request_id = 0;
     store->again_us = controller->now_us;
@@ -457,18 +464,18 @@ bool dictionary_store_on_reply(struct controller *controller, const struct messa
 
 static void epoch_await(struct controller *controller) {
     if (controller_epoch(controller) == 0 || controller->state.placement.dictionary_id == 0) return;
-    controller->dictionary_store.epoch = controller_epoch(controller);
+    controller->dictionary_store->epoch = controller_epoch(controller);
     claim_begin(controller);
 }
 
 void dictionary_store_work(struct controller *controller) {
-    struct dictionary_store *store = &controller->dictionary_store;
+    struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state == WAITING) epoch_await(controller);
     if (store->machine.state == MARKING && controller->state.placement.has_dictionary)
         load_finish(controller);
     if (store->machine.state == READY) dictionary_work(controller);
     controller_take_decision_wish(controller);
-    if (store->machine.state == READY && store->is_decision_due &&
+    if (store->machine.state == READY && controller->is_dictionary_due &&
         store->again_us <= controller->now_us) {
         decision_begin(controller);
         /* A decision that wrote nothing may still have left messages to send. */
@@ -481,10 +488,10 @@ void dictionary_store_work(struct controller *controller) {
 }
 
 uint64_t dictionary_store_deadline(const struct controller *controller) {
-    const struct dictionary_store *store = &controller->dictionary_store;
+    const struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state == READY)
         return MIN(dictionary_deadline(controller),
-                   store->is_decision_due ? store->again_us : UINT64_MAX);
+                   controller->is_dictionary_due ? store->again_us : UINT64_MAX);
     bool may_send = has_request(store) && system_shard(controller) != NULL;
     return MIN(store->stalled_at_us, may_send ? store->again_us : UINT64_MAX);
 }

@@ -37,7 +37,6 @@ struct dictionary_store {
     uint64_t revision, revision_last;
     struct arena decision_arena; /* The memory of `decision`, or of `read`. */
     struct decision decision;
-    bool is_decision_due;
     struct store_write write;
     struct store_read read;
     enum status refusal; /* The reason why the shard has refused the decision. */

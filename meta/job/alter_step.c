@@ -30,6 +30,7 @@
 #include <inttypes.h>
 
 #include "meta/job/job.h"
+#include "meta/state/stored.h"
 
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id) {
     for (uint32_t i = 1; i < definition->index_count; i++)

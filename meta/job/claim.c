@@ -30,6 +30,8 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
+#include "meta/core/context.h"
+#include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
 #include "row/table/object_name.h"
 
@@ -269,7 +271,7 @@ static void database_note_change(struct changes *changes, uint64_t database, uin
 
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     /* This discards the entries of dropped databases. */
     if (changes->database_versions.count >
         controller->state.dictionary.databases.count + DROPPED_DATABASES_MAX)

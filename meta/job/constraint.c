@@ -18,7 +18,9 @@
  *       waits a second time in the same way. Only then does the requesting SQL daemon validate the
  *       rows.
  */
+#include "meta/core/context.h"
 #include "meta/job/job.h"
+#include "meta/state/stored.h"
 
 /* How many times the controller waits for the open transactions that have written to a table,
  * before the rows are validated against a new constraint (CONSTRAINT-3). */
@@ -30,7 +32,7 @@ static struct slice bytes_of_rest(const struct table_definition *definition, str
     struct table_definition rest = stored_for_shards(definition, arena);
     rest.schema_version = 0;
     rest.check_count = rest.foreign_key_count = 0;
-    return job_definition_bytes(&rest, arena);
+    return definition_bytes_of(&rest, arena);
 }
 
 bool constraints_step_alone(const struct table_definition *before,

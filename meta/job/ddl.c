@@ -154,7 +154,7 @@ static void rename_in_children(const struct ddl_run *run, const struct renames *
         struct table_definition *child = meta_table_definition(table, arena);
         (void)renames_follow(renames, child, arena);
         decision_put_table(run->decision, table->id, table->next_index_id,
-                           job_definition_bytes(child, arena));
+                           definition_bytes_of(child, arena));
     }
 }
 
@@ -178,7 +178,7 @@ static enum status rename_encode(const struct ddl_run *run, const struct renames
     definition->name = renamed->name;
     if (table_check(definition) != STATUS_OK) return STATUS_INVALID;
     (void)renames_follow(renames, definition, arena);
-    *bytes_out = job_definition_bytes(definition, arena);
+    *bytes_out = definition_bytes_of(definition, arena);
     return STATUS_OK;
 }
 
@@ -289,7 +289,7 @@ static struct slice bytes_after_rename(const struct renames *renames, struct sli
         definition->database = renamed->database;
         definition->name = renamed->name;
     }
-    return job_definition_bytes(definition, arena);
+    return definition_bytes_of(definition, arena);
 }
 
 /* The decision may have changed the table already, or a child for a renamed column. */

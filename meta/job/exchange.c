@@ -20,7 +20,10 @@
  *       requester that cancels or times out gets OK.
  *   (EXCHANGE-3) Neither table reuses an index id that either of them has used (JOB-2).
  */
+#include "meta/core/context.h"
 #include "meta/job/job.h"
+#include "meta/job/sql_daemon.h"
+#include "meta/state/stored.h"
 
 static struct table_definition *partition_of(const struct table_definition *partitioned,
                                              const struct job *job, struct arena *arena) {
@@ -70,8 +73,8 @@ static void plan_successors(struct decision *decision, struct job *job,
         job_assign_ids(decision, &target, NULL, &next_index_id);
     }
     job->table_id = (uint32_t)target.id;
-    job->target = job_definition_bytes(&target, arena);
-    job->partitioned = job_definition_bytes(&other, arena);
+    job->target = definition_bytes_of(&target, arena);
+    job->partitioned = definition_bytes_of(&other, arena);
 }
 
 enum status exchange_begin(struct decision *decision, const struct message *request) {
@@ -123,7 +126,7 @@ static struct sides sides_of(const struct meta_state *state, const struct job *j
 static void put_definition(struct decision *decision, const struct job *job,
                            const struct table_definition *definition) {
     decision_put_table(decision, (uint32_t)definition->id, job->next_index_id,
-                       job_definition_bytes(definition, decision->arena));
+                       definition_bytes_of(definition, decision->arena));
 }
 
 bool exchange_is_swap(const struct job *job, struct arena *arena) {
@@ -176,8 +179,8 @@ void exchange_switch(struct running_job *running, struct decision *decision) {
     if (exchange_is_swap(&job, arena)) {
         stream_on_visible(decision, job.nonce);
         job.step = EXCHANGE_SETTLE;
-        job.target = job_definition_bytes(target, arena);
-        job.partitioned = job_definition_bytes(sides.after, arena);
+        job.target = definition_bytes_of(target, arena);
+        job.partitioned = definition_bytes_of(sides.after, arena);
         job_store(decision, &job);
         target->options |= TABLE_FROZEN;
         sides.after->options |= TABLE_FROZEN;
@@ -207,7 +210,7 @@ bool exchange_settle(struct controller *controller, struct running_job *running,
     bool waits =
         running->fill_answer != DDL_UNFILLABLE && job_given_up(controller, running) == STATUS_OK;
     if (!waits && running->request.request_id != 0 &&
-        members_have_learned(controller, job->version)) {
+        sql_daemons_have_learned(controller, job->version)) {
         const struct ddl_done done = {.status = STATUS_OK,
                                       .nonce = job->nonce,
                                       .version = job->version,

@@ -90,7 +90,7 @@ void foreign_keys_rename(struct decision *decision, const struct table_definitio
         const struct table_definition *child = child_after(table, before, after, decision->arena);
         if (child == NULL) continue;
         decision_put_table(decision, table->id, table->next_index_id,
-                           job_definition_bytes(child, decision->arena));
+                           definition_bytes_of(child, decision->arena));
     }
 }
 

@@ -32,6 +32,10 @@
  *       may rewrite many child tables, so repeating it would delay all other changes.
  */
 #include "meta/job/job.h"
+#include "meta/core/context.h"
+#include "meta/job/ddl_state.h"
+#include "meta/job/sql_daemon.h"
+#include "meta/state/stored.h"
 
 /* ---- encoding ---- */
 
@@ -110,12 +114,6 @@ struct table_definition *job_definition(struct slice bytes, struct arena *arena)
 uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target) {
     const uint32_t declared = TABLE_REPLICATED | TABLE_EXPIRES;
     return (now->options & ~declared) | (target->options & declared);
-}
-
-struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena) {
-    struct buffer bytes = buffer_of(arena);
-    table_encode(definition, &bytes);
-    return buffer_slice(&bytes);
 }
 
 /* A fully replicated table is defined in all shards, although only one has rows. A rebuild that
@@ -259,7 +257,7 @@ static void job_publish(struct controller *controller, struct running_job *runni
         born->options |= job_is_select(&job) ? TABLE_HIDDEN : TABLE_FROZEN;
     if (is_new || job_loses_rows(born, before, decision->arena)) {
         born->creation_version = version;
-        job.current = job_definition_bytes(born, decision->arena);
+        job.current = definition_bytes_of(born, decision->arena);
     }
     decision_put_table(decision, job.table_id, job.next_index_id, job.current);
     const struct meta_table *old = map_find(&dictionary->tables, job.old_table_id);
@@ -350,9 +348,9 @@ bool job_requester_is_live(const struct controller *controller, const struct job
 }
 
 bool job_is_drained(struct controller *controller, struct running_job *running) {
-    return members_have_left(controller, running->job.version, running->drained_ids,
-                             running->drained_count) &&
-           !controller->changes.is_fence_due;
+    return sql_daemons_have_left(controller, running->job.version, running->drained_ids,
+                                 running->drained_count) &&
+           !controller->changes->is_fence_due;
 }
 
 /* Makes a new table with foreign keys writable, once all statements that may delete parent rows
@@ -363,7 +361,7 @@ static void job_thaw(struct running_job *running, struct decision *decision) {
     definition->options &= ~(uint32_t)TABLE_FROZEN;
     decision_next_version(decision);
     decision_put_table(decision, job.table_id, job.next_index_id,
-                       job_definition_bytes(definition, decision->arena));
+                       definition_bytes_of(definition, decision->arena));
     job_finish(decision, &job);
 }
 
@@ -420,7 +418,7 @@ static void job_answer_early(struct controller *controller, struct running_job *
                         running->given_up != STATUS_OK ||
                         controller->now_us >= job_timeout_at(running);
     if (!has_given_up || (job->phase == JOB_SHARDS && running->run.item_count == 0)) return;
-    if (job->status == STATUS_OK && !members_have_learned(controller, job->version)) return;
+    if (job->status == STATUS_OK && !sql_daemons_have_learned(controller, job->version)) return;
     struct ddl_done done = {.status = job->status,
                             .nonce = job->nonce,
                             .version = job->version,
@@ -452,7 +450,7 @@ static enum job_stage job_stage_of(const struct running_job *running) {
 bool controller_next_job(const struct controller *controller, uint32_t *slot_io,
                          struct job_summary *summary_out) {
     while (*slot_io < META_JOBS_MAX && controller->state.dictionary.job_count > 0) {
-        const struct running_job *running = &controller->changes.jobs[(*slot_io)++];
+        const struct running_job *running = &controller->changes->jobs[(*slot_io)++];
         if (running->job.kind == 0) continue;
         *summary_out = (struct job_summary){job_stage_of(running), running->job.node};
         return true;

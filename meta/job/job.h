@@ -2,7 +2,10 @@
 #ifndef META_JOB_JOB_H
 #define META_JOB_JOB_H
 
-#include "meta/controller_private.h"
+#include "meta/core/request.h"
+#include "meta/job/schema_run.h"
+
+struct changes;
 
 enum job_phase {
     /* The table definition of the schema change's current step is being sent to every shard. */
@@ -117,12 +120,6 @@ void claims_forget_changes(struct changes *changes, uint32_t version);
 bool claims_have_changed(const struct changes *changes, const struct claims *claims,
                          uint32_t since_version);
 
-/* ---- the first state of a new binlog (stream.c) ---- */
-
-void stream_work(struct controller *controller);
-/* Adds the next table definitions to the decision. Returns false if none are due. */
-bool stream_decide(struct controller *controller, struct decision *decision);
-
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
 /* Adds the first step to the decision. job->target must be set. */
@@ -153,7 +150,6 @@ void job_work(struct controller *controller, struct running_job *running);
 /* Decodes a definition that is part of a job. Decoding cannot fail, because the definition was
  * validated when its request arrived. */
 struct table_definition *job_definition(struct slice bytes, struct arena *arena);
-struct slice job_definition_bytes(const struct table_definition *definition, struct arena *arena);
 /* Returns the flags of a table after an ALTER TABLE. The statement's `target` decides those that a
  * user declares, and the controller keeps the others. */
 uint32_t job_options_of(const struct table_definition *now, const struct table_definition *target);
@@ -264,7 +260,13 @@ bool job_is_select(const struct job *job);
 bool job_select_decide(struct controller *controller, struct running_job *running,
                        struct decision *decision);
 
-/* ---- RENAME TO as a part of ALTER TABLE (ddl.c) ---- */
+/* ---- DDL requests and renames (ddl.c) ---- */
+
+/* Adds a DDL request's dictionary changes to the decision, or the first step if the change needs
+ * several. If a RENAME fails, *refused_out is the number of its renames that were examined. With
+ * STATUS_DENIED, it is the exceeded limit (enum ddl_excess). */
+MUST_USE enum status ddl_decide(struct decision *decision, const struct message *request,
+                                uint32_t *refused_out);
 
 /* Adds the job's rename, if it has one, to the decision that commits it. Call it after the decision
  * has got the table's new definition. */
@@ -279,53 +281,6 @@ bool constraints_step_alone(const struct table_definition *before,
  * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
 bool constraints_await(struct controller *controller, struct running_job *running,
                        const struct table_definition *current, struct arena *arena);
-
-/* ---- the physical tables that shards store for a definition (stored.c) ---- */
-
-/* Gives the definition a private copy of its partition array, and returns it for modification. */
-struct partition_definition *stored_own_partitions(struct table_definition *definition,
-                                                   struct arena *arena);
-/* Assigns table ids to those partitions of `definition`, and to those internal tables of its unique
- * indexes, that the previous definition `before` does not have. `before` may be NULL. */
-void stored_assign_ids(struct decision *decision, struct table_definition *definition,
-                       const struct table_definition *before);
-/* Updates each partition's array of index table ids to match the index list of `definition`. An
- * index table is the internal table that enforces a unique index. `definition` is an intermediate
- * step of an ALTER TABLE from `now` to `target`, and each id comes from `target`, or else from
- * `now`. */
-void stored_follow(struct table_definition *definition, const struct table_definition *target,
-                   const struct table_definition *now, struct arena *arena);
-/* Clears the ids of all partitions and indexes, so that they get new ones. */
-void stored_clear_ids(struct table_definition *definition, struct arena *arena);
-/* Describes the SCHEMA messages that bring the shards from the table definition `before`, which may
- * be NULL, to `definition`. A partition or other physical table that is new gets the change `make`.
- * An existing one gets the change `alter`, unless that is 0 or the table is the internal table of a
- * unique index. */
-struct stored_change {
-    const struct table_definition *definition, *before;
-    uint8_t make, alter; /* enum schema_change */
-};
-void stored_enter(struct controller *controller, struct schema_run *run,
-                  const struct stored_change *change);
-/* Returns the definition as the shards get it. For them, an index that is built is public. */
-struct table_definition stored_for_shards(const struct table_definition *definition,
-                                          struct arena *arena);
-/* Returns the total size of the definitions that one shard would store for this table, which has
- * one for each partition and unique index. It stops counting once they are too large. */
-uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena);
-/* Returns false if the definitions that a shard would store for this table's partitions and unique
- * indexes are too large together. */
-bool stored_fit(const struct table_definition *definition, struct arena *arena);
-/* Returns whether two definitions of a partitioned table differ only in their partitions. */
-bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
-                     struct arena *arena);
-/* Returns whether the change of partitions needs no row to be written. That requires that the rows
- * of each remaining partition still belong there, and that a partitioned table gets no new unique
- * index. */
-bool stored_may_change(const struct table_definition *before, const struct table_definition *after);
-/* Returns whether the change drops a partition, and thus its rows. */
-bool stored_drops_partition(const struct table_definition *before,
-                            const struct table_definition *after);
 
 /* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
 
@@ -359,5 +314,15 @@ void exchange_switch(struct running_job *running, struct decision *decision);
  * swap have ended. Returns whether it added anything to the decision. */
 bool exchange_settle(struct controller *controller, struct running_job *running,
                      struct decision *decision);
+
+/* ---- DDL requests that wait for other sessions (wait_list.c) ---- */
+
+/* Answers LOCK_WAITS with the DDL requests that wait for other sessions (wait_list.c). */
+void wait_list_answer(struct controller *controller, const struct message *message);
+/* Charges the time from the previous step to `now_us` to the jobs that wait for other sessions. */
+void wait_list_count_time(struct controller *controller, uint64_t now_us);
+/* Sends a job's reply to its requester, with the time for which the job was blocked. */
+void wait_list_answer_job(struct controller *controller, struct running_job *running,
+                          struct ddl_done done);
 
 #endif

@@ -19,6 +19,7 @@
  *       `confirms`, and takes the table lock before it answers the last BUSY.
  */
 #include "meta/job/job.h"
+#include "meta/state/stored.h"
 
 bool job_alter_is_settled(const struct job *job) {
     return job->is_committed || job->status != STATUS_OK;

@@ -2,6 +2,7 @@
  * their schema change job (job.c). */
 #include "base/hash.h"
 #include "meta/job/job.h"
+#include "meta/state/stored.h"
 #include "row/table/object_name.h"
 
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
@@ -39,7 +40,7 @@ struct job job_open(const struct decision *decision, const struct message *reque
 
 void job_put(struct decision *decision, struct job *job, struct table_definition *definition) {
     definition->schema_version = job->version;
-    job->current = job_definition_bytes(definition, decision->arena);
+    job->current = definition_bytes_of(definition, decision->arena);
     job_store(decision, job);
 }
 
@@ -133,7 +134,7 @@ static enum status alter_begin(struct decision *decision, const struct message *
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;
     job_assign_ids(decision, target, now, &job.next_index_id);
-    job.target = job_definition_bytes(target, decision->arena);
+    job.target = definition_bytes_of(target, decision->arena);
     job_alter_advance(decision, &job, now);
     return STATUS_OK;
 }

@@ -17,7 +17,7 @@ static void show_table(struct decision *decision, const struct job *job) {
     definition->options &= ~(uint32_t)TABLE_HIDDEN;
     definition->creation_version = decision_next_version(decision);
     decision_put_table(decision, job->table_id, job->next_index_id,
-                       job_definition_bytes(definition, decision->arena));
+                       definition_bytes_of(definition, decision->arena));
 }
 
 static void drop_table(struct decision *decision, const struct job *job) {

@@ -23,7 +23,9 @@
  * meta/README.md. */
 #include <inttypes.h>
 
+#include "meta/core/context.h"
 #include "meta/job/job.h"
+#include "meta/state/stored.h"
 
 /* ---- starting the job ---- */
 
@@ -69,7 +71,7 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     job_assign_ids(decision, target, NULL, &job.next_index_id);
     const struct table_successor *wanted = target->successor;
     target->successor = NULL;
-    job.target = job_definition_bytes(target, decision->arena);
+    job.target = definition_bytes_of(target, decision->arena);
     if (wanted != NULL)
         rebuild_online_begin(decision, &job, now, wanted->conversion);
     else
@@ -140,7 +142,7 @@ static void begin_copy(struct running_job *running, struct decision *decision) {
     job.step = REBUILD_COPY;
     /* Give the new table the dictionary version that put_old assigns below. */
     target->schema_version = decision->dictionary_version + 1;
-    job.target = job_definition_bytes(target, decision->arena);
+    job.target = definition_bytes_of(target, decision->arena);
     put_old(decision, &job, old, TABLE_FROZEN);
     CHECK(target->schema_version == job.version);
 }
@@ -153,7 +155,7 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
     copy->name = buffer_slice(&name);
     copy->options |= TABLE_HIDDEN;
     decision_put_table(decision, (uint32_t)copy->id, next_index_id,
-                       job_definition_bytes(copy, decision->arena));
+                       definition_bytes_of(copy, decision->arena));
 }
 
 /* Publishes the step's definitions in the dictionary, after the shards have accepted them. */
@@ -187,7 +189,7 @@ void rebuild_switch(struct controller *controller, struct running_job *running,
     foreign_keys_rename(decision, meta_table_definition(old, decision->arena), target);
     decision_drop_table(decision, old);
     decision_put_table(decision, job.table_id, job.next_index_id,
-                       job_definition_bytes(target, decision->arena));
+                       definition_bytes_of(target, decision->arena));
     job_finish(decision, &job);
 }
 

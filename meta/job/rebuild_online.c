@@ -26,7 +26,7 @@ void rebuild_online_begin(struct decision *decision, struct job *job,
     job->step = REBUILD_DELETE_ONLY;
     job->version = decision_next_version(decision);
     target->schema_version = job->version;
-    job->target = job_definition_bytes(target, decision->arena);
+    job->target = definition_bytes_of(target, decision->arena);
     job_put(decision, job, &next);
 }
 
@@ -38,7 +38,7 @@ static void publish_old(struct decision *decision, struct job *job,
     struct table_definition *next = job_definition(job->current, decision->arena);
     next->successor = successor;
     next->schema_version = job->version = decision_next_version(decision);
-    job->current = job_definition_bytes(next, decision->arena);
+    job->current = definition_bytes_of(next, decision->arena);
     decision_put_table(decision, job->old_table_id, old->next_index_id, job->current);
 }
 

@@ -9,7 +9,11 @@
  * have finished, and the run no longer waits for one that was removed.
  */
 #include "base/grow.h"
+#include "meta/core/context.h"
+#include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
+#include "meta/job/sql_daemon.h"
+#include "meta/state/stored.h"
 
 #define BUSY_US  5000
 #define AGAIN_US 3000000
@@ -27,7 +31,7 @@ void run_close(struct schema_run *run) { arena_close(&run->run_arena); }
 
 static bool run_covers(const struct controller *controller, const struct schema_run *run,
                        const struct configuration_shard *shard) {
-    bool is_served = shard->is_loading && shard->shard <= controller->changes.load.last_shard;
+    bool is_served = shard->is_loading && shard->shard <= controller->changes->load.last_shard;
     switch (run->scope) {
     case RUN_TO_ALL: return !shard->is_loading || is_served; /* SHARD-LOAD-1 */
     case RUN_TO_SYSTEM: return shard->shard == SHARD_SYSTEM;
@@ -58,7 +62,7 @@ static bool run_follow_shards(const struct controller *controller, struct schema
     const struct placement *placement = &controller->state.placement;
     uint32_t count, at = 0;
     run->revision = placement->revision;
-    run->last_shard = controller->changes.load.last_shard;
+    run->last_shard = controller->changes->load.last_shard;
     if (run_has_scope(controller, run, &count)) return false;
     struct run_shard *shards = arena_array(&run->run_arena, struct run_shard, count);
     count = 0;
@@ -105,7 +109,7 @@ static void run_send(struct controller *controller, struct schema_run *run,
     if (configured == NULL || configured->primary == 0) return;
     const struct schema_item *item = &run->items[shard->item];
     struct message *message = controller_message_to_shard(controller, MESSAGE_SCHEMA, configured);
-    shard->request_id = ++controller->changes.request_sequence;
+    shard->request_id = ++controller->changes->request_sequence;
     shard->again_us = controller->now_us + AGAIN_US;
     shard->term = configured->term;
     shard->was_loading = configured->is_loading;
@@ -147,13 +151,13 @@ static size_t unanswered_bytes_of_all(const struct changes *changes) {
 void run_work(struct controller *controller, struct schema_run *run) {
     if (!run->is_active || run->failed != STATUS_OK) return;
     bool is_current = run->revision == controller->state.placement.revision &&
-                      run->last_shard == controller->changes.load.last_shard;
+                      run->last_shard == controller->changes->load.last_shard;
     if (!is_current && run_follow_shards(controller, run)) controller->is_decision_wanted = true;
     size_t bytes = SIZE_MAX; /* It is computed when the first message is due. */
     for (uint32_t i = 0; i < run->shard_count; i++) {
         struct run_shard *shard = &run->shards[i];
         if (shard->item == run->item_count || !is_due(controller, shard)) continue;
-        if (bytes == SIZE_MAX) bytes = unanswered_bytes_of_all(&controller->changes);
+        if (bytes == SIZE_MAX) bytes = unanswered_bytes_of_all(controller->changes);
         if (shard->request_id == 0 && bytes >= UNANSWERED_BYTES_MAX) {
             shard->again_us = controller->now_us + BUSY_US;
             continue;
@@ -212,4 +216,73 @@ bool run_on_done(struct controller *controller, struct schema_run *run,
         return true;
     }
     return false;
+}
+
+/* ---- the messages for a table definition ---- */
+
+static void enter_one(struct schema_run *run, const struct table_definition *definition,
+                      const struct stored_table *stored, uint8_t change) {
+    struct arena *arena = &run->run_arena;
+    const struct schema_item item = {
+        .change = change,
+        .table_id = (uint32_t)stored->id,
+        .version = (uint32_t)definition->schema_version,
+        .definition = definition_bytes_of(table_of_stored(definition, stored, arena), arena)};
+    run_add(run, &item);
+}
+
+static bool keeps_dropped_columns(struct controller *controller,
+                                  const struct table_definition *definition) {
+    struct stored_table stored = {0};
+    while (definition->slots != NULL && table_next_stored(definition, &stored)) {
+        const struct meta_drop *drop = stored_reclaim_find(&controller->state, stored.id);
+        if (drop != NULL && sql_daemons_keep(controller, drop)) return true;
+    }
+    return false;
+}
+
+/* Returns whether a unique index's internal table needs a new definition, because one of its
+ * columns accepts more values than before. */
+static bool index_table_widens(const struct stored_change *change, uint32_t index,
+                               struct arena *arena) {
+    const uint16_t *columns;
+    const struct table_definition *after =
+        table_of_index(change->definition, index, arena, &columns);
+    for (uint32_t i = 0; i < after->column_count; i++) {
+        int32_t old = table_same_column(change->definition, columns[i], change->before);
+        const struct column_type *type = &after->columns[i].type;
+        if (old < 0 || change->before->columns[old].type.length != type->length ||
+            change->before->columns[old].type.member_count != type->member_count)
+            return true;
+    }
+    return false;
+}
+
+/* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
+ * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
+ */
+void stored_enter(struct controller *controller, struct schema_run *run,
+                  const struct stored_change *change) {
+    const struct stored_ids before = stored_ids_of(change->before, &run->run_arena);
+    struct table_definition altered = stored_for_shards(change->definition, &run->run_arena);
+    struct table_slots provisional;
+    if (stored_begins_row_version(change->before, &altered) ||
+        keeps_dropped_columns(controller, &altered)) { /* STORED-4, STORED-5 */
+        provisional = *altered.slots;
+        provisional.is_provisional = 1;
+        altered.slots = &provisional;
+    }
+    bool is_altered[TABLE_INDEX_COUNT_MAX] = {change->alter != 0};
+    for (uint32_t i = 1; i < altered.index_count && change->before != NULL && is_altered[0]; i++)
+        is_altered[i] =
+            index_has_table(&altered.indexes[i]) && index_table_widens(change, i, &run->run_arena);
+    for (int pass = 0; pass < 2; pass++) {
+        struct stored_table stored = {0};
+        while (table_next_stored(change->definition, &stored)) {
+            bool is_there = stored_ids_have(&before, stored.id);
+            if (!is_there && pass == 0) enter_one(run, change->definition, &stored, change->make);
+            if (is_there && pass == 1 && is_altered[stored.index])
+                enter_one(run, &altered, &stored, change->alter);
+        }
+    }
 }

@@ -4,6 +4,8 @@
  * for a metadata lock. The controller builds the list on demand. The reply to a DDL request tells
  * how long it has waited in this way, for the slow log.
  */
+#include "meta/core/context.h"
+#include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
 #include "wire/pack.h"
 
@@ -36,7 +38,7 @@ static void entry_append(struct buffer *list, const struct message_header *reque
 }
 
 void wait_list_answer(struct controller *controller, const struct message *message) {
-    struct changes *changes = &controller->changes;
+    struct changes *changes = controller->changes;
     struct buffer list = buffer_of(controller->out->arena);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
         if (job_waits(controller, &changes->jobs[slot]))
@@ -55,7 +57,7 @@ void wait_list_answer(struct controller *controller, const struct message *messa
 
 void wait_list_count_time(struct controller *controller, uint64_t now_us) {
     for (uint32_t slot = 0; slot < META_JOBS_MAX && now_us > controller->now_us; slot++) {
-        struct running_job *running = &controller->changes.jobs[slot];
+        struct running_job *running = &controller->changes->jobs[slot];
         if (job_waits(controller, running)) running->blocked_us += now_us - controller->now_us;
     }
 }
@@ -64,5 +66,5 @@ void wait_list_answer_job(struct controller *controller, struct running_job *run
                           struct ddl_done done) {
     done.blocked_us = running->blocked_us;
     running->blocked_us = 0;
-    dictionary_answer(controller, &running->request, &done);
+    ddl_answer(controller, &running->request, &done);
 }

@@ -1,6 +1,10 @@
 /* abdication.c: approves hand-overs, and passes the lead on before the controller exits. The
  * invariants are in abdication.h. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
+#include "meta/leader/election.h"
+#include "meta/member/membership.h"
+#include "meta/member/zones.h"
 
 /* A primary proposes within 60 ms of the approval, or gives up. */
 #define PROMISE_US 150000
@@ -12,27 +16,27 @@
 static bool controller_is_going(const struct controller *controller) {
     const struct meta_node *own =
         placement_node(&controller->state.placement, controller->options.node);
-    return controller->election.abdication.is_stopping || controller->zones.must_abdicate ||
+    return controller->election->abdication.is_stopping || controller->zones->must_abdicate ||
            (own != NULL && own->departure >= DEPARTURE_EXITING);
 }
 
 /* ---- checks of hand-overs ---- */
 
 enum status abdication_decide_check(struct controller *controller) {
-    const struct abdication *abdication = &controller->election.abdication;
+    const struct abdication *abdication = &controller->election->abdication;
     if (abdication->is_stopping || abdication_is_ahead(controller) ||
         controller->now_us < abdication->voters_settled_us)
         return STATUS_BUSY;
-    controller->placement_store.is_write_due = true;
+    controller->placement_store->is_write_due = true;
     return STATUS_OK;
 }
 
 void abdication_on_approved(struct controller *controller) {
-    controller->election.abdication.promised_until_us = controller->now_us + PROMISE_US;
+    controller->election->abdication.promised_until_us = controller->now_us + PROMISE_US;
 }
 
 void abdication_on_placement(struct controller *controller) {
-    struct abdication *abdication = &controller->election.abdication;
+    struct abdication *abdication = &controller->election->abdication;
     const struct placement *placement = &controller->state.placement;
     uint64_t voters = 0;
     for (uint32_t i = 0; i < placement->host_count; i++)
@@ -47,7 +51,7 @@ void abdication_on_placement(struct controller *controller) {
 
 /* Returns a standby that follows this leader and will stay, or 0. */
 static uint16_t nominee_of(const struct controller *controller) {
-    if (!placement_store_is_shared(controller) || controller->election.abdication.has_nominated ||
+    if (!placement_store_is_shared(controller) || controller->election->abdication.has_nominated ||
         controller->options.fault == CONTROLLER_SKIPS_NOMINATION)
         return 0;
     for (uint32_t i = 0; i < controller->member_count; i++) {
@@ -69,14 +73,14 @@ bool abdication_is_ahead(const struct controller *controller) {
 }
 
 static bool controller_owes_decision(const struct controller *controller) {
-    return controller->now_us < controller->election.abdication.promised_until_us ||
+    return controller->now_us < controller->election->abdication.promised_until_us ||
            controller->operation_tag != 0;
 }
 
 void abdication_work(struct controller *controller) {
     if (!abdication_is_ahead(controller) || controller_owes_decision(controller)) return;
     uint16_t nominee = nominee_of(controller);
-    controller->election.abdication.has_nominated = true;
+    controller->election->abdication.has_nominated = true;
     effects_log(
         controller->out, LOG_LEVEL_INFO,
         slice_of_text(arena_printf(controller->out->arena,
@@ -85,16 +89,25 @@ void abdication_work(struct controller *controller) {
 }
 
 uint64_t abdication_deadline(const struct controller *controller) {
-    uint64_t at_us = controller->election.abdication.promised_until_us;
+    uint64_t at_us = controller->election->abdication.promised_until_us;
     return at_us > controller->now_us ? at_us : UINT64_MAX;
 }
 
 void controller_drain(struct controller *controller, uint64_t now_us, struct effects *out) {
-    controller->election.abdication.is_stopping = true;
+    controller->election->abdication.is_stopping = true;
     effects_deadline(out, now_us);
 }
 
 bool controller_is_drained(const struct controller *controller) {
     return controller_epoch(controller) == 0 ||
            (!abdication_is_ahead(controller) && !controller_owes_decision(controller));
+}
+
+bool controller_is_flushed(const struct controller *controller) {
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        const struct member *member = &controller->members[i];
+        if (member->directory.owes_floors && member->is_connected) return false;
+    }
+    if (election_is_standby(controller)) return true;
+    return log_floors_deadline(controller) == UINT64_MAX && controller->operation_tag == 0;
 }

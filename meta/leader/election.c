@@ -1,8 +1,15 @@
 /* election.c: the roles of a controller, the standby's polls and the leader's heartbeats. The
  * invariants are in election.h. */
+#include "meta/leader/election.h"
 #include "base/hash.h"
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/core/mediator.h"
+#include "meta/core/placement_store.h"
+#include "meta/core/request.h"
+#include "meta/member/membership.h"
 #include "row/json/json_build.h"
+#include "wire/admin_command.h"
 
 #define MISSED_US 300000
 /* Each standby with a lower number goes first by this much, so that two rarely compete. */
@@ -42,10 +49,10 @@ static const struct machine_state states[] = {
 static uint64_t nonce_after(uint64_t nonce) { return hash_bytes(slice_of(&nonce, sizeof nonce)); }
 
 static void standby_begin(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     machine_move(&election->machine, STANDBY);
     election->leader.has_resigned |= election->leader.node == controller->options.node;
-    election->epoch = election->incarnation = 0;
+    controller->epoch = controller->incarnation = 0;
     election->has_stood_by = true;
     election->tick_us = election->register_at_us = controller->now_us;
     election->quiet_since_us = NEVER_US;
@@ -55,24 +62,24 @@ static void standby_begin(struct controller *controller) {
 }
 
 void election_open(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     machine_open(&election->machine, states, CLAIMING);
     leader_open(&election->leader);
     arena_open(&election->configuration_arena, controller->options.source, 0);
     election->missed_since_us = controller->now_us + CONNECT_US;
     election->has_heard_of_move = controller->options.knows_move;
     election->asks_until_us = controller->now_us + ASK_US;
-    if (controller->options.is_joined && !controller->recover.is_active) standby_begin(controller);
+    if (controller->options.is_joined && !controller->is_recovering) standby_begin(controller);
     placement_store_read(controller);
     effects_deadline(controller->out, election_deadline(controller));
 }
 
 void election_close(struct controller *controller) {
-    arena_close(&controller->election.configuration_arena);
+    arena_close(&controller->election->configuration_arena);
 }
 
 bool election_is_standby(const struct controller *controller) {
-    return controller->election.machine.state == STANDBY;
+    return controller->election->machine.state == STANDBY;
 }
 
 static bool is_other_controller(const struct controller *controller, uint16_t node) {
@@ -86,12 +93,12 @@ static bool has_other_controllers(const struct controller *controller) {
 }
 
 static bool own_store_is_outdated(const struct controller *controller) {
-    return controller->election.has_heard_of_move && !placement_store_is_shared(controller);
+    return controller->election->has_heard_of_move && !placement_store_is_shared(controller);
 }
 
 /* Gives up leading or claiming (ELECTION-4). `reason` is NULL if there is nothing to log. */
 static void election_yield(struct controller *controller, const char *reason) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     if (election->machine.state == LEADING) election->missed_since_us = controller->now_us;
     if (reason != NULL)
         effects_log(
@@ -104,7 +111,7 @@ static void election_yield(struct controller *controller, const char *reason) {
 
 /* Notes that some controller has claimed `epoch`. A new leader gets the full time to be heard. */
 static void epoch_see(struct controller *controller, uint32_t epoch) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     if (epoch <= election->epoch_seen) return;
     election->epoch_seen = epoch;
     election->missed_since_us = MAX(election->missed_since_us, controller->now_us);
@@ -115,7 +122,7 @@ static void epoch_see(struct controller *controller, uint32_t epoch) {
 /* Sends the configuration without an epoch. The receiver's driver learns from it where the other
  * controllers are, and its state machine ignores it (LEADER-2). */
 static void configuration_tell(struct controller *controller, uint16_t node) {
-    struct configuration known = controller->election.configuration;
+    struct configuration known = controller->election->configuration;
     if (known.revision == 0) return;
     known.configuration = arena_copy(controller->out->arena, known.configuration);
     controller_message(controller, MESSAGE_CONFIGURATION, node)->configuration = known;
@@ -124,7 +131,7 @@ static void configuration_tell(struct controller *controller, uint16_t node) {
 /* Returns the decoded configuration if it is newer than the known one, and otherwise NULL. */
 static const struct cluster_configuration *configuration_keep(struct controller *controller,
                                                               const struct configuration *news) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     struct cluster_configuration *decoded;
     if (news->revision <= election->configuration.revision ||
         configuration_read(news->configuration, controller->out->arena, &decoded) != STATUS_OK)
@@ -196,7 +203,7 @@ enum support {
 };
 
 static enum support support_of(const struct controller *controller) {
-    const struct election *election = &controller->election;
+    const struct election *election = controller->election;
     struct tally tally = tally_of(controller);
     if (controller->now_us < election->missed_since_us + MISSED_US + tally.before * RANK_US)
         return SUPPORT_NONE;
@@ -209,7 +216,7 @@ static enum support support_of(const struct controller *controller) {
 
 static void standby_register(struct controller *controller) {
     const struct controller_options *options = &controller->options;
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     election->register_at_us = controller->now_us + REGISTER_US;
     if (election->leader.node == options->node) return;
     struct arena *arena = controller->out->arena;
@@ -227,7 +234,7 @@ static void standby_register(struct controller *controller) {
 
 static void standby_on_registered(struct controller *controller,
                                   const struct registered *registered) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     if (registered->nonce != election->nonce) return;
     if (registered->verdict == VERDICT_REMOVED)
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
@@ -239,12 +246,12 @@ static void standby_on_registered(struct controller *controller,
                         "the leading controller refuses to register this one. Check --node and "
                         "--meta, and that this host has not left the cluster.");
     if (registered->status != STATUS_OK) return;
-    election->incarnation = registered->incarnation;
+    controller->incarnation = registered->incarnation;
     election->register_at_us = NEVER_US;
 }
 
 static void standby_on_peer(struct controller *controller, const struct peer *peer) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     members_on_peer(controller, peer);
     /* Only a process on the same host can know this, so the leader may not. */
     if (peer->peer_state == PEER_DEAD && election->leader.node != controller->options.node)
@@ -257,7 +264,7 @@ static void standby_on_peer(struct controller *controller, const struct peer *pe
 
 /* Turns to the shared store, because the own one was lost or restored after the move. */
 static void standby_follow_move(struct controller *controller) {
-    controller->placement_store.place = STORE_SHARED;
+    controller->placement_store->place = STORE_SHARED;
     placement_store_read(controller);
 }
 
@@ -277,11 +284,11 @@ static void standby_on_message(struct controller *controller, const struct messa
         if (message->header.controller_epoch != 0)
             takeover_on_report(controller, &message->suspect);
         return;
-    case MESSAGE_ADMIN: admin_reply_now(controller, message, STATUS_WRONG_PRIMARY, NULL); return;
+    case MESSAGE_ADMIN: election_redirect_admin(controller, message); return;
     case MESSAGE_BEAT:
         if (message->beat.answer) return;
         controller_message(controller, MESSAGE_BEAT, message->header.from_node)->beat =
-            node_clock_answer(&controller->clocks.own, &message->beat, controller->now_us);
+            node_clock_answer(&controller->clocks->own, &message->beat, controller->now_us);
         return;
     }
 }
@@ -293,7 +300,7 @@ static bool member_may_listen(const struct member *member) {
 }
 
 static void standby_poll(struct controller *controller, uint16_t nominee) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     uint64_t now_us = controller->now_us;
     bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + HURRY_FROM_US + RANK_US &&
                    now_us < election->missed_since_us + HURRY_UNTIL_US;
@@ -308,7 +315,7 @@ static void standby_poll(struct controller *controller, uint16_t nominee) {
 }
 
 static void standby_work(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     uint64_t now_us = controller->now_us;
     if (election->register_at_us <= now_us) standby_register(controller);
     if (election->tick_us <= now_us) standby_poll(controller, 0);
@@ -324,9 +331,9 @@ static void standby_work(struct controller *controller) {
 
 /* Returns whether a standby replaces the leader that the placement in memory names. */
 static bool standby_should_claim(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     const struct placement *placement = &controller->state.placement;
-    uint64_t revision = controller->placement_store.revision;
+    uint64_t revision = controller->placement_store->revision;
     if (election->quiet_since_us == NEVER_US || election->quiet_revision != revision)
         election->quiet_since_us = controller->now_us;
     election->quiet_revision = revision;
@@ -341,11 +348,11 @@ static bool standby_should_claim(struct controller *controller) {
 }
 
 static void standby_claim(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     machine_move(&election->machine, CLAIMING);
-    election->incarnation = 0;
-    controller->placement_store.failing_since_us = NEVER_US;
-    dictionary_store_on_claim(controller);
+    controller->incarnation = 0;
+    controller->placement_store->failing_since_us = NEVER_US;
+    controller_on_elected(controller);
     if (tally_of(controller).has_contact && election->nominated_epoch == 0)
         members_on_claim(controller); /* ELECTION-5 */
     else
@@ -374,7 +381,7 @@ static bool leader_must_rewrite(struct controller *controller) {
 }
 
 static void leader_beat(struct controller *controller) {
-    controller->election.tick_us = (controller->now_us / LEADER_BEAT_US + 1) * LEADER_BEAT_US;
+    controller->election->tick_us = (controller->now_us / LEADER_BEAT_US + 1) * LEADER_BEAT_US;
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (member_may_listen(&controller->members[i]))
             controller_message(controller, MESSAGE_BEAT, controller->members[i].node)->beat.answer =
@@ -382,7 +389,7 @@ static void leader_beat(struct controller *controller) {
 }
 
 static void leader_tick(struct controller *controller) {
-    struct placement_store *store = &controller->placement_store;
+    struct placement_store *store = controller->placement_store;
     leader_beat(controller);
     takeover_report(controller);
     placement_store_probe(controller);
@@ -400,28 +407,28 @@ static bool claim_is_stored(const struct controller *controller) {
 }
 
 void election_on_committed(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     if (election->machine.state != CLAIMING || !claim_is_stored(controller)) return;
     machine_move(&election->machine, LEADING);
-    election->epoch = controller->state.placement.epoch;
-    election->epoch_seen = MAX(election->epoch_seen, election->epoch);
+    controller->epoch = controller->state.placement.epoch;
+    election->epoch_seen = MAX(election->epoch_seen, controller->epoch);
     election->has_logged_no_store = false;
-    if (election->epoch > election->leader.epoch) {
+    if (controller->epoch > election->leader.epoch) {
         election->leader.node = controller->options.node;
-        election->leader.epoch = election->epoch;
+        election->leader.epoch = controller->epoch;
         election->leader.has_resigned = false;
     }
     if (!election->has_stood_by && !has_other_controllers(controller)) return;
     event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO,
                     arena_printf(controller->out->arena, "this controller leads, with epoch %u",
-                                 election->epoch));
+                                 controller->epoch));
     leader_beat(controller);
 }
 
 /* ---- a recovery (ELECTION-7) ---- */
 
 static void recovery_announce(struct controller *controller) {
-    controller->election.tick_us = controller->now_us + LEADER_BEAT_US;
+    controller->election->tick_us = controller->now_us + LEADER_BEAT_US;
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].is_connected)
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)
@@ -429,7 +436,7 @@ static void recovery_announce(struct controller *controller) {
 }
 
 static void recovery_on_announced(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     if (!election_is_standby(controller))
         election_yield(controller, "`tessera recover` runs on another host");
     election->missed_since_us = controller->now_us + RECOVERY_US;
@@ -449,7 +456,7 @@ static bool ignores_move(const struct controller *controller) {
 static void move_note(struct controller *controller, const struct message *message) {
     const struct message_header *header = &message->header;
     struct cluster_configuration *decoded;
-    bool *has_heard = &controller->election.has_heard_of_move;
+    bool *has_heard = &controller->election->has_heard_of_move;
     if (ignores_move(controller)) return;
     if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_move != 0;
     if (placement_store_is_shared(controller)) return;
@@ -464,8 +471,8 @@ static void move_note(struct controller *controller, const struct message *messa
 
 static bool own_store_is_in_doubt(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    if (placement_store_is_shared(controller) || controller->election.machine.state != CLAIMING ||
-        controller->now_us >= controller->election.asks_until_us || ignores_move(controller))
+    if (placement_store_is_shared(controller) || controller->election->machine.state != CLAIMING ||
+        controller->now_us >= controller->election->asks_until_us || ignores_move(controller))
         return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
@@ -495,9 +502,9 @@ static bool own_store_check(struct controller *controller) {
 /* ---- entry points for controller.c ---- */
 
 bool election_on_message(struct controller *controller, const struct message *message) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     const struct message_header *header = &message->header;
-    if (controller->recover.is_active) return true;
+    if (controller->is_recovering) return true;
     if (election->machine.state == LEADING) election->leader.heard_us = controller->now_us;
     enum leader_news news =
         leader_on_message(&election->leader, message, controller->now_us, controller->out);
@@ -530,15 +537,15 @@ bool election_on_message(struct controller *controller, const struct message *me
 }
 
 void election_on_read_begun(struct controller *controller) {
-    controller->election.read_epoch = controller->election.epoch_seen;
+    controller->election->read_epoch = controller->election->epoch_seen;
 }
 
 void election_on_mark(struct controller *controller) {
-    if (controller->election.machine.state != LEADING) configuration_on_loaded(controller);
+    if (controller->election->machine.state != LEADING) configuration_on_loaded(controller);
 }
 
 void election_on_read_failed(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     election->last_read_us = controller->now_us;
     election->quiet_since_us = NEVER_US;
     election->nominated_epoch = 0;
@@ -553,7 +560,7 @@ void election_on_read_failed(struct controller *controller) {
 }
 
 bool election_on_loaded(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     const struct placement *placement = &controller->state.placement;
     if (!own_store_check(controller)) return false;
     if (placement->epoch < election->read_epoch &&
@@ -599,11 +606,11 @@ void election_nominate(struct controller *controller, uint16_t nominee) {
 }
 
 void election_on_fenced(struct controller *controller) {
-    epoch_see(controller, controller->election.epoch + 1);
+    epoch_see(controller, controller->epoch + 1);
 }
 
 void election_on_stall(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     uint64_t now_us = controller->now_us, stall_us = now_us - controller->expected_us;
     /* Only the stall is discounted, so that a standby on a busy host is still elected. */
     if (election->missed_since_us < now_us)
@@ -614,15 +621,15 @@ void election_on_stall(struct controller *controller) {
 }
 
 void election_work(struct controller *controller) {
-    struct election *election = &controller->election;
-    if (controller->recover.is_active) {
+    struct election *election = controller->election;
+    if (controller->is_recovering) {
         if (election->tick_us <= controller->now_us && has_other_controllers(controller))
             recovery_announce(controller);
         return;
     }
     if (election->machine.state == LEADING && own_store_is_outdated(controller))
         election_yield(controller, OUTDATED_REASON);
-    if (election->machine.state == LEADING && election->epoch_seen > election->epoch)
+    if (election->machine.state == LEADING && election->epoch_seen > controller->epoch)
         election_yield(controller, "another one was elected");
     if (!election_is_standby(controller) && placement_store_is_shared(controller) &&
         placement_store_fails_for(controller, YIELD_US) && has_other_controllers(controller))
@@ -636,20 +643,27 @@ void election_work(struct controller *controller) {
 }
 
 uint64_t election_deadline(const struct controller *controller) {
-    const struct election *election = &controller->election;
+    const struct election *election = controller->election;
     if (election_is_standby(controller)) return MIN(election->tick_us, election->register_at_us);
     return has_other_controllers(controller) ? election->tick_us : NEVER_US;
 }
 
-uint32_t controller_epoch(const struct controller *controller) {
-    return controller->election.epoch;
-}
-
 void election_describe(const struct controller *controller, struct json_builder *json) {
-    const struct election *election = &controller->election;
+    const struct election *election = controller->election;
     bool has_leader = election->machine.state == LEADING ||
                       !leader_is_missed(&election->leader, controller->now_us);
     json_add_number(json, "leader", has_leader ? election->leader.node : 0);
     json_add_number(json, "epoch", election->epoch_seen);
     json_add_bool(json, "store_is_shared", placement_store_is_shared(controller));
+}
+
+void election_redirect_admin(struct controller *controller, const struct message *request) {
+    struct admin_reply *reply = admin_reply_now(controller, request, STATUS_WRONG_PRIMARY, NULL);
+    struct arena *arena = controller->out->arena;
+    struct cluster_configuration *known = NULL;
+    if (request->admin.command == ADMIN_JOIN &&
+        configuration_read(controller->election->configuration.configuration, arena, &known) ==
+            STATUS_OK)
+        reply->payload = host_controllers(known->hosts, known->host_count,
+                                          arena_alloc(arena, HOST_CONTROLLERS_BYTES));
 }

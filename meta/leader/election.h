@@ -43,19 +43,10 @@
 
 struct controller;
 
-/* This is the latest report of a node about the leader, from a POLL or POLLED message. */
-struct member_vote {
-    uint64_t at_us;    /* 0 if it has said nothing. */
-    uint64_t since_us; /* Since when its votes have arrived without a long gap. */
-    bool misses_leader;
-    struct member_estrangement estrangement;
-};
-
 /* This outlives a change of the controller's role. */
 struct election {
     struct machine machine;
     struct leader leader;
-    uint32_t epoch;      /* This controller's epoch while it leads, and otherwise 0. */
     uint32_t epoch_seen; /* The store has at least this epoch. */
     uint32_t read_epoch; /* The value of epoch_seen when the last read began. */
     /* The epoch of a leader that has nominated this standby, until the next read has ended. */
@@ -72,7 +63,6 @@ struct election {
     struct takeover takeover;
     /* A standby's registration with the leader. */
     uint64_t nonce, register_at_us;
-    uint32_t incarnation;
     /* The newest configuration that a standby knows, and its number of controllers. */
     struct arena configuration_arena;
     struct configuration configuration;
@@ -102,6 +92,9 @@ void election_on_stall(struct controller *controller);
 /* Sends the heartbeats or polls that are due. It may turn the controller into a standby. */
 void election_work(struct controller *controller);
 uint64_t election_deadline(const struct controller *controller);
+/* Refuses a command of the tool, because this controller does not lead. A joining host also gets
+ * the addresses of all controllers, so that it can find the leader. */
+void election_redirect_admin(struct controller *controller, const struct message *request);
 void election_describe(const struct controller *controller, struct json_builder *json);
 
 #endif

@@ -1,8 +1,9 @@
 /* takeover.c: finds the nodes that a standby reaches and the leader does not, and decides whether
  * the standby should lead instead. The invariants are in takeover.h. */
-#include "meta/leader/takeover.h"
-
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/leader/election.h"
+#include "meta/member/membership.h"
 
 /* Polls and reports come every LEADER_BEAT_US, so a series of this length has two at least. */
 #define SERIES_US 90000
@@ -15,7 +16,7 @@ static bool is_recent(const struct controller *controller, uint64_t at_us) {
 }
 
 static bool hears_leader(const struct controller *controller) {
-    const struct leader *leader = &controller->election.leader;
+    const struct leader *leader = &controller->election->leader;
     return !leader_is_missed(leader, controller->now_us) && is_recent(controller, leader->heard_us);
 }
 
@@ -76,7 +77,7 @@ static bool member_is_estranged(const struct controller *controller, const struc
 }
 
 bool takeover_is_wanted(struct controller *controller) {
-    struct election *election = &controller->election;
+    struct election *election = controller->election;
     struct takeover *takeover = &election->takeover;
     if (takeover->epoch != election->epoch_seen)
         *takeover = (struct takeover){election->epoch_seen, controller->now_us};

@@ -22,16 +22,6 @@
 
 struct controller;
 
-/* The first and the last of an unbroken series of reports. Both are 0 if there is no series. */
-struct report_series {
-    uint64_t first_us, last_us;
-};
-
-/* The part of struct member_vote that takeover.c owns (TAKEOVER-1). */
-struct member_estrangement {
-    struct report_series misses_leader, is_missed;
-};
-
 struct takeover {
     uint32_t epoch; /* The newest known epoch, and since when the standby has known it. */
     uint64_t epoch_since_us;

@@ -13,7 +13,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/member/membership.h"
 #include "row/json/json_build.h"
 
 /* A smaller change of a node's offset waits for its next heartbeat. */
@@ -21,7 +23,7 @@
 
 static bool clocks_are_compared(const struct controller *controller) {
     return controller->state.placement.format_level >= FORMAT_LEVEL_KEYS &&
-           controller->clocks.own.wall_offset_us != 0;
+           controller->clocks->own.wall_offset_us != 0;
 }
 
 /* ---- voting ---- */
@@ -55,7 +57,7 @@ static int host_order(const void *a, const void *b) {
 }
 
 static struct reading reading_of(struct controller *controller, const struct meta_node *node) {
-    struct clocks *clocks = &controller->clocks;
+    struct clocks *clocks = controller->clocks;
     if (node->node == controller->options.node)
         return (struct reading){node, clocks->own.wall_offset_us, &clocks->own_skew_us};
     struct member *member = map_find(&controller->member_by_node, node->node);
@@ -126,7 +128,7 @@ static void note_skews(struct controller *controller, const struct reading *read
         if (readings[i].skew_us == NULL) continue;
         const struct meta_node *node = readings[i].node;
         /* The reading is taken again, because it depends on the cluster time (CLOCKS-3). */
-        int64_t skew_us = reading_of(controller, node).offset_us - controller->clocks.offset_us;
+        int64_t skew_us = reading_of(controller, node).offset_us - controller->clocks->offset_us;
         if (imaxabs(skew_us) <= CLOCK_TOLERANCE_US) skew_us = 0;
         const bool has_changed = (skew_us == 0) != (*readings[i].skew_us == 0);
         *readings[i].skew_us = skew_us;
@@ -142,8 +144,8 @@ void clocks_agree(struct controller *controller) {
     struct reading *readings =
         arena_array(arena, struct reading, controller->state.placement.node_count + 1);
     const uint32_t count = readings_collect(controller, readings);
-    hosts_vote(&controller->clocks, readings, count, arena);
-    if (controller->clocks.is_agreed) note_skews(controller, readings, count);
+    hosts_vote(controller->clocks, readings, count, arena);
+    if (controller->clocks->is_agreed) note_skews(controller, readings, count);
 }
 
 static void describe_skew(uint16_t node, int64_t skew_us, struct json_builder *list) {
@@ -156,7 +158,7 @@ static void describe_skew(uint16_t node, int64_t skew_us, struct json_builder *l
 
 void clocks_describe(const struct controller *controller, struct json_builder *json) {
     struct json_builder list = json_build_array(json->arena);
-    describe_skew(controller->options.node, controller->clocks.own_skew_us, &list);
+    describe_skew(controller->options.node, controller->clocks->own_skew_us, &list);
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].is_connected)
             describe_skew(controller->members[i].node, controller->members[i].clock.skew_us, &list);
@@ -174,11 +176,11 @@ struct beat clocks_request(struct controller *controller, struct member *member)
     struct member_clock *clock = &member->clock;
     struct beat beat = {.sequence = controller->now_us};
     if (!clocks_are_compared(controller)) return beat;
-    clock->told_offset_us = offset_for(&controller->clocks, clock);
+    clock->told_offset_us = offset_for(controller->clocks, clock);
     beat.wants_clocks = 1;
     beat.time_offset_us = (uint64_t)clock->told_offset_us;
     beat.time_error_us = (uint64_t)(clock->lead_us_max - clock->lead_us_min);
-    beat.time_has_majority = controller->clocks.has_majority;
+    beat.time_has_majority = controller->clocks->has_majority;
     return beat;
 }
 
@@ -216,7 +218,7 @@ static void measure(const struct controller *controller, const struct meta_node 
 
 void clocks_on_answer(struct controller *controller, struct member *member,
                       const struct beat *answer) {
-    struct clocks *clocks = &controller->clocks;
+    struct clocks *clocks = controller->clocks;
     const struct meta_node *node = placement_node(&controller->state.placement, member->node);
     if (node == NULL || answer->wall_offset_us == 0 || answer->sequence > controller->now_us)
         return;

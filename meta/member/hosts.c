@@ -22,9 +22,10 @@
  *       a new serial, because a member of etcd removes only older ones (ETCD-ADMISSION-4).
  */
 #include "meta/member/hosts.h"
-
 #include "base/codec/digest.h"
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/member/departure.h"
+#include "meta/member/zones.h"
 #include "wire/admin_command.h"
 
 enum { REMOVED_KEPT = 32 };
@@ -401,7 +402,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     decision_put_host(decision, &request.host);
     struct host_record admitted = request.host;
     if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
-    moves_on_host_admitted(decision, &admitted);
+    departure_on_host_admitted(decision, &admitted);
     join_grant(controller, proposed, pending_request, &request.host, &session);
 }
 
@@ -471,7 +472,7 @@ void hosts_decide_size(struct decision *decision, struct pending_request *pendin
         return;
     }
     decision_put_host(decision, &host);
-    if (grows) moves_on_host_admitted(decision, &host);
+    if (grows) departure_on_host_admitted(decision, &host);
     pending_request->payload = host_encode(&host, &pending_request->pending_request_arena);
 }
 
@@ -518,7 +519,7 @@ uint16_t hosts_take_vote(struct decision *decision, const struct host_record *vo
 void hosts_promote(struct decision *decision, struct host_record *host) {
     host->serial = serial_last(&decision->proposed) + 1;
     decision_put_host(decision, host);
-    moves_on_host_admitted(decision, host);
+    departure_on_host_admitted(decision, host);
 }
 
 void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
@@ -538,16 +539,6 @@ bool hosts_own_vote_has_moved(const struct controller *controller) {
     const struct host_record *owner =
         host_of_node(placement->hosts, placement->host_count, controller->options.node);
     return own != NULL && !own->is_removed && owner != NULL && !owner->is_removed && owner != own;
-}
-
-struct slice hosts_list_controllers(struct controller *controller) {
-    struct arena *arena = controller->out->arena;
-    struct cluster_configuration *known = NULL;
-    if (configuration_read(controller->election.configuration.configuration, arena, &known) !=
-        STATUS_OK)
-        return SLICE_EMPTY;
-    return host_controllers(known->hosts, known->host_count,
-                            arena_alloc(arena, HOST_CONTROLLERS_BYTES));
 }
 
 bool hosts_own_is_removed(const struct controller *controller) {

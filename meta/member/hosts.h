@@ -35,10 +35,6 @@ void hosts_promote(struct decision *decision, struct host_record *host);
 /* Returns whether the placement in memory has given the controller's number to another host. */
 bool hosts_own_vote_has_moved(const struct controller *controller);
 
-/* Returns the list of host_controllers that a standby knows, in the arena of the effects. It may be
- * empty. A joining host finds the leader with it. */
-struct slice hosts_list_controllers(struct controller *controller);
-
 /* Returns whether the placement in memory has removed the controller's own host (HOSTS-5). */
 bool hosts_own_is_removed(const struct controller *controller);
 

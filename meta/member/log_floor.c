@@ -12,7 +12,8 @@
  *   (LOG-FLOOR-2) Such a write is no change of the placement. It raises no revision, and a lost one
  *       only leaves a floor lower than it could be.
  */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/member/membership.h"
 
 #define STORE_US 1000000
 
@@ -40,13 +41,13 @@ static bool floor_raise(struct controller *controller, struct member_directory *
 }
 
 static void floors_mark_unstored(struct controller *controller, struct member *member) {
-    member->directory.are_floors_unstored = controller->log_floors.are_unstored = true;
+    member->directory.are_floors_unstored = controller->log_floors->are_unstored = true;
 }
 
 void log_floors_on_beat(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL) return;
-    if (message->beat.sequence == controller->log_floors.flush_sequence)
+    if (message->beat.sequence == controller->log_floors->flush_sequence)
         member->directory.owes_floors = false;
     if (message->beat.log_floors.size == 0 || !member->is_registered) return;
     const struct meta_node *node = placement_node(&controller->state.placement, member->node);
@@ -82,13 +83,12 @@ enum status log_floors_on_load(struct controller *controller,
 }
 
 uint64_t log_floors_deadline(const struct controller *controller) {
-    const struct log_floors *floors = &controller->log_floors;
-    return floors->are_unstored && !controller->recover.is_active ? floors->store_at_us
-                                                                  : UINT64_MAX;
+    const struct log_floors *floors = controller->log_floors;
+    return floors->are_unstored && !controller->is_recovering ? floors->store_at_us : UINT64_MAX;
 }
 
 void log_floors_decide(struct controller *controller, struct decision *decision) {
-    struct log_floors *floors = &controller->log_floors;
+    struct log_floors *floors = controller->log_floors;
     if (log_floors_deadline(controller) > controller->now_us) return;
     floors->are_unstored = false;
     if (floors->flush_sequence == 0) floors->store_at_us = controller->now_us + STORE_US;
@@ -109,7 +109,7 @@ void log_floors_decide(struct controller *controller, struct decision *decision)
 void log_floors_forget(struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++)
         controller->members[i].directory.floor_count = 0;
-    controller->log_floors.are_unstored = false;
+    controller->log_floors->are_unstored = false;
 }
 
 void log_floors_forget_node(struct controller *controller, uint16_t node) {
@@ -138,8 +138,8 @@ uint64_t log_floor_of(struct controller *controller, const struct configuration_
 
 void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out) {
     controller->out = out;
-    controller->log_floors.store_at_us = 0;
-    controller->log_floors.flush_sequence = UINT64_MAX;
+    controller->log_floors->store_at_us = 0;
+    controller->log_floors->flush_sequence = UINT64_MAX;
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
         if (member->directory.state != DIRECTORY_USABLE || !member->is_connected) continue;
@@ -147,13 +147,4 @@ void controller_flush(struct controller *controller, uint64_t now_us, struct eff
         controller_message(controller, MESSAGE_BEAT, member->node)->beat.sequence = UINT64_MAX;
     }
     effects_deadline(out, now_us);
-}
-
-bool controller_is_flushed(const struct controller *controller) {
-    for (uint32_t i = 0; i < controller->member_count; i++) {
-        const struct member *member = &controller->members[i];
-        if (member->directory.owes_floors && member->is_connected) return false;
-    }
-    if (election_is_standby(controller)) return true;
-    return log_floors_deadline(controller) == UINT64_MAX && controller->operation_tag == 0;
 }

@@ -32,7 +32,8 @@
  *   (MEMBERSHIP-6) The hosts of one zone count as one host for the heartbeats and the verdicts of
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
-#include "meta/controller_private.h"
+#include "meta/member/membership.h"
+#include "meta/core/context.h"
 
 #define SQL_GONE_US 500000
 /* How long a suspected SQL daemon may stay silent before it is declared dead. It also caps the
@@ -62,7 +63,6 @@ struct member *member_of(struct controller *controller, uint16_t node) {
                               .closed_since_us = NEVER_US,
                               .suspect_since_us = NEVER_US,
                               .heard_us = controller->now_us};
-    map_open(&member->outdated, controller->options.source);
     map_put(&controller->member_by_node, node, member);
     return member;
 }
@@ -397,65 +397,4 @@ uint64_t members_deadline(const struct controller *controller) {
         if (suspect_us > controller->now_us) at_us = MIN(at_us, suspect_us);
     }
     return at_us;
-}
-
-/* ---- dictionary versions of the SQL daemons ---- */
-
-void member_on_learned(struct controller *controller, struct member *member,
-                       const struct learned *learned) {
-    if (learned->version >= member->learned_version) {
-        member->kept_version = learned->kept_version;
-        member->kept_table_id_end = learned->kept_table_id_end;
-    }
-    struct reader reader = reader_of(learned->outdated);
-    struct map outdated;
-    map_open(&outdated, controller->options.source);
-    while (reader_left(&reader) >= sizeof(uint32_t))
-        map_put(&outdated, reader_u32(&reader), member);
-    /* A daemon's version only rises, and for one version its set of outdated tables only shrinks
-     * (PIN-1). Any other report is a delayed one. Version 0 requests the whole dictionary. */
-    bool is_newer = learned->version == member->learned_version
-                        ? outdated.count < member->outdated.count
-                        : learned->version > member->learned_version;
-    if (!is_newer && learned->version != 0) {
-        map_close(&outdated);
-        return;
-    }
-    map_close(&member->outdated);
-    member->outdated = outdated;
-    member->learned_version = learned->version;
-}
-
-bool members_have_left(struct controller *controller, uint32_t version, const uint32_t *table_ids,
-                       uint32_t count) {
-    const struct placement *placement = &controller->state.placement;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct meta_node *node = &placement->nodes[i];
-        if (node->role != ROLE_SQL || !node->is_live) continue;
-        const struct member *member = member_of(controller, node->node);
-        if (member == NULL || !member->is_registered || member->learned_version < version)
-            return false;
-        for (uint32_t j = 0; j < count && member->outdated.count > 0; j++)
-            if (map_find(&member->outdated, table_ids[j]) != NULL) return false;
-    }
-    return true;
-}
-
-bool members_keep(struct controller *controller, const struct meta_drop *drop) {
-    const struct placement *placement = &controller->state.placement;
-    if (placement->format_level < FORMAT_LEVEL_BINLOG) return false;
-    for (uint32_t i = 0; i < placement->node_count; i++) {
-        const struct meta_node *node = &placement->nodes[i];
-        if (node->role != ROLE_SQL || !node->is_live) continue;
-        const struct member *member = member_of(controller, node->node);
-        /* A daemon that has not reported to this controller may keep anything. */
-        if (member == NULL || member->learned_version == 0) return true;
-        if (drop->version > member->kept_version && drop->table_id < member->kept_table_id_end)
-            return true;
-    }
-    return false;
-}
-
-bool members_have_learned(struct controller *controller, uint32_t version) {
-    return members_have_left(controller, version, NULL, 0);
 }

@@ -1,8 +1,9 @@
 /* reachability.c: collects the nodes' reports of unreachable storage nodes, and ranks the storage
  * nodes by them. The invariants are in reachability.h. */
-#include "meta/member/reachability.h"
-
-#include "meta/controller_private.h"
+#include "base/machine.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/member/membership.h"
 #include "wire/unreached.h"
 
 #define REPORT_LIFE_US (3 * UNREACHED_REPEAT_US)
@@ -36,9 +37,9 @@ static bool node_reports(struct controller *controller, const struct meta_node *
 
 static void reachability_on_news(struct controller *controller, const struct meta_node *reporter,
                                  const struct meta_node *node) {
-    if (controller->reachability.settled_us <= controller->now_us)
-        controller->reachability.settled_us = controller->now_us + SETTLE_US;
-    controller->reachability.is_decision_due = true;
+    if (controller->reachability->settled_us <= controller->now_us)
+        controller->reachability->settled_us = controller->now_us + SETTLE_US;
+    controller->reachability->is_decision_due = true;
     const struct member *member = member_of(controller, node->node);
     bool is_known = member->reach.avoided_incarnation == node->incarnation &&
                     member->reach.avoided_until_us > controller->now_us;
@@ -72,7 +73,7 @@ void reachability_on_report(struct controller *controller, const struct message 
         unreached[index / 64] |= BIT(index % 64);
         target->reach.avoided_incarnation = node->incarnation;
         target->reach.avoided_until_us = controller->now_us + AVOID_US;
-        controller->reachability.reports_until_us = controller->now_us + REPORT_LIFE_US;
+        controller->reachability->reports_until_us = controller->now_us + REPORT_LIFE_US;
     }
     memcpy(member->reach.unreached, unreached, sizeof unreached);
     member->reach.report_incarnation = reporter->incarnation;
@@ -91,8 +92,8 @@ void reachability_on_suspect(struct controller *controller, const struct suspect
 }
 
 bool reachability_is_settled(const struct controller *controller) {
-    return controller->now_us < controller->reachability.reports_until_us &&
-           controller->now_us >= controller->reachability.settled_us;
+    return controller->now_us < controller->reachability->reports_until_us &&
+           controller->now_us >= controller->reachability->settled_us;
 }
 
 bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t other) {
@@ -102,7 +103,7 @@ bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t o
 
 uint32_t reachability_isolation(struct controller *controller, const struct placement *placement,
                                 uint16_t shard, uint16_t node) {
-    if (controller->now_us >= controller->reachability.reports_until_us) return 0;
+    if (controller->now_us >= controller->reachability->reports_until_us) return 0;
     uint16_t hosts[META_NODES_STORED_MAX]; /* The index of one reporter on each host. */
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -138,6 +139,6 @@ bool reachability_keeps_backup(struct controller *controller, uint16_t primary, 
     if (controller->now_us > of_backup->heard_us + HEARTBEAT_GAP_US) return false;
     if (reachability_is_cut(controller, primary, backup))
         return !reachability_is_settled(controller) ||
-               controller->now_us < controller->reachability.settled_us + REMOVAL_SETTLE_US;
+               controller->now_us < controller->reachability->settled_us + REMOVAL_SETTLE_US;
     return is_newly_suspected(controller, of_primary) || is_newly_suspected(controller, of_backup);
 }

@@ -14,13 +14,11 @@
  *       have the same secret and would accept the connections.
  */
 #include "base/hash.h"
-#include "meta/controller_private.h"
-
-bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation) {
-    for (uint32_t i = 0; i < placement->ended_count; i++)
-        if (placement->ended[i] == incarnation) return true;
-    return false;
-}
+#include "meta/core/context.h"
+#include "meta/core/mediator.h"
+#include "meta/core/placement_store.h"
+#include "meta/member/departure.h"
+#include "meta/member/membership.h"
 
 static bool node_is_expected(const struct placement *placement, const struct register_node *node) {
     bool has_high_numbers = placement->format_level >= FORMAT_LEVEL_ELASTIC;
@@ -93,7 +91,7 @@ void registration_decide_own(struct controller *controller, struct decision *dec
     if (incarnation_decide(decision, &request) != STATUS_OK) return;
     proposed->leader = options->node;
     proposed->epoch = proposed->incarnation_last;
-    proposed->is_shared |= controller->placement_store.place == STORE_SHARED;
+    proposed->is_shared |= controller->placement_store->place == STORE_SHARED;
     decision_put_leader(decision);
 }
 
@@ -133,7 +131,7 @@ static void registration_note(struct controller *controller, const struct placem
     if (node != NULL && node->nonce == request->nonce && member->is_registered) return;
     member->is_registered = false;
     member->suspect_since_us = UINT64_MAX;
-    member->learned_version = 0;
+    controller_on_registering(controller, request->node);
 }
 
 /* Admits a storage node whose directory records the present incarnation (REGISTRATION-1). */
@@ -156,7 +154,8 @@ void registration_decide(struct controller *controller, struct decision *decisio
         "the controller refuses to register this daemon. Check that --node is one of the cluster's "
         "nodes, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
-    if (!node_is_expected(&decision->proposed, request) || !moves_admit(decision, pending_request))
+    if (!node_is_expected(&decision->proposed, request) ||
+        !departure_admit(decision, pending_request))
         return;
     if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
@@ -165,16 +164,11 @@ void registration_decide(struct controller *controller, struct decision *decisio
     pending_request->status = incarnation_decide(decision, request);
     if (pending_request->status == STATUS_OK) upgrade_note_program(controller, request);
     if (!is_storage || pending_request->status != STATUS_OK) return;
-    moves_on_register(controller, decision, request);
+    departure_on_register(controller, decision, request);
     storage_admit(decision, request);
 }
 
-/* Returns the dictionary version for a REGISTERED message. */
-static uint32_t registration_version(const struct controller *controller) {
-    return dictionary_store_is_loaded(controller) ? controller->state.dictionary.version : 0;
-}
-
-void controller_confirm_registrations(struct controller *controller) {
+void registration_confirm_all(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
@@ -187,7 +181,7 @@ void controller_confirm_registrations(struct controller *controller) {
                                 .node = node->node,
                                 .incarnation = node->incarnation,
                                 .revision = placement->revision,
-                                .dictionary_version = registration_version(controller)};
+                                .dictionary_version = controller_dictionary_version(controller)};
     }
 }
 
@@ -235,7 +229,7 @@ void registration_answer(struct controller *controller,
         .node = request->node,
         .incarnation = is_current ? node->incarnation : 0,
         .revision = placement->revision,
-        .dictionary_version = registration_version(controller),
+        .dictionary_version = controller_dictionary_version(controller),
     };
     if (pending_request->verdict == VERDICT_REMOVED) answer->registered.verdict = VERDICT_REMOVED;
     bool needs_verdict = is_storage || pending_request->status == STATUS_UNSUPPORTED;
@@ -249,5 +243,5 @@ void registration_answer(struct controller *controller,
     member->is_registered = is_current;
     controller_push_configuration(controller, request->node);
     if (is_current) clocks_on_registered(controller, member);
-    if (is_ok && request->role == ROLE_SQL) dictionary_push_whole(controller, request->node);
+    if (is_ok && request->role == ROLE_SQL) controller_on_sql_registered(controller, request->node);
 }

@@ -68,6 +68,8 @@ void registration_decide(struct controller *controller, struct decision *decisio
 /* Answers a REGISTER message after its decision has committed. */
 void registration_answer(struct controller *controller,
                          const struct pending_request *pending_request);
+/* Tells the registered SQL daemons the version of the dictionary that has just been loaded (V5). */
+void registration_confirm_all(struct controller *controller);
 /* Reads the next entry of the field `stores` of a REGISTER message. */
 bool registration_next_store(struct reader *stores, struct member_store *store_out);
 

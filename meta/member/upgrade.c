@@ -1,6 +1,8 @@
 /* upgrade.c: admits programs by their format levels, raises the level, and leases the right to
  * restart nodes. The invariants are in upgrade.h. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
+#include "meta/member/membership.h"
 #include "row/text/collation.h"
 #include "wire/admin_command.h"
 

@@ -21,7 +21,10 @@
  *       placement has succeeded. A leader that was deposed unnoticed has an old placement, of
  *       which every healthy directory is ahead.
  */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
+#include "meta/member/departure.h"
+#include "meta/member/membership.h"
 
 /* This is above the longest pause between two attempts to connect, and below the interval at which
  * a storage node repeats its registration. */
@@ -282,7 +285,7 @@ enum node_verdict verdict_of(struct controller *controller, const struct meta_no
     *reason_out = NULL;
     if (meta_node_is_admitted(node))
         return node->revision_max == REVISION_ANY ? VERDICT_SERVE : VERDICT_RECORD;
-    if (node->left_group != 0) return moves_verdict(controller, node, reason_out);
+    if (node->left_group != 0) return departure_verdict(controller, node, reason_out);
     enum directory_state state = verdict_state_of(controller, node);
     if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
     if (state == DIRECTORY_USABLE) return VERDICT_RECORD;

@@ -1,8 +1,9 @@
 /* zones.c: the operator's commands for zones, the moves of votes, and the warnings about zones
  * whose loss the cluster would not survive. zones.h has the invariants. */
 #include "meta/member/zones.h"
-
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
+#include "meta/core/request.h"
 #include "meta/member/hosts.h"
 #include "row/json/json_build.h"
 
@@ -117,7 +118,7 @@ const struct host_record *zones_voter_for(const struct controller *controller,
 
 void zones_decide_voters(struct controller *controller, struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
-    struct zones *zones = &controller->zones;
+    struct zones *zones = controller->zones;
     const struct host_record *surplus = voter_surplus(controller, proposed);
     const struct host_record *successor = surplus == NULL ? NULL : hosts_next_voter(proposed);
     if (successor == NULL || zone_vote_count(proposed, successor) > 0 ||
@@ -141,7 +142,7 @@ void zones_decide_voters(struct controller *controller, struct decision *decisio
 }
 
 uint64_t zones_deadline(const struct controller *controller) {
-    return controller->zones.tick_us == 0 ? UINT64_MAX : controller->zones.tick_us;
+    return controller->zones->tick_us == 0 ? UINT64_MAX : controller->zones->tick_us;
 }
 
 /* ---- warnings ---- */

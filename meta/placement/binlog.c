@@ -1,7 +1,10 @@
 /* binlog.c: the controller's decisions about the binlog. binlog.h has the invariants, and
  * wire/binlog_state.h the stages. */
+#include "meta/placement/binlog.h"
 #include "base/hash.h"
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
+#include "meta/member/membership.h"
 #include "row/json/json_build.h"
 
 #define TICK_US 1000000
@@ -294,7 +297,7 @@ void binlog_decide(struct controller *controller, struct decision *decision) {
 
 uint64_t binlog_deadline(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    for (uint32_t i = 0; i < placement->binlog.member_count && !controller->recover.is_active; i++)
+    for (uint32_t i = 0; i < placement->binlog.member_count && !controller->is_recovering; i++)
         if (!placement_node(placement, placement->binlog.members[i].node)->is_live)
             return controller->binlog_tick_us;
     return UINT64_MAX;

@@ -1,6 +1,8 @@
 /* bucket_map.c: makes the bucket map follow the shards' reports. bucket_map.h has the invariants.
  */
-#include "meta/controller_private.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/core/context.h"
+#include "meta/member/membership.h"
 
 /* The sizes in the status are at most about this old. */
 #define QUERY_US  1000000
@@ -9,12 +11,12 @@
 /* ---- reports ---- */
 
 const struct shard_report *bucket_map_report(const struct controller *controller, uint16_t shard) {
-    struct shard_report *const *reports = controller->bucket_map.reports;
+    struct shard_report *const *reports = controller->bucket_map->reports;
     return reports == NULL || shard > SHARDS_TOTAL_MAX ? NULL : reports[shard];
 }
 
 static struct shard_report *report_take(struct controller *controller, uint16_t shard) {
-    struct bucket_map *map = &controller->bucket_map;
+    struct bucket_map *map = controller->bucket_map;
     struct arena *arena = &controller->controller_arena;
     if (map->reports == NULL)
         map->reports = arena_array(arena, struct shard_report *, SHARDS_TOTAL_MAX + 1);
@@ -37,12 +39,12 @@ void bucket_map_on_report(struct controller *controller, const struct message *m
     const struct ownership *ownership = &message->ownership;
     const struct configuration_shard *shard = placement_shard(placement, ownership->from_shard);
     struct bucket_set owned;
-    if (controller->recover.is_active || placement->format_level < FORMAT_LEVEL_ELASTIC) return;
+    if (controller->is_recovering || placement->format_level < FORMAT_LEVEL_ELASTIC) return;
     if (shard == NULL || report_is_late(controller, shard, message)) return;
     if (bucket_set_decode(ownership->owned, &owned) != STATUS_OK) return;
     struct shard_report *report = report_take(controller, shard->shard);
     if (report->term == shard->term && ownership->bytes_sent > report->ownership.bytes_sent)
-        controller->bucket_map.sent_bytes += ownership->bytes_sent - report->ownership.bytes_sent;
+        controller->bucket_map->sent_bytes += ownership->bytes_sent - report->ownership.bytes_sent;
     *report = (struct shard_report){*ownership, owned, shard->term};
     report->ownership.owned = SLICE_EMPTY;
     if (ownership->ownership_version != shard->ownership_version || ownership->can_retire ||
@@ -193,9 +195,9 @@ static const uint16_t *repair_plan(const struct controller *controller,
 
 static void repair_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
-    if (controller->now_us < controller->bucket_map.repair_us) return;
+    if (controller->now_us < controller->bucket_map->repair_us) return;
     if (!reports_are_final(controller, proposed)) return;
-    controller->bucket_map.repair_us = controller->now_us + REPAIR_US;
+    controller->bucket_map->repair_us = controller->now_us + REPAIR_US;
     const uint16_t *owners = repair_plan(controller, decision);
     bool is_done = true;
     for (uint32_t i = 0; i < proposed->shard_count; i++) {

@@ -1,6 +1,8 @@
 /* bucket_order.c: orders the moves from the bucket map to the wanted map. bucket_map.h has the
  * invariants. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
+#include "meta/placement/bucket_map.h"
 
 #define REPEAT_US 250000
 static_assert(4 * REPEAT_US < MOVE_ORDER_US, "an order survives a few lost messages");
@@ -47,7 +49,7 @@ static bool order_is_blocked(const struct controller *controller,
 }
 
 bool bucket_orders_lack_memory(const struct controller *controller) {
-    const struct bucket_orders *orders = &controller->bucket_orders;
+    const struct bucket_orders *orders = controller->bucket_orders;
     for (uint32_t i = 0; i < orders->count; i++) {
         const struct shard_report *report = bucket_map_report(controller, orders->list[i].source);
         if (report != NULL && report->ownership.obstacle == MOVE_OBSTACLE_MEMORY) return true;
@@ -58,7 +60,7 @@ bool bucket_orders_lack_memory(const struct controller *controller) {
 /* Removes the orders that are finished, impossible or blocked. */
 static void orders_review(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    struct bucket_orders *orders = &controller->bucket_orders;
+    struct bucket_orders *orders = controller->bucket_orders;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < orders->count; i++) {
         struct bucket_order order = orders->list[i];
@@ -87,7 +89,7 @@ static bool orders_involve(const struct bucket_orders *orders, uint16_t shard) {
 static void orders_fill(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
-    struct bucket_orders *orders = &controller->bucket_orders;
+    struct bucket_orders *orders = controller->bucket_orders;
     struct bucket_order order = {.advanced_us = controller->now_us};
     for (uint32_t i = 0; i < BUCKET_COUNT && orders->count < BUCKET_ORDERS_MAX; i++) {
         uint32_t bucket = (orders->next_bucket + i) % BUCKET_COUNT;
@@ -110,28 +112,28 @@ static void order_send(struct controller *controller, struct bucket_order *order
 }
 
 static void rate_measure(struct controller *controller) {
-    struct bucket_orders *orders = &controller->bucket_orders;
+    struct bucket_orders *orders = controller->bucket_orders;
     uint64_t elapsed_us = controller->now_us - orders->measured_us;
     if (orders->count > 0 && elapsed_us < MEASURE_US) return;
-    uint64_t bytes = controller->bucket_map.sent_bytes - orders->measured_bytes;
+    uint64_t bytes = controller->bucket_map->sent_bytes - orders->measured_bytes;
     orders->bytes_per_second = orders->count == 0 ? 0 : bytes * 1000 / (elapsed_us / 1000);
     orders->measured_us = controller->now_us;
-    orders->measured_bytes = controller->bucket_map.sent_bytes;
+    orders->measured_bytes = controller->bucket_map->sent_bytes;
 }
 
 static void beginning_note(struct controller *controller) {
-    struct bucket_orders *orders = &controller->bucket_orders;
+    struct bucket_orders *orders = controller->bucket_orders;
     if (bucket_orders_count_left(&controller->state.placement) == 0) {
         orders->began_us = 0;
     } else if (orders->began_us == 0) {
         orders->began_us = controller->now_us;
-        orders->began_bytes = controller->bucket_map.sent_bytes;
+        orders->began_bytes = controller->bucket_map->sent_bytes;
     }
 }
 
 void bucket_orders_work(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    struct bucket_orders *orders = &controller->bucket_orders;
+    struct bucket_orders *orders = controller->bucket_orders;
     if (orders->revision == placement->revision &&
         controller->now_us < bucket_orders_deadline(controller))
         return;
@@ -139,7 +141,7 @@ void bucket_orders_work(struct controller *controller) {
     rate_measure(controller);
     beginning_note(controller);
     orders_review(controller);
-    if (placement->wanted != NULL && !placement->is_repair_due && !controller->recover.is_active)
+    if (placement->wanted != NULL && !placement->is_repair_due && !controller->is_recovering)
         orders_fill(controller);
     orders->tick_us = UINT64_MAX;
     for (uint32_t i = 0; i < orders->count; i++) {
@@ -150,7 +152,7 @@ void bucket_orders_work(struct controller *controller) {
 }
 
 uint64_t bucket_orders_deadline(const struct controller *controller) {
-    return controller->bucket_orders.count > 0 ? controller->bucket_orders.tick_us : UINT64_MAX;
+    return controller->bucket_orders->count > 0 ? controller->bucket_orders->tick_us : UINT64_MAX;
 }
 
 void bucket_orders_decide_move(struct decision *decision, struct pending_request *pending_request) {

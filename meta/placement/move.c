@@ -1,7 +1,14 @@
 /* move.c: carries out the planner's steps, and takes leaving hosts through their stages. move.h has
  * the invariants. */
-#include "meta/controller_private.h"
+#include "meta/placement/move.h"
+#include "meta/core/context.h"
+#include "meta/leader/abdication.h"
+#include "meta/member/departure.h"
 #include "meta/member/hosts.h"
+#include "meta/member/membership.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/placement.h"
+#include "meta/placement/shape.h"
 
 #define TICK_US 100000
 /* How long a former primary stays in its group, to hand waiting requests back (E2). */
@@ -9,18 +16,11 @@
 /* A dead node that has been silent for this long is not just restarting. */
 #define GONE_US 3000000
 
-#define ERASE_REASON   "this daemon has left its node group, and deletes its rows"
-#define REMOVED_REASON "this daemon's host has left the cluster"
-
 /* ---- facts ---- */
-
-static const char *removed_reason(const struct meta_node *node) {
-    return node->leaves_alone ? "this daemon was removed by `tessera scale`" : REMOVED_REASON;
-}
 
 static void node_tell(struct controller *controller, const struct meta_node *node,
                       enum node_verdict verdict) {
-    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : removed_reason(node);
+    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : departure_reason(node);
     controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
         (struct registered){.status = STATUS_DENIED,
                             .nonce = node->nonce,
@@ -163,8 +163,8 @@ static void group_hand_over(struct controller *controller, struct decision *deci
     struct configuration_shard *shard = proposed_shard(decision, move->shard);
     const struct configuration_replica *successor =
         configuration_replica_find(shard, move->successor);
-    if (successor == NULL || controller->now_us < controller->moves.tick_us) return;
-    struct move_request *request = &controller->moves.requests[shard->group - 1];
+    if (successor == NULL || controller->now_us < controller->moves->tick_us) return;
+    struct move_request *request = &controller->moves->requests[shard->group - 1];
     if (request->shard != shard->shard || request->term != shard->term)
         *request = (struct move_request){.shard = shard->shard, .term = shard->term};
     uint32_t place = (uint32_t)(successor - shard->replicas) + request->count++;
@@ -200,88 +200,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     }
 }
 
-/* ---- old rows (MOVE-1, MOVE-2) ---- */
-
-/* Returns a shard of the group that has no live primary, or 0. */
-static uint16_t group_unserved_shard(const struct placement *placement, uint16_t group) {
-    for (uint32_t i = 0; i < placement->shard_count; i++) {
-        const struct configuration_shard *shard = &placement->shards[i];
-        if (shard->group == group &&
-            !replica_is_live(placement, shard->primary, shard->primary_incarnation))
-            return shard->shard;
-    }
-    return 0;
-}
-
-void moves_on_register(struct controller *controller, struct decision *decision,
-                       const struct register_node *request) {
-    struct meta_node *node = proposed_node(decision, request->node);
-    if (node->group != 0 || meta_node_is_admitted(node) || request->is_damaged) return;
-    if (move_group_count(&decision->proposed) == 0) return;
-    struct reader stores = reader_of(request->stores);
-    struct member_store first;
-    uint16_t left_group = 0;
-    if (registration_next_store(&stores, &first)) {
-        /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
-        const struct configuration_shard *shard = proposed_shard(decision, first.shard);
-        left_group = shard != NULL ? shard->group : 1;
-    }
-    if (node->left_group == left_group) return;
-    node->left_group = left_group;
-    decision_put_node(decision, node);
-    if (left_group == 0) log_floors_forget_node(controller, node->node);
-}
-
-enum node_verdict moves_verdict(struct controller *controller, const struct meta_node *node,
-                                const char **reason_out) {
-    const struct member *member = member_of(controller, node->node);
-    enum directory_state state = verdict_state_of(controller, node);
-    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
-    /* The next registration of an empty node clears its left_group. */
-    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
-    uint16_t shard = group_unserved_shard(&controller->state.placement, node->left_group);
-    if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
-    *reason_out = shard == 0 ? ERASE_REASON
-                             : arena_printf(controller->out->arena,
-                                            "this daemon has left its node group. It keeps its old "
-                                            "rows until another replica serves shard %u.",
-                                            shard);
-    return shard == 0 ? VERDICT_ERASE : VERDICT_WAIT;
-}
-
 /* ---- leaving hosts (MOVE-3) ---- */
-
-bool moves_admit(struct decision *decision, struct pending_request *pending_request) {
-    const struct register_node *request = &pending_request->message->register_node;
-    const struct meta_node *node = proposed_node(decision, request->node);
-    /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
-     * released otherwise, and all DDL would wait for it (MOVE-5). */
-    bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
-                       node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
-    if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
-        pending_request->verdict = VERDICT_REMOVED;
-        pending_request->reason = removed_reason(node);
-        return false;
-    }
-    bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
-    if (!is_spare || request->stores.size == 0 || request->cluster_id != 0) return true;
-    pending_request->reason = "this directory holds rows of an unknown cluster, but a new storage "
-                              "daemon must start empty. Check --node and --data.";
-    return false;
-}
-
-void moves_on_host_admitted(struct decision *decision, const struct host_record *host) {
-    for (uint32_t i = 0; i < decision->proposed.node_count; i++) {
-        struct meta_node *node = &decision->proposed.nodes[i];
-        if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
-            continue;
-        node->departure = DEPARTURE_NONE; /* HOSTS-6 */
-        node->leaves_alone = false;
-        node->host = arena_copy(decision->arena, host->name);
-        node->address = SLICE_EMPTY;
-        decision_put_node(decision, node);
-    }
-}
 
 void controller_set_failing_members(struct controller *controller, uint32_t mask) {
     controller->failing_members = mask;
@@ -377,7 +296,7 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
             if (node->role == ROLE_SQL) sql_node_grant_time(controller, node->node);
             are_others_told = false;
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
-                   group_unserved_shard(placement, node->left_group) == 0) {
+                   departure_unserved_shard(placement, node->left_group) == 0) {
             node_tell(controller, node, VERDICT_ERASE);
             if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* MOVE-2 */
             struct meta_node *trusted = proposed_node(decision, node->node);
@@ -403,8 +322,8 @@ static bool placement_may_change(const struct placement *placement) {
 
 /* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
 static void moves_review_force(struct controller *controller, const struct placement *placement) {
-    for (uint32_t i = 0; i < controller->moves.count; i++)
-        if (controller->moves.list[i].kind != MOVE_NONE) return;
+    for (uint32_t i = 0; i < controller->moves->count; i++)
+        if (controller->moves->list[i].kind != MOVE_NONE) return;
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
         if (!member->move.is_forced) continue;
@@ -414,12 +333,12 @@ static void moves_review_force(struct controller *controller, const struct place
 }
 
 void moves_decide(struct controller *controller, struct decision *decision) {
-    struct moves *moves = &controller->moves;
+    struct moves *moves = controller->moves;
     struct placement *proposed = &decision->proposed;
     uint32_t group_count = move_group_count(proposed);
     moves->count = 0;
     moves->is_busy =
-        group_count > 0 && (controller->shape.may_grow || placement_may_change(proposed) ||
+        group_count > 0 && (controller->shape->may_grow || placement_may_change(proposed) ||
                             bucket_orders_lack_memory(controller));
     if (!moves->is_busy) {
         moves_review_force(controller, proposed);
@@ -446,12 +365,12 @@ void moves_decide(struct controller *controller, struct decision *decision) {
 }
 
 uint64_t moves_deadline(const struct controller *controller) {
-    return controller->moves.is_busy ? controller->moves.tick_us : UINT64_MAX;
+    return controller->moves->is_busy ? controller->moves->tick_us : UINT64_MAX;
 }
 
 bool moves_avoid(const struct controller *controller, const struct meta_node *node) {
     if (node->departure != DEPARTURE_NONE) return true;
-    if (node->group == 0 || node->group > controller->moves.count) return false;
-    const struct move *move = &controller->moves.list[node->group - 1];
+    if (node->group == 0 || node->group > controller->moves->count) return false;
+    const struct move *move = &controller->moves->list[node->group - 1];
     return move->node == node->node && move->kind != MOVE_AWAIT_COPY;
 }

@@ -26,23 +26,6 @@
 struct controller;
 struct pending_request;
 
-/* The part of struct member that move.c owns. Most comes from a storage node's heartbeats. */
-struct member_move {
-    uint32_t incarnation; /* The incarnation that has sent the sizes. */
-    uint64_t memory_bytes, memory_used;
-    bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
-    uint64_t led_us; /* When the node last reported that it is a primary. */
-    struct led_shard {
-        uint16_t shard;
-        uint32_t term, version;
-        bool is_synced;
-    } * led; /* NULL, or an array with capacity SHARDS_MAX. */
-    uint32_t led_count;
-    uint64_t queried_us; /* When these shards were last asked for their buckets. */
-    /* When the controller first saw the node copy, or 0, and how much memory it used then. */
-    uint64_t copy_since_us, copy_first_bytes;
-};
-
 struct moves {
     struct move list[NODE_GROUPS_MAX]; /* The last plan. */
     uint32_t count;
@@ -69,16 +52,6 @@ uint64_t moves_deadline(const struct controller *controller);
 /* Returns whether the node is about to leave its group, so that it should get no primary. */
 bool moves_avoid(const struct controller *controller, const struct meta_node *node);
 struct move_facts moves_gather(struct controller *controller, struct decision *decision);
-/* Returns whether a node may register, and otherwise stores the reply in `pending_request`. */
-bool moves_admit(struct decision *decision, struct pending_request *pending_request);
-/* Frees the controller number that a new host takes over from a removed one (HOST-1). */
-void moves_on_host_admitted(struct decision *decision, const struct host_record *host);
-/* Notes whether a storage node that has just got its incarnation still has old rows (MOVE-1). */
-void moves_on_register(struct controller *controller, struct decision *decision,
-                       const struct register_node *request);
-/* Returns what a node with a left_group must do, if it is not admitted yet. */
-enum node_verdict moves_verdict(struct controller *controller, const struct meta_node *node,
-                                const char **reason_out);
 
 /* ---- move_command.c ---- */
 

@@ -1,7 +1,11 @@
 /* move_command.c: checks the commands `tessera replicas`, `leave` and `scale`, and records them in
  * the placement as its wanted state. A refused command changes nothing. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
 #include "meta/member/hosts.h"
+#include "meta/member/membership.h"
+#include "meta/placement/move.h"
+#include "meta/placement/shape.h"
 
 #define SLICE_ARGUMENTS(text) (int)(text).size, (const char *)(text).data
 

@@ -2,15 +2,6 @@
 #include "base/grow.h"
 #include "meta/placement/planner_private.h"
 
-uint32_t move_group_count(const struct placement *placement) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < placement->shard_count; i++) {
-        if (placement->shards[i].term == 0) return 0;
-        count = MAX(count, placement->shards[i].group);
-    }
-    return MIN(count, (uint32_t)NODE_GROUPS_MAX);
-}
-
 static bool replica_is_current(const struct meta_node *node,
                                const struct configuration_replica *replica) {
     return node != NULL && replica != NULL && node->is_live &&

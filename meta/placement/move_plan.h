@@ -69,9 +69,6 @@ struct move {
     uint64_t row_bytes; /* The memory that the group's rows take, or 0 if that is unknown. */
 };
 
-/* Returns the highest number of a node group, or 0 until every shard has had a primary. Lower
- * numbers may be unused. */
-uint32_t move_group_count(const struct placement *placement);
 /* Returns whether each group has just the wanted number of members, and all are in sync. */
 bool move_groups_are_complete(const struct placement *placement);
 /* Stores the next step of group g in moves_out[g - 1]. `arena` is for temporary memory. */

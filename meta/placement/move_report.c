@@ -1,5 +1,9 @@
 /* move_report.c: describes the changes of members for `tessera status` and for the log. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/member/membership.h"
+#include "meta/placement/move.h"
+#include "meta/placement/shape.h"
 #include "row/json/json_build.h"
 
 /* A copy must have run for this long before its rate predicts anything. */
@@ -103,8 +107,8 @@ static void steps_describe(const struct controller *controller, struct json_buil
                                         [MOVE_AWAIT_SOURCE] = "await node",
                                         [MOVE_AWAIT_EXCHANGE] = "await exchange"};
     struct json_builder steps = json_build_array(json->arena);
-    for (uint32_t i = 0; i < controller->moves.count; i++) {
-        const struct move *move = &controller->moves.list[i];
+    for (uint32_t i = 0; i < controller->moves->count; i++) {
+        const struct move *move = &controller->moves->list[i];
         if (move->kind == MOVE_NONE) continue;
         struct json_builder step = json_build_object(json->arena);
         json_add_number(&step, "group", i + 1);

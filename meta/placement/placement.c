@@ -33,23 +33,17 @@
  */
 #include <stdlib.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/mediator.h"
+#include "meta/leader/abdication.h"
+#include "meta/member/membership.h"
+#include "meta/placement/move.h"
+#include "meta/placement/placement.h"
 
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
 
 /* ---- helpers ---- */
-
-bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation) {
-    const struct meta_node *found = placement_node(placement, node);
-    return found != NULL && found->is_live && found->incarnation == incarnation &&
-           found->incarnation != 0;
-}
-
-bool shard_has_live_primary(const struct placement *placement,
-                            const struct configuration_shard *shard) {
-    return shard != NULL && replica_is_live(placement, shard->primary, shard->primary_incarnation);
-}
 
 static uint32_t primary_count(const struct placement *placement, uint16_t node) {
     uint32_t count = 0;
@@ -239,7 +233,7 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         /* A replica with an empty log has no data. */
         if (store != NULL && store->position == 0) store = NULL;
         if (store == NULL &&
-            (shard->is_loading || dictionary_store_knows_empty(controller, shard->shard)))
+            (shard->is_loading || controller_knows_empty(controller, shard->shard)))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
         if (best != NULL && !member_store_is_higher(store, best_store)) continue;
@@ -335,9 +329,9 @@ static bool hand_over_enters_zone(const struct placement *placement,
  * same reason, the system shard goes first only in every other round. */
 static void placement_balance(struct controller *controller, const struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
-    if (controller->now_us < controller->balance_tried_us + BALANCE_US) return;
-    if (controller->is_unbalanced) controller->balance_tried_us = controller->now_us;
-    uint32_t first = controller->balance_place, zone_count = 0;
+    if (controller->now_us < controller->balancer->tried_us + BALANCE_US) return;
+    if (controller->balancer->is_unbalanced) controller->balancer->tried_us = controller->now_us;
+    uint32_t first = controller->balancer->place, zone_count = 0;
     if (first != 1 && proposed->shard_count > 0 &&
         node_is_unpreferred(proposed, proposed->shards[0].primary) &&
         shard_successor(controller, decision, &proposed->shards[0]) != NULL)
@@ -351,7 +345,7 @@ static void placement_balance(struct controller *controller, const struct decisi
         bool is_alone = place == 0 || !hand_over_enters_zone(proposed, shard, successor);
         if (is_alone && zone_count > 0) continue;
         hand_over_request(controller, shard, successor);
-        controller->balance_place = place + 1;
+        controller->balancer->place = place + 1;
         if (is_alone) return;
         zone_count++;
     }
@@ -367,20 +361,21 @@ bool placement_is_unbalanced(const struct placement *placement) {
 /* The system shard is first in the list, so its failover is decided first. */
 void placement_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
-    if (controller->now_us >= controller->reachability.settled_us)
-        controller->reachability.is_decision_due = false;
+    if (controller->now_us >= controller->reachability->settled_us)
+        controller->reachability->is_decision_due = false;
     if (move_group_count(proposed) == 0) groups_form(decision);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shard_decide(controller, decision, &proposed->shards[i]);
-    bool is_quiet = controller->now_us >= controller->placement_changed_us + BALANCE_US;
+    bool is_quiet = controller->now_us >= controller->balancer->placement_changed_us + BALANCE_US;
     if (is_quiet && !decision->is_placement_changed) placement_balance(controller, decision);
 }
 
 uint64_t placement_deadline(const struct controller *controller) {
-    if (controller->recover.is_active) return UINT64_MAX;
-    uint64_t quiet_us = MAX(controller->placement_changed_us, controller->balance_tried_us);
-    uint64_t at_us = controller->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
-    const struct reachability *reachability = &controller->reachability;
+    if (controller->is_recovering) return UINT64_MAX;
+    uint64_t quiet_us =
+        MAX(controller->balancer->placement_changed_us, controller->balancer->tried_us);
+    uint64_t at_us = controller->balancer->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
+    const struct reachability *reachability = controller->reachability;
     return reachability->is_decision_due ? MIN(at_us, reachability->settled_us) : at_us;
 }
 

@@ -18,7 +18,12 @@
  *       logs, and a log may lag behind it. The shards' reports correct it (BUCKET-MAP-4), because a
  *       shard knows its buckets only when it has a primary that has applied the whole log.
  */
-#include "meta/controller_private.h"
+#include "meta/placement/recover.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
+#include "meta/core/request.h"
+#include "meta/member/membership.h"
+#include "meta/placement/binlog.h"
 #include "row/json/json_build.h"
 
 #define NUMBER_GAP 65536
@@ -28,13 +33,13 @@ static_assert(NUMBER_GAP > 2 * PLACEMENT_MOVED_FLOOR, "no directory may have see
 #define TABLE_ID_GAP  4096
 
 void recover_open(struct controller *controller) {
-    controller->recover.is_active = controller->options.is_recovering;
-    controller->recover.plan.state = RECOVER_IMPOSSIBLE;
-    arena_open(&controller->recover.plan_arena, controller->options.source, 0);
+    controller->is_recovering = controller->options.is_recovering;
+    controller->recover->plan.state = RECOVER_IMPOSSIBLE;
+    arena_open(&controller->recover->plan_arena, controller->options.source, 0);
 }
 
 static void reports_release(struct controller *controller, struct list *to) {
-    struct pending_request **reports = controller->recover.reports;
+    struct pending_request **reports = controller->recover->reports;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
         if (reports[i] != NULL) list_push_last(to, &reports[i]->link);
         reports[i] = NULL;
@@ -43,7 +48,7 @@ static void reports_release(struct controller *controller, struct list *to) {
 
 void recover_close(struct controller *controller) {
     reports_release(controller, &controller->free_pending_requests);
-    arena_close(&controller->recover.plan_arena);
+    arena_close(&controller->recover->plan_arena);
 }
 
 void recover_on_register(struct controller *controller, const struct message *message) {
@@ -60,17 +65,17 @@ void recover_on_register(struct controller *controller, const struct message *me
                                         "this daemon must start again")};
         return;
     }
-    struct pending_request **report = &controller->recover.reports[index];
+    struct pending_request **report = &controller->recover->reports[index];
     if (*report != NULL) pending_request_give(controller, *report);
     *report = pending_request_take(controller, message);
     controller->is_decision_wanted = true;
 }
 
 void recover_on_load(struct controller *controller) {
-    struct recover *recover = &controller->recover;
+    struct recover *recover = controller->recover;
     const struct meta_node *own =
         placement_node(&controller->state.placement, controller->options.node);
-    if (!recover->is_active) return;
+    if (!controller->is_recovering) return;
     if (own == NULL || own->nonce != controller->options.registration_nonce) {
         /* Another controller may have let the nodes serve since they reported. They report again
          * within a second (RECOVER-1). */
@@ -80,7 +85,7 @@ void recover_on_load(struct controller *controller) {
         }
         return;
     }
-    recover->is_active = false;
+    controller->is_recovering = false;
     recover->plan.state = RECOVER_DONE;
     log_floors_forget(controller);
     reports_release(controller, &controller->inbox);
@@ -251,7 +256,8 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */
     proposed->timestamp_floor = survey->timestamp_max + TIMESTAMP_GAP;
     proposed->table_id_floor =
-        survey->table_id_max + (controller->recover.plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
+        survey->table_id_max +
+        (controller->recover->plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
     for (uint32_t i = 0; i < survey->shape->host_count; i++)
         if (i >= proposed->host_count ||
             !host_is_later(&proposed->hosts[i], &survey->shape->hosts[i]))
@@ -285,7 +291,7 @@ static void plan_log(struct controller *controller, const struct recover_plan *p
 }
 
 void recover_decide(struct controller *controller, struct decision *decision) {
-    struct recover *recover = &controller->recover;
+    struct recover *recover = controller->recover;
     struct survey *survey = arena_new(decision->arena, struct survey);
     struct recover_plan plan;
     recover_plan_make(controller, decision->arena, survey, &plan);
@@ -298,22 +304,23 @@ void recover_decide(struct controller *controller, struct decision *decision) {
 }
 
 const struct recover_plan *controller_recover_plan(const struct controller *controller) {
-    return &controller->recover.plan;
+    return &controller->recover->plan;
 }
 
 /* Returns a storage node that is connected but has not reported, or 0. It reads its files. */
 static uint16_t awaited_find(const struct controller *controller) {
-    for (uint32_t i = 0; i < controller->member_count && controller->recover.is_active; i++) {
+    for (uint32_t i = 0; i < controller->member_count && controller->is_recovering; i++) {
         const struct member *member = &controller->members[i];
         uint32_t index = node_storage_index(member->node);
-        if (index < NODES_MAX && member->is_connected && controller->recover.reports[index] == NULL)
+        if (index < NODES_MAX && member->is_connected &&
+            controller->recover->reports[index] == NULL)
             return member->node;
     }
     return 0;
 }
 
 void recover_describe(const struct controller *controller, struct json_builder *json) {
-    const struct recover *recover = &controller->recover;
+    const struct recover *recover = controller->recover;
     if (!controller->options.is_recovering) return;
     struct json_builder plan = json_build_object(json->arena);
     json_add_number(&plan, "state", recover->plan.state);

@@ -34,7 +34,6 @@ struct survey {
 };
 
 struct recover {
-    bool is_active; /* The controller decides nothing else, and admits no node. */
     struct pending_request *reports[NODES_MAX]; /* by node_storage_index */
     struct recover_plan plan;
     struct arena plan_arena; /* Holds the text of the plan. */

@@ -11,7 +11,12 @@
  *       to what the operator has read.
  */
 #include "base/hash.h"
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
+#include "meta/core/request.h"
+#include "meta/member/registration.h"
+#include "meta/placement/recover.h"
+#include "wire/bucket_set.h"
 
 struct planner {
     struct controller *controller;
@@ -23,7 +28,7 @@ struct planner {
 };
 
 static const struct register_node *report_of(const struct planner *planner, uint32_t index) {
-    const struct pending_request *report = planner->controller->recover.reports[index];
+    const struct pending_request *report = planner->controller->recover->reports[index];
     return report == NULL ? NULL : &report->message->register_node;
 }
 

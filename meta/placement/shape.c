@@ -1,6 +1,10 @@
 /* shape.c: forms and dissolves node groups, and keeps the wanted bucket map up to date. shape.h has
  * the invariants. */
-#include "meta/controller_private.h"
+#include "meta/placement/shape.h"
+#include "meta/core/context.h"
+#include "meta/core/request.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/move.h"
 #include "wire/admin_command.h"
 
 #define QUIET_US  2000000
@@ -79,7 +83,7 @@ static void group_create(struct decision *decision, const struct new_group *grou
 /* Returns whether the spares have stopped changing, and notes whether they could form a group
  * (SHAPE-1). */
 static bool spares_are_quiet(struct controller *controller, const struct move_facts *facts) {
-    struct shape *shape = &controller->shape;
+    struct shape *shape = controller->shape;
     uint64_t hash = 0;
     uint32_t count = 0, coming_count = 0;
     for (uint32_t i = 0; i < facts->placement->node_count; i++) {
@@ -98,8 +102,8 @@ static bool spares_are_quiet(struct controller *controller, const struct move_fa
 }
 
 static bool members_are_changing(const struct controller *controller) {
-    for (uint32_t i = 0; i < controller->moves.count; i++) {
-        enum move_kind kind = controller->moves.list[i].kind;
+    for (uint32_t i = 0; i < controller->moves->count; i++) {
+        enum move_kind kind = controller->moves->list[i].kind;
         if (kind != MOVE_NONE && kind != MOVE_AWAIT_NODE && kind != MOVE_AWAIT_SOURCE &&
             kind != MOVE_AWAIT_SPARE)
             return true;
@@ -111,8 +115,8 @@ static bool members_are_changing(const struct controller *controller) {
 static void groups_grow(struct controller *controller, struct decision *decision,
                         const struct move_facts *facts) {
     const struct growth_plan plan = shape_plan_growth(facts, decision->arena);
-    controller->shape.may_grow = plan.exchange_count > 0 || plan.group_count > 0;
-    for (uint32_t i = 0; i < controller->moves.count && plan.exchange_count > 0; i++)
+    controller->shape->may_grow = plan.exchange_count > 0 || plan.group_count > 0;
+    for (uint32_t i = 0; i < controller->moves->count && plan.exchange_count > 0; i++)
         if (plan.exchanges[i].kind == MOVE_ADD)
             moves_add_member(decision, (uint16_t)(i + 1), &plan.exchanges[i]);
     for (uint32_t i = 0; i < plan.group_count; i++) group_create(decision, &plan.groups[i]);
@@ -247,8 +251,8 @@ static void buckets_plan(struct decision *decision, const struct move_facts *fac
 static void buckets_replan(struct controller *controller, struct decision *decision,
                            const struct move_facts *facts) {
     struct placement *proposed = &decision->proposed;
-    if (controller->now_us < controller->shape.replan_us || proposed->wanted == NULL) return;
-    controller->shape.replan_us = controller->now_us + REPLAN_US;
+    if (controller->now_us < controller->shape->replan_us || proposed->wanted == NULL) return;
+    controller->shape->replan_us = controller->now_us + REPLAN_US;
     const uint16_t *wanted = bucket_plan(facts, decision->arena);
     if (memcmp(wanted, proposed->wanted, BUCKET_COUNT * sizeof *wanted) == 0) return;
     proposed->wanted = wanted;
@@ -267,9 +271,9 @@ void shape_decide(struct controller *controller, struct decision *decision,
     if (has_draining && knows_sizes && group_revive(decision, facts)) return;
     if (has_draining && groups_retire(controller, decision)) return;
     if (!facts->may_reshape || !knows_sizes || proposed->is_repair_due) return;
-    if (is_quiet && controller->shape.may_grow) groups_grow(controller, decision, facts);
+    if (is_quiet && controller->shape->may_grow) groups_grow(controller, decision, facts);
     /* The members that are changing may be waiting for those of a draining group. */
-    bool is_last_change = has_draining || (is_quiet && !controller->shape.may_grow);
+    bool is_last_change = has_draining || (is_quiet && !controller->shape->may_grow);
     if (proposed->is_plan_due && is_last_change)
         buckets_plan(decision, facts);
     else if (!proposed->is_plan_due && bucket_orders_lack_memory(controller))
@@ -278,7 +282,7 @@ void shape_decide(struct controller *controller, struct decision *decision,
 
 bool controller_is_balanced(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    bool may_change = placement->is_plan_due || controller->shape.may_grow;
+    bool may_change = placement->is_plan_due || controller->shape->may_grow;
     if (may_change && shape_may_change(controller, placement)) return false;
     return !placement->is_repair_due && !placement_has_draining(placement) &&
            shape_count_loading(placement) == 0 && bucket_orders_count_left(placement) == 0;

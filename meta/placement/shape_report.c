@@ -1,5 +1,10 @@
 /* shape_report.c: describes rebalancing for `tessera status` and for the log. */
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/event_log.h"
+#include "meta/core/mediator.h"
+#include "meta/placement/bucket_map.h"
+#include "meta/placement/move.h"
+#include "meta/placement/shape.h"
 #include "row/json/json_build.h"
 
 /* ---- the moves of buckets ---- */
@@ -39,7 +44,7 @@ static const char *obstacle_text(const struct controller *controller,
 
 static struct progress progress_of(const struct controller *controller, struct arena *arena) {
     const struct placement *placement = &controller->state.placement;
-    const struct bucket_orders *orders = &controller->bucket_orders;
+    const struct bucket_orders *orders = controller->bucket_orders;
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
     struct progress progress = {.bucket_count = bucket_orders_count_left(placement)};
     if (progress.bucket_count == 0) return progress;
@@ -58,7 +63,7 @@ static struct progress progress_of(const struct controller *controller, struct a
 
 static const char *progress_text(const struct controller *controller, struct arena *arena) {
     const struct progress progress = progress_of(controller, arena);
-    uint64_t rate = controller->bucket_orders.bytes_per_second;
+    uint64_t rate = controller->bucket_orders->bytes_per_second;
     if (rate < MIB / 10) rate = 0; /* It would be printed as 0.0. */
     struct buffer text = buffer_of(arena);
     buffer_printf(&text, "moving buckets: %u left, with about %llu MiB", progress.bucket_count,
@@ -84,7 +89,7 @@ static const char *step_text(const struct controller *controller, struct arena *
     const struct configuration_shard *draining = draining_first(placement);
     uint32_t loading_count = shape_count_loading(placement);
     if (placement->is_repair_due) return "checking that every bucket has one owner";
-    if (loading_count > 0 && controller->changes.load.refusal != STATUS_OK)
+    if (loading_count > 0 && controller_shard_load_fails(controller))
         return "a new shard has no memory for the table definitions. Restart its storage daemons "
                "with a larger --memory.";
     if (loading_count > 0)
@@ -97,8 +102,8 @@ static const char *step_text(const struct controller *controller, struct arena *
     if (draining != NULL && placement->is_paused)
         return arena_printf(arena, "group %u keeps its buckets until `tessera scale --resume`",
                             draining->group);
-    return controller->shape.may_grow ? "the spare storage daemons may form node groups next"
-                                      : "checking whether any buckets have to move";
+    return controller->shape->may_grow ? "the spare storage daemons may form node groups next"
+                                       : "checking whether any buckets have to move";
 }
 
 /* Returns why spares that would suffice for a group do not form one, or NULL. */
@@ -131,14 +136,14 @@ void shape_describe_step(const struct controller *controller, struct json_builde
     if (controller_is_balanced(controller)) return;
     struct json_builder step = json_build_object(steps->arena);
     json_add_text(&step, "step", "rebalance");
-    json_add_number(&step, "copied_bytes", controller->bucket_map.sent_bytes);
+    json_add_number(&step, "copied_bytes", controller->bucket_map->sent_bytes);
     json_add_number(&step, "buckets_left", bucket_orders_count_left(&controller->state.placement));
     json_add_text(&step, "text", step_text(controller, steps->arena));
     json_add(steps, NULL, &step.value);
 }
 
 void shape_describe(const struct controller *controller, struct json_builder *json) {
-    const struct bucket_orders *orders = &controller->bucket_orders;
+    const struct bucket_orders *orders = controller->bucket_orders;
     const struct progress progress = progress_of(controller, json->arena);
     const char *note = idle_text(controller);
     struct json_builder state = json_build_object(json->arena);
@@ -157,7 +162,7 @@ void shape_describe(const struct controller *controller, struct json_builder *js
     if (orders->began_us != 0) {
         json_add_number(&state, "elapsed_us", controller->now_us - orders->began_us);
         json_add_number(&state, "bytes_done",
-                        controller->bucket_map.sent_bytes - orders->began_bytes);
+                        controller->bucket_map->sent_bytes - orders->began_bytes);
     }
     if (progress.obstacle != NULL) json_add_text(&state, "obstacle", progress.obstacle);
     if (note != NULL) json_add_text(&state, "note", note);

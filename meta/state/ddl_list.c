@@ -8,7 +8,7 @@
  *   (DDL-LIST-2) Each change is checked against the dictionary from before the request. A list
  *       must therefore name an entry only once, and the requester merges its changes of one entry.
  */
-#include "meta/controller_private.h"
+#include "meta/state/state.h"
 #include "row/table/object_name.h"
 
 struct ddl_parts ddl_parts_of(const struct ddl *request) {

@@ -1,5 +1,5 @@
 /* owner.c: the ledger that charges dictionary entries to accounts. owner.h states its rules. */
-#include "meta/job/job.h"
+#include "meta/state/stored.h"
 
 /* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able

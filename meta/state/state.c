@@ -678,3 +678,35 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
     CHECK(!writer.failed);
     return writer_written(&writer);
 }
+
+bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation) {
+    for (uint32_t i = 0; i < placement->ended_count; i++)
+        if (placement->ended[i] == incarnation) return true;
+    return false;
+}
+
+bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation) {
+    const struct meta_node *found = placement_node(placement, node);
+    return found != NULL && found->is_live && found->incarnation == incarnation &&
+           found->incarnation != 0;
+}
+
+bool shard_has_live_primary(const struct placement *placement,
+                            const struct configuration_shard *shard) {
+    return shard != NULL && replica_is_live(placement, shard->primary, shard->primary_incarnation);
+}
+
+uint32_t move_group_count(const struct placement *placement) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        if (placement->shards[i].term == 0) return 0;
+        count = MAX(count, placement->shards[i].group);
+    }
+    return MIN(count, (uint32_t)NODE_GROUPS_MAX);
+}
+
+struct slice definition_bytes_of(const struct table_definition *definition, struct arena *arena) {
+    struct buffer bytes = buffer_of(arena);
+    table_encode(definition, &bytes);
+    return buffer_slice(&bytes);
+}

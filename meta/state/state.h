@@ -34,7 +34,7 @@
  *
  *     epoch               written by the shard (storage/txn/dictionary.c)
  *     statement/NONCE     the database and text of a running job's statement, for the history
- *     logged/NONCE        what that statement adds to the binlog (meta/dictionary/stream.c)
+ *     logged/NONCE        what that statement adds to the binlog (binlog_statement.c)
  *     stream/statement, stream/tables    for the stream nodes (row/table/dictionary_table.h)
  *     dictionary          u32 version, u32 next table id
  *     database/NAME       u32 version, bytes
@@ -329,10 +329,6 @@ void decision_put_job(struct decision *decision, uint16_t slot, struct slice job
  * the shards, once no SQL daemon uses a dictionary version from before this decision. */
 void decision_put_drop(struct decision *decision, uint32_t table_id, const uint32_t *index_tables,
                        uint32_t index_table_count);
-/* Schedules the drop of the physical tables that `before` has and `after` lacks. If `after` is
- * NULL, all are dropped (stored.c). */
-void stored_drop(struct decision *decision, const struct table_definition *before,
-                 const struct table_definition *after);
 /* Schedules the message that lets the shards free the dropped columns of a physical table. */
 void decision_put_reclaim(struct decision *decision, uint32_t table_id);
 void decision_end_drop(struct decision *decision, uint32_t table_id);
@@ -347,6 +343,8 @@ void decision_drop_old_pair(struct decision *decision, struct slice key);
 /* Adds the pair `cluster` or `dictionary`, and fills in `pairs`. Call it exactly once, before the
  * decision is written. Returns false if there is nothing to write. */
 bool decision_finish(struct decision *decision);
+/* Appends a varint length and the bytes, which is the encoding of every string in the state. */
+void state_append_text(struct buffer *value, struct slice text);
 struct slice object_key(struct arena *arena, struct slice database, struct slice name);
 
 /* Encodes the placement for a CONFIGURATION message, in the arena. */
@@ -355,12 +353,24 @@ const struct meta_node *placement_node(const struct placement *placement, uint16
 const struct configuration_shard *placement_shard(const struct placement *placement,
                                                   uint16_t shard);
 void placement_remove_shard(struct placement *placement, uint16_t shard);
+/* Returns whether this registration (incarnation) of a SQL daemon was declared dead or has been
+ * replaced by a later one. */
+bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
+/* Returns whether this incarnation is the node's present one, and is not declared dead. */
+bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation);
+/* Returns whether the shard exists and has such a primary. `shard` may be NULL. */
+bool shard_has_live_primary(const struct placement *placement,
+                            const struct configuration_shard *shard);
+/* Returns the highest number of a node group, or 0 until every shard has had a primary. Lower
+ * numbers may be unused. */
+uint32_t move_group_count(const struct placement *placement);
+struct slice definition_bytes_of(const struct table_definition *definition, struct arena *arena);
 /* Decodes the table's definition in the arena. */
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,
                                           struct slice database, struct slice name);
 
-/* ---- the statements of the binlog (stream.c) ---- */
+/* ---- the statements of the binlog (binlog_statement.c) ---- */
 
 /* Keeps what an accepted request adds to the binlog. */
 void stream_on_request(struct decision *decision, const struct ddl *ddl);
@@ -387,5 +397,19 @@ const struct meta_table *child_index_next(struct child_cursor *cursor);
 /* Returns whether a child of the parent has changed after the dictionary version `version`. */
 bool child_index_has_newer(const struct meta_dictionary *dictionary, struct slice key,
                            uint32_t version);
+
+/* ---- requests with a list of changes (ddl_list.c) ---- */
+
+/* An iterator over the changes of a request. A request that is not a DDL_LIST has one change. */
+struct ddl_parts {
+    const struct ddl *request;
+    struct reader reader;
+    uint32_t count; /* The number of changes so far. */
+};
+struct ddl_parts ddl_parts_of(const struct ddl *request);
+/* Returns the next change in the form of a request of its own, or false after the last one. */
+bool ddl_parts_next(struct ddl_parts *parts, struct ddl *part_out);
+/* Adds all changes of the request to the decision, or refuses it and adds none. */
+MUST_USE enum status ddl_list_decide(struct decision *decision, const struct ddl *request);
 
 #endif

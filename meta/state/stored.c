@@ -19,7 +19,7 @@
  */
 #include <stdlib.h>
 
-#include "meta/job/job.h"
+#include "meta/state/stored.h"
 #include "row/text/collation.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */
@@ -116,18 +116,12 @@ void stored_clear_ids(struct table_definition *definition, struct arena *arena) 
 
 /* ---- comparing definitions ---- */
 
-/* The sorted ids of all physical tables of a definition. */
-struct stored_ids {
-    uint64_t *ids;
-    uint32_t count;
-};
-
 static int id_order(const void *a, const void *b) {
     uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
     return (left > right) - (left < right);
 }
 
-static struct stored_ids ids_of(const struct table_definition *definition, struct arena *arena) {
+struct stored_ids stored_ids_of(const struct table_definition *definition, struct arena *arena) {
     struct stored_ids all = {0};
     struct stored_table stored = {0};
     if (definition == NULL) return all;
@@ -137,7 +131,7 @@ static struct stored_ids ids_of(const struct table_definition *definition, struc
     return all;
 }
 
-static bool ids_have(const struct stored_ids *all, uint64_t id) {
+bool stored_ids_have(const struct stored_ids *all, uint64_t id) {
     return all->count > 0 && bsearch(&id, all->ids, all->count, sizeof id, id_order) != NULL;
 }
 
@@ -145,7 +139,7 @@ static struct slice bytes_of_rows(const struct table_definition *definition, str
     const struct stored_table rows = {0};
     struct table_definition *own = table_of_stored(definition, &rows, arena);
     own->schema_version = own->creation_version = 0;
-    return job_definition_bytes(own, arena);
+    return definition_bytes_of(own, arena);
 }
 
 bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
@@ -212,17 +206,6 @@ struct table_definition stored_for_shards(const struct table_definition *definit
     return shown;
 }
 
-static void enter_one(struct schema_run *run, const struct table_definition *definition,
-                      const struct stored_table *stored, uint8_t change) {
-    struct arena *arena = &run->run_arena;
-    const struct schema_item item = {
-        .change = change,
-        .table_id = (uint32_t)stored->id,
-        .version = (uint32_t)definition->schema_version,
-        .definition = job_definition_bytes(table_of_stored(definition, stored, arena), arena)};
-    run_add(run, &item);
-}
-
 /* Every partition and every unique index repeats columns of the definition, so a small request can
  * expand to gigabytes. Partitions differ only in their names and ids, so the size of one is
  * multiplied by their number. */
@@ -230,11 +213,11 @@ uint64_t stored_bytes(const struct table_definition *definition, struct arena *a
     uint64_t count = definition->partitioning == NULL ? 1 : definition->partitioning->count;
     struct table_definition own = *definition;
     own.partitioning = NULL;
-    uint64_t bytes = job_definition_bytes(&own, arena).size;
+    uint64_t bytes = definition_bytes_of(&own, arena).size;
     for (uint32_t i = 1; i < own.index_count && bytes * count <= STORED_BYTES_MAX; i++) {
         const uint16_t *columns;
         if (!index_has_table(&own.indexes[i])) continue;
-        bytes += job_definition_bytes(table_of_index(&own, i, arena, &columns), arena).size;
+        bytes += definition_bytes_of(table_of_index(&own, i, arena, &columns), arena).size;
     }
     return bytes * count;
 }
@@ -243,71 +226,14 @@ bool stored_fit(const struct table_definition *definition, struct arena *arena) 
     return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
 }
 
-static bool begins_row_version(const struct table_definition *before,
+bool stored_begins_row_version(const struct table_definition *before,
                                const struct table_definition *after) {
     return before != NULL && after != NULL && table_row_version(after) > table_row_version(before);
 }
 
-/* Returns the pending record that frees the dropped columns of a physical table, or NULL. */
-static const struct meta_drop *reclaim_find(const struct meta_state *state, uint64_t table_id) {
+const struct meta_drop *stored_reclaim_find(const struct meta_state *state, uint64_t table_id) {
     const struct meta_drop *drop = map_find(&state->dictionary.drops, table_id);
     return drop != NULL && drop->is_of_columns ? drop : NULL;
-}
-
-static bool keeps_dropped_columns(struct controller *controller,
-                                  const struct table_definition *definition) {
-    struct stored_table stored = {0};
-    while (definition->slots != NULL && table_next_stored(definition, &stored)) {
-        const struct meta_drop *drop = reclaim_find(&controller->state, stored.id);
-        if (drop != NULL && members_keep(controller, drop)) return true;
-    }
-    return false;
-}
-
-/* Returns whether a unique index's internal table needs a new definition, because one of its
- * columns accepts more values than before. */
-static bool index_table_widens(const struct stored_change *change, uint32_t index,
-                               struct arena *arena) {
-    const uint16_t *columns;
-    const struct table_definition *after =
-        table_of_index(change->definition, index, arena, &columns);
-    for (uint32_t i = 0; i < after->column_count; i++) {
-        int32_t old = table_same_column(change->definition, columns[i], change->before);
-        const struct column_type *type = &after->columns[i].type;
-        if (old < 0 || change->before->columns[old].type.length != type->length ||
-            change->before->columns[old].type.member_count != type->member_count)
-            return true;
-    }
-    return false;
-}
-
-/* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
- * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
- */
-void stored_enter(struct controller *controller, struct schema_run *run,
-                  const struct stored_change *change) {
-    const struct stored_ids before = ids_of(change->before, &run->run_arena);
-    struct table_definition altered = stored_for_shards(change->definition, &run->run_arena);
-    struct table_slots provisional;
-    if (begins_row_version(change->before, &altered) ||
-        keeps_dropped_columns(controller, &altered)) { /* STORED-4, STORED-5 */
-        provisional = *altered.slots;
-        provisional.is_provisional = 1;
-        altered.slots = &provisional;
-    }
-    bool is_altered[TABLE_INDEX_COUNT_MAX] = {change->alter != 0};
-    for (uint32_t i = 1; i < altered.index_count && change->before != NULL && is_altered[0]; i++)
-        is_altered[i] =
-            index_has_table(&altered.indexes[i]) && index_table_widens(change, i, &run->run_arena);
-    for (int pass = 0; pass < 2; pass++) {
-        struct stored_table stored = {0};
-        while (table_next_stored(change->definition, &stored)) {
-            bool is_there = ids_have(&before, stored.id);
-            if (!is_there && pass == 0) enter_one(run, change->definition, &stored, change->make);
-            if (is_there && pass == 1 && is_altered[stored.index])
-                enter_one(run, &altered, &stored, change->alter);
-        }
-    }
 }
 
 /* Schedules the drop of the physical tables that `before` has and `after` lacks. One drop record
@@ -319,14 +245,14 @@ void stored_drop(struct decision *decision, const struct table_definition *befor
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
     /* The dropped table or partition to which the ids in `index_tables` belong. */
     uint32_t rows_id = 0;
-    const struct stored_ids kept = ids_of(after, decision->arena);
-    bool loses_columns = begins_row_version(before, after);
+    const struct stored_ids kept = stored_ids_of(after, decision->arena);
+    bool loses_columns = stored_begins_row_version(before, after);
     struct stored_table stored = {0};
     while (table_next_stored(before, &stored)) {
-        bool is_gone = !ids_have(&kept, stored.id);
+        bool is_gone = !stored_ids_have(&kept, stored.id);
         if (stored.index == 0) {
             if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
-            bool is_due = loses_columns || reclaim_find(decision->state, stored.id) != NULL;
+            bool is_due = loses_columns || stored_reclaim_find(decision->state, stored.id) != NULL;
             if (!is_gone && is_due) decision_put_reclaim(decision, (uint32_t)stored.id);
             rows_id = is_gone ? (uint32_t)stored.id : 0;
             count = 0;

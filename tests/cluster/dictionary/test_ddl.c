@@ -1,7 +1,7 @@
 /* test_ddl.c: online schema changes, with concurrent writers, crashes and lost replies. */
 #include <criterion/criterion.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options wide = {

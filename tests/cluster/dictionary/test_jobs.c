@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
 #include "tests/cluster/fixture_tables.h"
 
 #define REQUESTER NODE_SQL_FIRST

@@ -1,7 +1,8 @@
 /* test_store.c: the data dictionary as a table of the system shard (V7). */
 #include <criterion/criterion.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
 #include "row/table/dictionary_table.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_tables.h"

@@ -1,7 +1,7 @@
 /* test_membership.c: tests for the registration of nodes and for the failure detector. */
 #include <criterion/criterion.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
 #include "tests/meta/meta_world.h"
 
 enum { A = NODE_STORAGE_FIRST, B = NODE_STORAGE_FIRST + 1, S = NODE_SQL_FIRST };

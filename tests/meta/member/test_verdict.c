@@ -1,7 +1,8 @@
 /* test_verdict.c: tests for the controller's verdicts on the directories of storage nodes. */
 #include <criterion/criterion.h>
 
-#include "meta/controller_private.h"
+#include "meta/core/context.h"
+#include "meta/core/placement_store.h"
 #include "tests/meta/meta_world.h"
 #include "wire/pack.h"
 

@@ -1,0 +1,87 @@
+/* departure.c: handles the registration of nodes that have left their node group or the cluster.
+ * meta/placement/move.h has the invariants. */
+#include "meta/member/departure.h"
+#include "meta/core/context.h"
+#include "meta/member/membership.h"
+
+const char *departure_reason(const struct meta_node *node) {
+    return node->leaves_alone ? "this daemon was removed by `tessera scale`" : REMOVED_REASON;
+}
+
+uint16_t departure_unserved_shard(const struct placement *placement, uint16_t group) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (shard->group == group &&
+            !replica_is_live(placement, shard->primary, shard->primary_incarnation))
+            return shard->shard;
+    }
+    return 0;
+}
+
+void departure_on_register(struct controller *controller, struct decision *decision,
+                           const struct register_node *request) {
+    struct meta_node *node = proposed_node(decision, request->node);
+    if (node->group != 0 || meta_node_is_admitted(node) || request->is_damaged) return;
+    if (move_group_count(&decision->proposed) == 0) return;
+    struct reader stores = reader_of(request->stores);
+    struct member_store first;
+    uint16_t left_group = 0;
+    if (registration_next_store(&stores, &first)) {
+        /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
+        const struct configuration_shard *shard = proposed_shard(decision, first.shard);
+        left_group = shard != NULL ? shard->group : 1;
+    }
+    if (node->left_group == left_group) return;
+    node->left_group = left_group;
+    decision_put_node(decision, node);
+    if (left_group == 0) log_floors_forget_node(controller, node->node);
+}
+
+enum node_verdict departure_verdict(struct controller *controller, const struct meta_node *node,
+                                    const char **reason_out) {
+    const struct member *member = member_of(controller, node->node);
+    enum directory_state state = verdict_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
+    /* The next registration of an empty node clears its left_group. */
+    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
+    uint16_t shard = departure_unserved_shard(&controller->state.placement, node->left_group);
+    if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
+    *reason_out = shard == 0 ? ERASE_REASON
+                             : arena_printf(controller->out->arena,
+                                            "this daemon has left its node group. It keeps its old "
+                                            "rows until another replica serves shard %u.",
+                                            shard);
+    return shard == 0 ? VERDICT_ERASE : VERDICT_WAIT;
+}
+
+bool departure_admit(struct decision *decision, struct pending_request *pending_request) {
+    const struct register_node *request = &pending_request->message->register_node;
+    const struct meta_node *node = proposed_node(decision, request->node);
+    /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
+     * released otherwise, and all DDL would wait for it (MOVE-5). */
+    bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
+                       node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
+    if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
+        pending_request->verdict = VERDICT_REMOVED;
+        pending_request->reason = departure_reason(node);
+        return false;
+    }
+    bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
+    if (!is_spare || request->stores.size == 0 || request->cluster_id != 0) return true;
+    pending_request->reason = "this directory holds rows of an unknown cluster, but a new storage "
+                              "daemon must start empty. Check --node and --data.";
+    return false;
+}
+
+void departure_on_host_admitted(struct decision *decision, const struct host_record *host) {
+    for (uint32_t i = 0; i < decision->proposed.node_count; i++) {
+        struct meta_node *node = &decision->proposed.nodes[i];
+        if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
+            continue;
+        node->departure = DEPARTURE_NONE; /* HOSTS-6 */
+        node->leaves_alone = false;
+        node->host = arena_copy(decision->arena, host->name);
+        node->address = SLICE_EMPTY;
+        decision_put_node(decision, node);
+    }
+}

@@ -1,0 +1,27 @@
+/* meta/member/departure.h: the registration of nodes that have left their node group or the
+ * cluster. */
+#ifndef META_MEMBER_DEPARTURE_H
+#define META_MEMBER_DEPARTURE_H
+
+#include "meta/core/request.h"
+#include "meta/state/state.h"
+
+#define ERASE_REASON   "this daemon has left its node group, and deletes its rows"
+#define REMOVED_REASON "this daemon's host has left the cluster"
+
+/* Returns the message with which a removed node is told to exit. */
+const char *departure_reason(const struct meta_node *node);
+/* Returns a shard of the group that has no live primary, or 0. */
+uint16_t departure_unserved_shard(const struct placement *placement, uint16_t group);
+/* Returns whether a node may register, and otherwise stores the reply in `pending_request`. */
+bool departure_admit(struct decision *decision, struct pending_request *pending_request);
+/* Frees the controller number that a new host takes over from a removed one (HOST-1). */
+void departure_on_host_admitted(struct decision *decision, const struct host_record *host);
+/* Notes whether a storage node that has just got its incarnation still has old rows (MOVE-1). */
+void departure_on_register(struct controller *controller, struct decision *decision,
+                           const struct register_node *request);
+/* Returns what a node with a left_group must do, if it is not admitted yet. */
+enum node_verdict departure_verdict(struct controller *controller, const struct meta_node *node,
+                                    const char **reason_out);
+
+#endif

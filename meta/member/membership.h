@@ -1,0 +1,104 @@
+/* meta/member/membership.h: the controller's in-memory record of each node, and the failure
+ * detector. */
+#ifndef META_MEMBER_MEMBERSHIP_H
+#define META_MEMBER_MEMBERSHIP_H
+
+#include "meta/member/clocks.h"
+#include "meta/member/reachability.h"
+#include "meta/member/registration.h"
+#include "meta/member/upgrade.h"
+
+/* The first and the last of an unbroken series of reports. Both are 0 if there is no series. */
+struct report_series {
+    uint64_t first_us, last_us;
+};
+
+/* The part of struct member_vote that takeover.c owns (TAKEOVER-1). */
+struct member_estrangement {
+    struct report_series misses_leader, is_missed;
+};
+
+/* This is the latest report of a node about the leader, from a POLL or POLLED message. */
+struct member_vote {
+    uint64_t at_us;    /* 0 if it has said nothing. */
+    uint64_t since_us; /* Since when its votes have arrived without a long gap. */
+    bool misses_leader;
+    struct member_estrangement estrangement;
+};
+
+/* The part of struct member that move.c owns. Most comes from a storage node's heartbeats. */
+struct member_move {
+    uint32_t incarnation; /* The incarnation that has sent the sizes. */
+    uint64_t memory_bytes, memory_used;
+    bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
+    uint64_t led_us; /* When the node last reported that it is a primary. */
+    struct led_shard {
+        uint16_t shard;
+        uint32_t term, version;
+        bool is_synced;
+    } * led; /* NULL, or an array with capacity SHARDS_MAX. */
+    uint32_t led_count;
+    uint64_t queried_us; /* When these shards were last asked for their buckets. */
+    /* When the controller first saw the node copy, or 0, and how much memory it used then. */
+    uint64_t copy_since_us, copy_first_bytes;
+};
+
+/* The controller's volatile knowledge about a node. It is not stored, so a controller that restarts
+ * has to rebuild it. */
+struct member {
+    uint16_t node;
+    bool is_connected;
+    /* The node has registered with this controller process, and its registration number
+     * (incarnation) is the one that the configuration store has. */
+    bool is_registered;
+    /* A notice of death has ended is_connected, but the connection has not closed since. */
+    bool is_closed_by_notice;
+    bool is_back; /* The node has sent a message although it was declared dead. */
+    /* The node's registration number (incarnation) whose process is known to have exited, or 0. */
+    uint32_t dead_incarnation;
+    /* When the controller learned that the process of dead_incarnation had exited. */
+    uint64_t exit_noticed_us;
+    uint64_t closed_since_us; /* When the connection closed. UINT64_MAX while it is open. */
+    /* When the node came under suspicion. UINT64_MAX if it is not suspected. */
+    uint64_t suspect_since_us;
+    /* The node is a SQL daemon that is suspected because a storage node of its host is. */
+    bool is_suspected_with_host;
+    /* When the node's last message arrived, and when the last heartbeat was sent to it. */
+    uint64_t heard_us, beat_us;
+    uint64_t answer_us; /* A decaying maximum of the node's heartbeat round-trip times. */
+    struct member_clock clock;
+    struct member_directory directory; /* Only for a storage node. */
+    struct member_reach reach;
+    struct member_vote vote;
+    struct member_move move;
+    struct member_program program;
+    struct binlog_report binlog_report; /* A stream node's report that awaits a decision. */
+};
+
+/* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
+struct member *member_of(struct controller *controller, uint16_t node);
+void members_on_message(struct controller *controller, const struct message *message);
+void members_on_peer(struct controller *controller, const struct peer *peer);
+void members_on_answer(struct controller *controller, const struct message *message);
+void members_on_suspect(struct controller *controller, const struct suspect *suspect);
+/* Called after the configuration store was loaded. Gives the nodes that it records as live a grace
+ * period in which to reconnect. */
+void members_on_load(struct controller *controller);
+/* A standby that claims the placement calls one of these two before members_on_load. The first
+ * counts the time for which each node has not answered its polls, and the second does not
+ * (ELECTION-5). */
+void members_on_claim(struct controller *controller);
+void members_forget_failures(struct controller *controller);
+/* Takes over what an earlier role of this process knew about a node's connection (ELECTION-4). */
+void member_keep_connection(struct controller *controller, const struct member *old);
+/* Restarts the failure timers after the controller itself has stalled, so that no node is declared
+ * dead because of that pause. */
+void members_restart_timers(struct controller *controller);
+void members_on_deadline(struct controller *controller);
+uint64_t members_deadline(const struct controller *controller);
+/* Returns the reason why a node is declared dead, as a phrase for the log. */
+const char *member_evidence(struct controller *controller, const struct meta_node *node);
+/* Adds to the decision the nodes that are now dead, and those that are live again. */
+void members_decide(struct controller *controller, struct decision *decision);
+
+#endif
