@@ -349,7 +349,7 @@ static void cluster_reregister(struct cluster *cluster) {
 }
 
 static void on_registered(struct cluster *cluster, const struct registered *registered) {
-    if (registered->verdict == VERDICT_REMOVED) {
+    if (registered->action == NODE_ACTION_REMOVED) {
         effects_stop_as(cluster->out, STOP_REMOVED, "this daemon's host has left the cluster");
         return;
     }

@@ -805,7 +805,8 @@ struct change_result {
 /* Pushes an UPDATE or DELETE down to the shards, so that the rows need not be fetched. Returns
  * UNSUPPORTED, and changes nothing, if the change affects a unique index or needs values that are
  * too long for a message. It does the same if it spans several shards and has a row limit or meets
- * a lock, or if the table has a successor. The caller must then read the rows and call txn_write.
+ * a lock, or if the table has a shadow table. The caller must then read the rows and call
+ * txn_write.
  */
 MUST_USE enum status txn_change(struct txn *txn, const struct change_spec *spec,
                                 struct arena *arena, struct change_result *result_out);

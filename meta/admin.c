@@ -8,8 +8,8 @@
 #include "meta/member/zones.h"
 #include "meta/placement/binlog.h"
 #include "meta/placement/bucket_map.h"
-#include "meta/placement/move.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
+#include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
@@ -63,20 +63,24 @@ void admin_decide(struct controller *controller, struct decision *decision,
         return;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
-    case ADMIN_FORCE: moves_decide_force(controller, decision, pending_request); return;
+    case ADMIN_FORCE: replica_moves_decide_force(controller, decision, pending_request); return;
     case ADMIN_PREPARE_RESTART:
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;
     case ADMIN_RAISE_LEVEL: upgrade_decide_raise(controller, decision, pending_request); return;
     case ADMIN_LEASE_RESTARTS: upgrade_decide_lease(controller, decision, pending_request); return;
     case ADMIN_RELEASE_RESTARTS: upgrade_decide_release(decision, pending_request); return;
-    case ADMIN_REPLICAS: moves_decide_replicas(controller, decision, pending_request); return;
-    case ADMIN_LEAVE: moves_decide_leave(controller, decision, pending_request); return;
-    case ADMIN_STAY: moves_decide_stay(decision, pending_request); return;
+    case ADMIN_REPLICAS:
+        replica_moves_decide_replicas(controller, decision, pending_request);
+        return;
+    case ADMIN_LEAVE: replica_moves_decide_leave(controller, decision, pending_request); return;
+    case ADMIN_STAY: replica_moves_decide_stay(decision, pending_request); return;
     case ADMIN_MOVE_BUCKETS: bucket_orders_decide_move(decision, pending_request); return;
     case ADMIN_PAUSE_REBALANCING:
-    case ADMIN_RESUME_REBALANCING: shape_decide_pause(decision, pending_request); return;
-    case ADMIN_LEAVE_NODES: moves_decide_leave_nodes(controller, decision, pending_request); return;
-    case ADMIN_STAY_NODES: moves_decide_stay_nodes(decision, pending_request); return;
+    case ADMIN_RESUME_REBALANCING: rebalance_decide_pause(decision, pending_request); return;
+    case ADMIN_LEAVE_NODES:
+        replica_moves_decide_leave_nodes(controller, decision, pending_request);
+        return;
+    case ADMIN_STAY_NODES: replica_moves_decide_stay_nodes(decision, pending_request); return;
     case ADMIN_SIZE_HOST: hosts_decide_size(decision, pending_request); return;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;

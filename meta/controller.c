@@ -33,10 +33,10 @@
 #include "meta/member/zones.h"
 #include "meta/placement/binlog.h"
 #include "meta/placement/bucket_map.h"
-#include "meta/placement/move.h"
 #include "meta/placement/placement.h"
+#include "meta/placement/rebalance.h"
 #include "meta/placement/recover.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 
 #define RETRY_US           100000
@@ -70,12 +70,12 @@ struct leader_parts {
     struct reachability reachability;
     struct zones zones;
     struct balancer balancer;
-    struct moves moves;
-    struct shape shape;
+    struct replica_moves replica_moves;
+    struct rebalance rebalance;
     struct bucket_map bucket_map;
     struct bucket_orders bucket_orders;
     struct recover recover;
-    struct changes changes;
+    struct ddl_state ddl_state;
     struct dictionary_store dictionary_store;
 };
 
@@ -90,12 +90,12 @@ static void parts_allocate(struct controller *controller, struct arena *arena) {
     controller->reachability = &parts->reachability;
     controller->zones = &parts->zones;
     controller->balancer = &parts->balancer;
-    controller->moves = &parts->moves;
-    controller->shape = &parts->shape;
+    controller->replica_moves = &parts->replica_moves;
+    controller->rebalance = &parts->rebalance;
     controller->bucket_map = &parts->bucket_map;
     controller->bucket_orders = &parts->bucket_orders;
     controller->recover = &parts->recover;
-    controller->changes = &parts->changes;
+    controller->ddl_state = &parts->ddl_state;
     controller->dictionary_store = &parts->dictionary_store;
 }
 
@@ -404,14 +404,14 @@ static void decision_build(struct controller *controller, struct decision *decis
     zones_decide_voters(controller, decision);
     shard_load_decide(controller, decision);
     binlog_decide(controller, decision);
-    moves_decide(controller, decision);
+    replica_moves_decide(controller, decision);
     dictionary_store_decide_placement(controller, decision);
     log_floors_decide(controller, decision);
     placement_store_decide(controller, decision);
 }
 
 static void controller_decide(struct controller *controller) {
-    controller_take_decision_wish(controller);
+    controller_schedule_decisions(controller);
     if (controller->decider->machine.state != LEADING || !controller->is_placement_due) return;
     controller->is_placement_due = false;
     struct decision *decision = &controller->decider->decision;
@@ -519,7 +519,7 @@ static void on_beat(struct controller *controller, const struct message *message
     if (message->beat.answer) {
         members_on_answer(controller, message);
         log_floors_on_beat(controller, message);
-        moves_on_beat(controller, message);
+        replica_moves_on_beat(controller, message);
         bucket_map_on_beat(controller, message);
         return;
     }
@@ -568,13 +568,13 @@ static void on_deadline(struct controller *controller) {
     if (MIN(placement_deadline(controller), zones_deadline(controller)) <= controller->now_us)
         controller->is_decision_wanted = true;
     if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
-    if (MIN(moves_deadline(controller), binlog_deadline(controller)) <= controller->now_us)
+    if (MIN(replica_moves_deadline(controller), binlog_deadline(controller)) <= controller->now_us)
         controller->is_placement_due = true;
 }
 
 static void controller_set_deadline(struct controller *controller) {
     uint64_t at_us = MIN(controller->retry_at_us, members_deadline(controller));
-    controller_take_decision_wish(controller);
+    controller_schedule_decisions(controller);
     at_us = MIN(at_us, dictionary_store_deadline(controller));
     at_us = MIN(at_us, MIN(election_deadline(controller), abdication_deadline(controller)));
     /* While the controller loads the configuration store or writes to it, it cannot decide the
@@ -582,7 +582,7 @@ static void controller_set_deadline(struct controller *controller) {
     if (controller->decider->machine.state == LEADING) {
         at_us = MIN(at_us, placement_deadline(controller));
         at_us = MIN(at_us, MIN(log_floors_deadline(controller), binlog_deadline(controller)));
-        at_us = MIN(at_us, MIN(moves_deadline(controller), zones_deadline(controller)));
+        at_us = MIN(at_us, MIN(replica_moves_deadline(controller), zones_deadline(controller)));
         if (controller->is_placement_due) at_us = controller->now_us;
     }
     if (controller->decider->machine.state != LOADING)
@@ -671,7 +671,7 @@ static void describe_shard(const struct controller *controller,
                   shard->durability == DURABILITY_SYNC ? "sync" : "replicated");
     json_add(&json, "in_sync", &in_sync.value);
     json_add_number(&json, "buckets", bucket_count);
-    shape_describe_shard(controller, shard, &json);
+    rebalance_describe_shard(controller, shard, &json);
     json_add(shards, NULL, &json.value);
 }
 
@@ -702,9 +702,9 @@ void controller_describe(const struct controller *controller, struct json_builde
                   machine_state_name(&controller->dictionary_store->machine));
     dictionary_describe(controller, json);
     recover_describe(controller, json);
-    moves_describe(controller, json);
+    replica_moves_describe(controller, json);
     zones_describe(placement, json);
-    shape_describe(controller, json);
+    rebalance_describe(controller, json);
     binlog_describe(placement, json);
     clocks_describe(controller, json);
     event_log_describe(controller, json);

@@ -7,8 +7,8 @@
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/member/membership.h"
-#include "meta/placement/move.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
+#include "meta/placement/replica_move.h"
 
 struct report {
     struct controller *controller;
@@ -38,7 +38,7 @@ static bool node_was_told_to_end(const struct meta_node *node) {
 
 static void log_node(const struct report *report, const struct meta_node *node) {
     const struct meta_node *before = placement_node(report->before, node->node);
-    moves_log(report->controller, before, node);
+    replica_moves_log(report->controller, before, node);
     bool is_new = before == NULL || before->incarnation != node->incarnation;
     if (!is_new && before->is_live == node->is_live) return;
     if (node->role == ROLE_STREAM && node->incarnation == 0) return; /* It is yet to be started. */
@@ -177,7 +177,7 @@ void decision_log(struct controller *controller, const struct decision *decision
         log_host(&report, &report.after->nodes[i]);
     for (uint32_t i = 0; i < report.after->shard_count; i++)
         log_shard(&report, &report.after->shards[i]);
-    shape_log(controller, report.after);
+    rebalance_log(controller, report.after);
     if (!report.before->is_formed || report.before->format_level == report.after->format_level)
         return;
     struct buffer text = line_begin(&report);

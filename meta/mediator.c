@@ -40,5 +40,5 @@ bool controller_knows_empty(const struct controller *controller, uint16_t shard)
 }
 
 bool controller_shard_load_fails(const struct controller *controller) {
-    return controller->changes->load.refusal != STATUS_OK;
+    return controller->ddl_state->load.refusal != STATUS_OK;
 }

@@ -69,7 +69,7 @@ struct controller_options {
      * no store of its own. */
     bool is_joined;
     /* The controller's host has recorded that the placement is in the shared store. */
-    bool knows_move;
+    bool knows_migration;
     /* STORE_OWN is an etcd that all controllers share, so the placement never moves. */
     bool has_external_store;
     /* The next four options form the cluster at the first start. Later starts use the stored
@@ -87,7 +87,7 @@ struct controller_options {
     uint32_t stream_gone_ms;
     /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
      * tests set this. */
-    bool is_shape_fixed;
+    bool never_rebalances;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
      * the controller forgets which account owns each dictionary entry (meta/state/owner.h). */
@@ -118,7 +118,7 @@ struct controller *controller_open(const struct controller_options *options, uin
 /* Handles one event, and appends the resulting messages, store operations and deadline to `out`. */
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
 /* Says which members of the cluster's own etcd do not work now. Bit N stands for the member beside
- * controller N. The next step takes that into account (MOVE-4). */
+ * controller N. The next step takes that into account (REPLICA-MOVE-4). */
 void controller_set_failing_members(struct controller *controller, uint32_t mask);
 /* Returns whether a leading controller has no node group to form or dissolve, and no bucket to
  * move. */

@@ -30,7 +30,7 @@ row_sources = files(
     'table/table_codec.c',
     'table/table_constraint.c',
     'table/table_slots.c',
-    'table/table_stored.c',
+    'table/table_physical.c',
     'type/temporal.c',
     'type/temporal_text.c',
     'text/charset.c',

@@ -96,7 +96,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .seed = entropy_u64(),
         /* After the move, a lost or old meta.sqlite must not become a second cluster. */
         .is_joined = options->is_joined || has_moved,
-        .knows_move = has_moved,
+        .knows_migration = has_moved,
         .has_external_store = uses_etcd,
         .storage_node_count = (uint16_t)options->storage_count,
         .replica_count = (uint16_t)options->replicas,

@@ -71,9 +71,9 @@ enum lock_extent {
     LOCK_EXTENT_COUNT
 };
 
-/* A stored table (struct stored_table), the dictionary's table to which it belongs, and one of the
- * stored table's indexes. The primary key has the index_id 0. `data` is a key or a range of keys as
- * text in UTF-8, and is empty if the shard does not know the key. */
+/* A stored table (struct physical_table), the dictionary's table to which it belongs, and one of
+ * the stored table's indexes. The primary key has the index_id 0. `data` is a key or a range of
+ * keys as text in UTF-8, and is empty if the shard does not know the key. */
 #define REPORTED_KEY_FIELDS(F)                                                                     \
     F(u32, table_id) F(u32, base_table_id) F(u32, index_id) F(bytes, data)
 

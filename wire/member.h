@@ -91,9 +91,9 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
  * than the reply's dictionary_version (V5). That is 0 while the controller has not loaded the
  * dictionary, and the controller repeats the reply once it has.
  *
- * A storage node follows `verdict`, and `reason` explains that to the operator. The snapshot
+ * A storage node follows `action`, and `reason` explains that to the operator. The snapshot
  * counter must exceed timestamp_floor, which is 0 unless the placement was rebuilt (R9). The
- * verdicts ERASE and REMOVED also arrive without a request, and REMOVED applies to every role (E1).
+ * actions ERASE and REMOVED also arrive without a request, and REMOVED applies to every role (E1).
  */
 #define REGISTER_FIELDS(F)                                                                         \
     F(u16, node)                                                                                   \
@@ -119,16 +119,16 @@ enum peer_state { PEER_OPEN = 1, PEER_CLOSED = 2, PEER_DEAD = 3 };
     F(u32, incarnation)                                                                            \
     F(u64, revision)                                                                               \
     F(u32, dictionary_version)                                                                     \
-    F(u8, verdict) F(bytes, reason) F(u64, cluster_id) F(u64, timestamp_floor)
-enum node_verdict {
-    VERDICT_SERVE = 0,   /* Take part in the cluster. */
-    VERDICT_RECORD = 1,  /* Record the incarnation in the directory, and register again. */
-    VERDICT_WAIT = 2,    /* Leave the directory as it is, and register again later. */
-    VERDICT_REBUILD = 3, /* Set the directory's files aside, and start again without them. */
-    VERDICT_REFUSE = 4,  /* Stop until an operator has acted. */
-    VERDICT_RESTART = 5, /* Stop, and start again with the same directory. */
-    VERDICT_ERASE = 6,   /* Delete the directory's files, and start again without them. */
-    VERDICT_REMOVED = 7, /* Stop for good, because the node's host has left the cluster. */
+    F(u8, action) F(bytes, reason) F(u64, cluster_id) F(u64, timestamp_floor)
+enum node_action {
+    NODE_ACTION_SERVE = 0,   /* Take part in the cluster. */
+    NODE_ACTION_RECORD = 1,  /* Record the incarnation in the directory, and register again. */
+    NODE_ACTION_WAIT = 2,    /* Leave the directory as it is, and register again later. */
+    NODE_ACTION_REBUILD = 3, /* Set the directory's files aside, and start again without them. */
+    NODE_ACTION_REFUSE = 4,  /* Stop until an operator has acted. */
+    NODE_ACTION_RESTART = 5, /* Stop, and start again with the same directory. */
+    NODE_ACTION_ERASE = 6,   /* Delete the directory's files, and start again without them. */
+    NODE_ACTION_REMOVED = 7, /* Stop for good, because the node's host has left the cluster. */
 };
 
 /* CONFIGURATION: controller -> every node, after each change. It carries the whole cluster
@@ -165,8 +165,9 @@ enum node_verdict {
     F(bytes, led_shards)                                                                           \
     F(u8, wants_clocks, FORMAT_LEVEL_KEYS)                                                         \
     F(u64, monotonic_us, FORMAT_LEVEL_KEYS)                                                        \
-    F(u64, wall_offset_us, FORMAT_LEVEL_KEYS) F(u64, time_offset_us, FORMAT_LEVEL_KEYS)            \
-        F(u64, time_error_us, FORMAT_LEVEL_KEYS) F(u8, time_has_majority, FORMAT_LEVEL_KEYS)
+    F(u64, wall_offset_us, FORMAT_LEVEL_KEYS)                                                      \
+    F(u64, time_offset_us, FORMAT_LEVEL_KEYS) F(u64, time_error_us, FORMAT_LEVEL_KEYS)             \
+        F(u8, time_has_majority, FORMAT_LEVEL_KEYS)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */
@@ -178,10 +179,10 @@ enum node_verdict {
 
 /* POLL: standby controller -> every node. It asks whether the node misses the leading controller,
  * and tells it that the sender does not lead. The reply is POLLED. Both have the highest epoch that
- * their sender knows, and its own answer to the question (N3). knows_move is 1 if the sender knows
- * that the placement has moved to the shared store (N1). A leader that is about to exit names in
- * `successor` the standby that should claim the placement at once. It is 0 in other polls. */
-#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader) F(u8, knows_move) F(u16, successor)
+ * their sender knows, and its own answer to the question (N3). knows_migration is 1 if the sender
+ * knows that the placement has moved to the shared store (N1). A leader that is about to exit names
+ * in `successor` the standby that should claim the placement at once. It is 0 in other polls. */
+#define POLL_FIELDS(F)   F(u32, epoch) F(u8, misses_leader) F(u8, knows_migration) F(u16, successor)
 #define POLLED_FIELDS(F) F(u32, epoch) F(u8, misses_leader)
 
 /* PROPOSE: a shard's primary -> controller. It asks to add a replica to the in-sync set, to remove

@@ -67,7 +67,7 @@ static void on_registered(struct binlog_files *files, const struct registered *r
                         arena_text(&files->node_arena, registered->reason));
         return;
     }
-    membership->is_removed = registered->verdict == VERDICT_REMOVED;
+    membership->is_removed = registered->action == NODE_ACTION_REMOVED;
     if (registered->status != STATUS_OK || registered->incarnation == 0) {
         membership->register_at_us = files->now_us + REGISTER_US;
         return;

@@ -94,10 +94,10 @@ struct slice schemas_list_outdated(struct schemas *schemas, struct arena *arena)
             table->pin_counts[PIN_CHILD_KEYS] > 0 ? PIN_CHILD_KEYS : PIN_DEFINITION;
         if (!table_is_outdated(schemas, table, kind) || schemas->hides_pins) continue;
         const struct table_definition *definition = table->table.definition;
-        struct stored_table stored = {0};
+        struct physical_table physical = {0};
         pack_u32(&ids, (uint32_t)definition->id);
-        while (table_next_stored(definition, &stored))
-            if (stored.id != definition->id) pack_u32(&ids, (uint32_t)stored.id);
+        while (table_next_physical(definition, &physical))
+            if (physical.id != definition->id) pack_u32(&ids, (uint32_t)physical.id);
     }
     return buffer_slice(&ids);
 }

@@ -56,11 +56,11 @@ enum status cluster_count_rows(struct cluster *cluster, struct waiter *waiter,
     struct row_count count = {.cluster = cluster,
                               .waiter = waiter,
                               .rpcs = arena_array(&call->arena, struct rpc, capacity)};
-    struct stored_table stored = {0};
+    struct physical_table physical = {0};
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && table_next_stored(table->definition, &stored)) {
-        if (stored.index != 0) continue;
-        count_request(&count, map, stored.id);
+    while (status == STATUS_OK && table_next_physical(table->definition, &physical)) {
+        if (physical.index != 0) continue;
+        count_request(&count, map, physical.id);
         if (count.rpc_count >= REQUESTS_AT_ONCE) status = count_collect(&count);
     }
     if (status == STATUS_OK) status = count_collect(&count);

@@ -114,10 +114,10 @@ static struct statistics_entry *entry_of(struct cluster *cluster, const struct t
  * SAMPLED_SHARDS if they are discarded. An unpartitioned table keeps those of its first shards, and
  * a partitioned one picks evenly across its partitions. */
 static uint32_t sampled_place(const struct table_definition *definition,
-                              const struct stored_table *stored, const struct route_map *map,
+                              const struct physical_table *physical, const struct route_map *map,
                               uint32_t shard) {
     if (definition->partitioning == NULL) return shard;
-    uint32_t place = (stored->partition - 1) * map->shard_count + shard;
+    uint32_t place = (physical->partition - 1) * map->shard_count + shard;
     uint32_t stride =
         (definition->partitioning->count * map->shard_count + SAMPLED_SHARDS - 1) / SAMPLED_SHARDS;
     return place % stride == 0 ? place / stride : SAMPLED_SHARDS;
@@ -126,23 +126,23 @@ static uint32_t sampled_place(const struct table_definition *definition,
 /* Sends STATISTICS to every shard for one stored table, which is the base table, a partition or an
  * index table. */
 static void round_request(struct cluster *cluster, struct statistics_round *round,
-                          const struct table *table, const struct stored_table *stored) {
+                          const struct table *table, const struct physical_table *physical) {
     const struct route_map *map = route_map_of(&cluster->route, table);
     struct statistics_request *rpcs =
         arena_array(&round->round_arena, struct statistics_request, map->shard_count);
     for (uint32_t i = 0; i < map->shard_count; i++) {
         struct rpc *rpc = &rpcs[i].rpc;
-        rpcs[i] =
-            (struct statistics_request){.index = stored->index,
-                                        .sampled = sampled_place(table->definition, stored, map, i),
-                                        .number = round->request_count++,
-                                        .round = round};
+        rpcs[i] = (struct statistics_request){
+            .index = physical->index,
+            .sampled = sampled_place(table->definition, physical, map, i),
+            .number = round->request_count++,
+            .round = round};
         /* The base table's histogram of a GLOBAL index is kept, because it also counts NULLs. */
-        if (table->definition->indexes[stored->index].is_global) rpcs[i].sampled = SAMPLED_SHARDS;
+        if (table->definition->indexes[physical->index].is_global) rpcs[i].sampled = SAMPLED_SHARDS;
         rpc->owner = RPC_OF_STATISTICS;
         rpc->arena = &round->gathered_arena;
         struct message *message = rpc_to_shard(cluster, rpc, MESSAGE_STATISTICS, map->shards[i]);
-        message->statistics = (struct statistics){.table_id = (uint32_t)stored->id};
+        message->statistics = (struct statistics){.table_id = (uint32_t)physical->id};
         if (rpc->state == RPC_SENT) round->pending++;
     }
 }
@@ -175,13 +175,13 @@ static void entry_refresh(struct cluster *cluster, struct statistics_entry *entr
     const size_t shard_count = route_map_of(&cluster->route, table)->shard_count;
     if (definition->shard_run_bits > 0 && shard_count > 1)
         round->replies = arena_alloc_zeroed(
-            &round->round_arena, shard_count * table_stored_count(definition) * sizeof(void *));
+            &round->round_arena, shard_count * table_physical_count(definition) * sizeof(void *));
     entry->round = round;
     entry->refreshed_us = cluster->now_us;
-    struct stored_table stored = {0};
-    while (table_next_stored(definition, &stored))
-        if (stored.partition > 0 || definition->partitioning == NULL)
-            round_request(cluster, round, table, &stored);
+    struct physical_table physical = {0};
+    while (table_next_physical(definition, &physical))
+        if (physical.partition > 0 || definition->partitioning == NULL)
+            round_request(cluster, round, table, &physical);
     entry->interval_us = MAX((uint64_t)REFRESH_US, round->pending * REFRESH_INTERVAL_US);
     cluster->statistics_pending += round->pending;
     if (round->pending == 0) round_close(round);

@@ -17,11 +17,11 @@ void write_list_add(struct write_list *list, const struct row_write *write, stru
 }
 
 struct scan_spec expiry_scan_spec(const struct table *table, const struct expiry_filter *filter) {
-    /* A delete needs only the keys of a row, but its image in a successor may need more. */
+    /* A delete needs only the keys of a row, but its image in a shadow table may need more. */
     return (struct scan_spec){.table = table,
                               .position_kind = POSITION_RANGES,
                               .lock_mode = LOCK_EXCLUSIVE,
-                              .takes_stubs = table->definition->successor == NULL,
+                              .takes_stubs = table->definition->shadow == NULL,
                               .expiry = filter};
 }
 

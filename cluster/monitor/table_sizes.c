@@ -10,7 +10,7 @@
 
 struct wanted {
     struct table_size *size;
-    struct stored_table stored;
+    struct physical_table stored;
 };
 
 struct round {
@@ -99,12 +99,12 @@ static enum status round_run(struct round *round) {
 
 static enum status round_add(struct round *round, struct table_size *size) {
     const struct table_definition *definition = size->table->definition;
-    struct stored_table stored = {0};
+    struct physical_table physical = {0};
     enum status status = STATUS_OK;
     size_open(round, size);
-    while (status == STATUS_OK && table_next_stored(definition, &stored)) {
-        if (stored.partition == 0 && definition->partitioning != NULL) continue;
-        round->wanted[round->wanted_count++] = (struct wanted){size, stored};
+    while (status == STATUS_OK && table_next_physical(definition, &physical)) {
+        if (physical.partition == 0 && definition->partitioning != NULL) continue;
+        round->wanted[round->wanted_count++] = (struct wanted){size, physical};
         if (round->wanted_count == SIZES_TABLES_MAX) status = round_run(round);
     }
     return status;

@@ -450,7 +450,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     /* A temporary table is in this process, so pushing the change down would save nothing. */
     if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
     /* The SQL daemon needs the old and new rows to write their images (V10). */
-    if (spec->table->definition->successor != NULL && !txn->cluster->options.skips_mirror)
+    if (spec->table->definition->shadow != NULL && !txn->cluster->options.skips_mirror)
         return STATUS_UNSUPPORTED;
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;

@@ -26,10 +26,10 @@ struct cached_table {
     struct slice_map rows; /* Maps a primary key to its struct cached_row. */
 };
 
-/* The entries of index tables and the rows of a successor are written without passing through this
- * cache. */
+/* The entries of index tables and the rows of a shadow table are written without passing through
+ * this cache. */
 static bool table_is_cacheable(const struct txn *txn, const struct table *table) {
-    return table->definition->successor == NULL && !schema_table_of(table)->is_index_table &&
+    return table->definition->shadow == NULL && !schema_table_of(table)->is_index_table &&
            cluster_format_level(txn->cluster) >= FORMAT_LEVEL_KEYS;
 }
 

@@ -28,7 +28,7 @@ void controller_push_configuration(struct controller *controller, uint16_t node)
     message->configuration.configuration = placement_encode(placement, controller->out->arena);
 }
 
-void controller_take_decision_wish(struct controller *controller) {
+void controller_schedule_decisions(struct controller *controller) {
     controller->is_placement_due |= controller->is_decision_wanted;
     controller->is_dictionary_due |= controller->is_decision_wanted;
     controller->is_decision_wanted = false;

@@ -31,12 +31,12 @@ struct controller {
     struct reachability *reachability;
     struct zones *zones;
     struct balancer *balancer;
-    struct moves *moves;
-    struct shape *shape;
+    struct replica_moves *replica_moves;
+    struct rebalance *rebalance;
     struct bucket_map *bucket_map;
     struct bucket_orders *bucket_orders;
     struct recover *recover;
-    struct changes *changes;
+    struct ddl_state *ddl_state;
     struct dictionary_store *dictionary_store;
 
     /* A leader that becomes a standby clears all fields from here on (controller_start_over). */
@@ -69,6 +69,6 @@ struct message *controller_message_to_shard(struct controller *controller, enum 
                                             const struct configuration_shard *shard);
 void controller_push_configuration(struct controller *controller, uint16_t node);
 /* Makes both kinds of decision due if is_decision_wanted is set, and clears it. */
-void controller_take_decision_wish(struct controller *controller);
+void controller_schedule_decisions(struct controller *controller);
 
 #endif

@@ -33,8 +33,8 @@ bool placement_store_is_shared(const struct controller *controller) {
 
 bool placement_store_predates_move(const struct placement *placement, uint64_t number) {
     /* A placement that an earlier build has moved may be below the floor. */
-    return placement->is_shared && placement->incarnation_last >= PLACEMENT_MOVED_FLOOR &&
-           number < PLACEMENT_MOVED_FLOOR;
+    return placement->is_shared && placement->incarnation_last >= PLACEMENT_MIGRATED_FLOOR &&
+           number < PLACEMENT_MIGRATED_FLOOR;
 }
 
 const char *placement_store_name(const struct controller *controller) {
@@ -227,7 +227,7 @@ bool placement_store_follow_mark(struct controller *controller) {
     return true;
 }
 
-static bool placement_may_move(const struct controller *controller) {
+static bool placement_may_migrate(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     uint32_t live_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++)
@@ -241,7 +241,7 @@ static bool placement_may_move(const struct controller *controller) {
 void placement_store_probe(struct controller *controller) {
     struct placement_store *store = controller->placement_store;
     if (store->probe_tag != 0 || controller->now_us < store->probe_at_us ||
-        !placement_may_move(controller))
+        !placement_may_migrate(controller))
         return;
     store->probe_tag = ++controller->tag_last;
     effects_store(controller->out, &(struct config_store_op){.kind = STORE_READ,
@@ -254,10 +254,10 @@ void placement_store_on_probed(struct controller *controller,
     struct placement_store *store = controller->placement_store;
     store->probe_tag = 0;
     store->probe_at_us = controller->now_us + PROBE_US;
-    if (done->status != STATUS_OK || !placement_may_move(controller)) return;
-    store->is_move_due = value_find(done) == NULL;
-    controller->is_placement_due |= store->is_move_due;
-    if (store->is_move_due || store->has_logged_obstacle) return;
+    if (done->status != STATUS_OK || !placement_may_migrate(controller)) return;
+    store->is_migration_due = value_find(done) == NULL;
+    controller->is_placement_due |= store->is_migration_due;
+    if (store->is_migration_due || store->has_logged_obstacle) return;
     store->has_logged_obstacle = true;
     effects_log(controller->out, LOG_LEVEL_ERROR,
                 SLICE_LITERAL("the placement stays in meta.sqlite, because etcd already has "
@@ -268,13 +268,13 @@ void placement_store_on_probed(struct controller *controller,
 void placement_store_decide(struct controller *controller, struct decision *decision) {
     struct placement_store *store = controller->placement_store;
     struct placement *proposed = &decision->proposed;
-    bool moves = store->is_move_due && !proposed->is_shared;
-    store->is_move_due = false;
+    bool moves = store->is_migration_due && !proposed->is_shared;
+    store->is_migration_due = false;
     if (moves) { /* PLACEMENT-STORE-4 */
         proposed->is_shared = decision->is_placement_changed = true;
-        proposed->revision = MAX(proposed->revision, (uint64_t)PLACEMENT_MOVED_FLOOR);
+        proposed->revision = MAX(proposed->revision, (uint64_t)PLACEMENT_MIGRATED_FLOOR);
         proposed->incarnation_last =
-            MAX(proposed->incarnation_last, (uint32_t)PLACEMENT_MOVED_FLOOR);
+            MAX(proposed->incarnation_last, (uint32_t)PLACEMENT_MIGRATED_FLOOR);
     }
     if (moves || store->is_write_due) decision_put_leader(decision);
 }

@@ -19,16 +19,16 @@
  *   (PLACEMENT-STORE-3) A write with an unknown outcome may commit even after the next read. The
  *       next decision is therefore written although it may change nothing, which ends that chance.
  *   (PLACEMENT-STORE-4) The move raises the revision and the incarnations, and with them all later
- *       epochs, above PLACEMENT_MOVED_FLOOR. A controller that runs on an old copy of the own store
- *       thus outranks no later one, and its numbers are no evidence against the shared store.
+ *       epochs, above PLACEMENT_MIGRATED_FLOOR. A controller that runs on an old copy of the own
+ *       store thus outranks no later one, and its numbers are no evidence against the shared store.
  */
 #ifndef META_CORE_PLACEMENT_STORE_H
 #define META_CORE_PLACEMENT_STORE_H
 
 #include "meta/state/state.h"
 
-#define PLACEMENT_PACKED      128
-#define PLACEMENT_MOVED_FLOOR 10000
+#define PLACEMENT_PACKED         128
+#define PLACEMENT_MIGRATED_FLOOR 10000
 
 struct controller;
 
@@ -48,7 +48,7 @@ struct placement_store {
     uint64_t failing_since_us;
     uint64_t written_us;
     uint64_t probe_tag, probe_at_us; /* The read that checks the shared store before a move. */
-    bool is_move_due, has_logged_obstacle;
+    bool is_migration_due, has_logged_obstacle;
 };
 
 void placement_store_open(struct controller *controller);

@@ -30,7 +30,7 @@ struct pending_request {
     bool is_decided;
     enum status status; /* The status for the reply to a REGISTER, PROPOSE or ADMIN. */
     /* The reply to a storage node that gets no incarnation. `reason` may be NULL. */
-    enum node_verdict verdict;
+    enum node_action action;
     const char *reason;
     struct slice payload; /* The result of an ADMIN request. */
     struct ddl_done done; /* The reply to a DDL request. */

@@ -52,55 +52,55 @@
 enum { TURN_QUEUE = META_JOBS_MAX, TURN_STREAM, TURN_COUNT };
 
 void dictionary_open(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    list_open(&changes->queue);
-    list_open(&changes->answers);
-    map_open(&changes->daemons, controller->options.source);
-    changes->jobs = arena_array(&controller->controller_arena, struct running_job, META_JOBS_MAX);
+    struct ddl_state *ddl_state = controller->ddl_state;
+    list_open(&ddl_state->queue);
+    list_open(&ddl_state->answers);
+    map_open(&ddl_state->daemons, controller->options.source);
+    ddl_state->jobs = arena_array(&controller->controller_arena, struct running_job, META_JOBS_MAX);
     for (uint16_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        struct running_job *running = &changes->jobs[slot];
+        struct running_job *running = &ddl_state->jobs[slot];
         *running = (struct running_job){.job.slot = slot};
         arena_open(&running->phase_arena, controller->options.source, 0);
         run_open(&running->run, controller->options.source);
     }
-    map_open(&changes->database_versions, controller->options.source);
-    arena_open(&changes->versions_arena, controller->options.source, 0);
-    run_open(&changes->drop_run, controller->options.source);
-    run_open(&changes->fence_run, controller->options.source);
-    run_open(&changes->stream_run, controller->options.source);
+    map_open(&ddl_state->database_versions, controller->options.source);
+    arena_open(&ddl_state->versions_arena, controller->options.source, 0);
+    run_open(&ddl_state->drop_run, controller->options.source);
+    run_open(&ddl_state->fence_run, controller->options.source);
+    run_open(&ddl_state->stream_run, controller->options.source);
     shard_load_open(controller);
-    changes->request_sequence = controller->options.seed & UINT32_MAX;
+    ddl_state->request_sequence = controller->options.seed & UINT32_MAX;
 }
 
 void dictionary_close(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    list_append(&controller->free_pending_requests, &changes->queue);
-    list_append(&controller->free_pending_requests, &changes->answers);
-    map_close(&changes->database_versions);
-    arena_close(&changes->versions_arena);
-    run_close(&changes->drop_run);
-    run_close(&changes->fence_run);
-    run_close(&changes->stream_run);
+    struct ddl_state *ddl_state = controller->ddl_state;
+    list_append(&controller->free_pending_requests, &ddl_state->queue);
+    list_append(&controller->free_pending_requests, &ddl_state->answers);
+    map_close(&ddl_state->database_versions);
+    arena_close(&ddl_state->versions_arena);
+    run_close(&ddl_state->drop_run);
+    run_close(&ddl_state->fence_run);
+    run_close(&ddl_state->stream_run);
     shard_load_close(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        run_close(&changes->jobs[slot].run);
-        arena_close(&changes->jobs[slot].phase_arena);
+        run_close(&ddl_state->jobs[slot].run);
+        arena_close(&ddl_state->jobs[slot].phase_arena);
     }
     uint64_t cursor = 0;
     for (struct sql_daemon *daemon;
-         (daemon = map_next(&controller->changes->daemons, &cursor, NULL)) != NULL;) {
+         (daemon = map_next(&controller->ddl_state->daemons, &cursor, NULL)) != NULL;) {
         transfer_end(&daemon->transfer);
         map_close(&daemon->outdated);
     }
-    map_close(&changes->daemons);
+    map_close(&ddl_state->daemons);
 }
 
 /* ---- requests ---- */
 
 /* Returns the job that the request with this nonce has started, or NULL. */
-static struct running_job *job_find(const struct changes *changes, uint64_t nonce) {
+static struct running_job *job_find(const struct ddl_state *ddl_state, uint64_t nonce) {
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        struct running_job *running = &changes->jobs[slot];
+        struct running_job *running = &ddl_state->jobs[slot];
         if (running->job.kind != 0 && running->job.nonce == nonce) return running;
     }
     return NULL;
@@ -123,7 +123,7 @@ static bool pending_request_answer_again(struct controller *controller,
                                               .table_id = done->table_id,
                                               .blocked_us = pending_request->blocked_us};
     if (list_holds(&pending_request->link)) list_remove(&pending_request->link);
-    list_push_last(&controller->changes->answers, &pending_request->link);
+    list_push_last(&controller->ddl_state->answers, &pending_request->link);
     return true;
 }
 
@@ -188,10 +188,10 @@ static bool header_is_older(const struct message_header *header,
 
 /* Returns whether the message is an old copy of a request that has been sent again since
  * (DICTIONARY-6). Such a copy can still arrive from a closed connection. */
-static bool ddl_is_late(const struct changes *changes, const struct message *message) {
-    const struct list *lists[2] = {&changes->queue, &changes->answers};
+static bool ddl_is_late(const struct ddl_state *ddl_state, const struct message *message) {
+    const struct list *lists[2] = {&ddl_state->queue, &ddl_state->answers};
     uint64_t nonce = message->ddl.nonce;
-    const struct running_job *running = job_find(changes, nonce);
+    const struct running_job *running = job_find(ddl_state, nonce);
     if (running != NULL) return header_is_older(&message->header, &running->request);
     for (uint32_t i = 0; i < 2; i++) {
         LIST_EACH(link, lists[i]) {
@@ -225,12 +225,12 @@ static void ddl_send_back(struct controller *controller, const struct message_he
 }
 
 void dictionary_on_ddl(struct controller *controller, const struct message *message) {
-    struct changes *changes = controller->changes;
-    if (ddl_is_late(changes, message)) return;
+    struct ddl_state *ddl_state = controller->ddl_state;
+    if (ddl_is_late(ddl_state, message)) return;
     bool is_overtaken = ddl_is_overtaken(controller, &message->header);
     uint8_t kind = message->ddl.ddl_kind;
     controller->is_decision_wanted = true;
-    struct running_job *running = job_find(changes, message->ddl.nonce);
+    struct running_job *running = job_find(ddl_state, message->ddl.nonce);
     if (running != NULL) {
         job_attach(controller, running, message);
         if (kind_is_report(kind))
@@ -239,7 +239,7 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
             running->is_fill_requested = false;
         return;
     }
-    LIST_EACH(link, &changes->queue) {
+    LIST_EACH(link, &ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->ddl.nonce != message->ddl.nonce) continue;
         pending_request->message->header = message->header;
@@ -252,24 +252,24 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         ddl_send_back(controller, &message->header); /* DICTIONARY-6 */
         return;
     }
-    LIST_EACH(link, &changes->answers) {
+    LIST_EACH(link, &ddl_state->answers) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->ddl.nonce == message->ddl.nonce)
             pending_request_give(controller, pending_request);
     }
     struct pending_request *pending_request = pending_request_take(controller, message);
     if (!pending_request_answer_again(controller, pending_request))
-        list_push_last(&changes->queue, &pending_request->link);
+        list_push_last(&ddl_state->queue, &pending_request->link);
 }
 
 void dictionary_on_done(struct controller *controller, const struct message *message) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        if (run_on_done(controller, &changes->jobs[slot].run, message)) return;
-    if (run_on_done(controller, &changes->fence_run, message)) return;
-    if (run_on_done(controller, &changes->load.run, message)) return;
-    if (run_on_done(controller, &changes->stream_run, message)) return;
-    (void)run_on_done(controller, &changes->drop_run, message);
+        if (run_on_done(controller, &ddl_state->jobs[slot].run, message)) return;
+    if (run_on_done(controller, &ddl_state->fence_run, message)) return;
+    if (run_on_done(controller, &ddl_state->load.run, message)) return;
+    if (run_on_done(controller, &ddl_state->stream_run, message)) return;
+    (void)run_on_done(controller, &ddl_state->drop_run, message);
 }
 
 static bool kind_is_job(uint8_t kind) {
@@ -285,7 +285,7 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     uint64_t owner_hash = hash_bytes(ddl->owner), bytes = 0, own_bytes = 0;
     uint32_t own_count = 0;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        const struct running_job *running = &controller->changes->jobs[slot];
+        const struct running_job *running = &controller->ddl_state->jobs[slot];
         bytes += dictionary->jobs[slot].size;
         if (running->job.kind == 0 || running->job.owner_hash != owner_hash) continue;
         own_count++;
@@ -296,12 +296,12 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
 }
 
 /* Returns a claim that conflicts with a job or with `awaited`, or NULL. */
-static const struct claim *claim_in_conflict(const struct changes *changes,
+static const struct claim *claim_in_conflict(const struct ddl_state *ddl_state,
                                              const struct claims *claims,
                                              const struct claims *awaited) {
     const struct claim *conflict = claims_conflict(claims, awaited);
     for (uint32_t slot = 0; slot < META_JOBS_MAX && conflict == NULL; slot++)
-        conflict = claims_conflict(claims, &changes->jobs[slot].claims);
+        conflict = claims_conflict(claims, &ddl_state->jobs[slot].claims);
     return conflict;
 }
 
@@ -314,11 +314,11 @@ static bool request_is_blocked(struct controller *controller, struct pending_req
     else if (!job_has_room(controller, ddl))
         return true;
     const struct claims last = {&pending->blocked_claim, pending->blocked_claim.key != 0};
-    if (claim_in_conflict(controller->changes, &last, &awaited) != NULL) return true;
+    if (claim_in_conflict(controller->ddl_state, &last, &awaited) != NULL) return true;
     struct arena scratch;
     arena_open(&scratch, controller->options.source, 0);
     const struct claims claims = claims_of_request(controller, ddl, &scratch);
-    const struct claim *conflict = claim_in_conflict(controller->changes, &claims, &awaited);
+    const struct claim *conflict = claim_in_conflict(controller->ddl_state, &claims, &awaited);
     bool is_blocked = conflict != NULL;
     if (is_blocked) {
         pending->blocked_claim = *conflict;
@@ -331,7 +331,7 @@ static bool request_is_blocked(struct controller *controller, struct pending_req
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
 static struct pending_request *queue_first(struct controller *controller, struct arena *arena) {
     struct claims awaited = {0}; /* The databases, or the dictionary, in which no job may start. */
-    LIST_EACH(link, &controller->changes->queue) {
+    LIST_EACH(link, &controller->ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!request_is_blocked(controller, pending_request, awaited)) return pending_request;
         if (pending_request->blocked_since_us == 0)
@@ -361,7 +361,7 @@ static enum status request_decide(struct controller *controller, struct decision
     const struct claims claims = claims_of_request(controller, ddl, decision->arena);
     bool is_checked = kind_is_job(ddl->ddl_kind) && ddl->definition.size > 0 &&
                       ddl->based_on != 0 && ddl->based_on < controller->state.dictionary.version;
-    if (is_checked && claims_have_changed(controller->changes, &claims, ddl->based_on))
+    if (is_checked && claims_have_changed(controller->ddl_state, &claims, ddl->based_on))
         return STATUS_OLD_SCHEMA;
     enum status status = ddl_decide(decision, request, refused_out);
     if (status == STATUS_OK && ddl->locked_names.size == 0)
@@ -402,77 +402,77 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
 /* ---- dropped tables (DICTIONARY-4) ---- */
 
 static void drop_begin(struct controller *controller, const struct meta_drop *drop) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     /* Send the drop to every shard. A shard that never had the table answers OK. */
-    run_begin(controller, &changes->drop_run, RUN_TO_ALL);
+    run_begin(controller, &ddl_state->drop_run, RUN_TO_ALL);
     struct schema_item item = {.change = drop->is_of_columns ? SCHEMA_RECLAIM : SCHEMA_DROP,
                                .table_id = drop->table_id,
                                .version = drop->version};
-    run_add(&changes->drop_run, &item);
+    run_add(&ddl_state->drop_run, &item);
     for (uint32_t i = 0; i < drop->index_table_count; i++) {
         item.table_id = drop->index_tables[i];
-        run_add(&changes->drop_run, &item);
+        run_add(&ddl_state->drop_run, &item);
     }
-    changes->drop_table_id = drop->table_id;
+    ddl_state->drop_table_id = drop->table_id;
 }
 
 /* Begins the next drop of the current pass whose table no statement uses. A change of the map may
  * make a pass skip a drop, which the next pass then finds. */
 static void drop_begin_next(struct controller *controller) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     const struct map *drops = &controller->state.dictionary.drops;
-    if (drops->count == 0 || controller->now_us < changes->drop_again_us) return;
+    if (drops->count == 0 || controller->now_us < ddl_state->drop_again_us) return;
     for (const struct meta_drop *drop;
-         (drop = map_next(drops, &changes->drop_cursor, NULL)) != NULL;) {
-        if (sql_daemons_have_left(controller, drop->version, &drop->table_id, 1) &&
-            sql_daemons_have_left(controller, drop->version, drop->index_tables,
-                                  drop->index_table_count) &&
+         (drop = map_next(drops, &ddl_state->drop_cursor, NULL)) != NULL;) {
+        if (sql_daemons_have_released(controller, drop->version, &drop->table_id, 1) &&
+            sql_daemons_have_released(controller, drop->version, drop->index_tables,
+                                      drop->index_table_count) &&
             !sql_daemons_keep(controller, drop)) {
             drop_begin(controller, drop);
             return;
         }
     }
-    changes->drop_cursor = 0;
-    changes->drop_again_us = controller->now_us + DROP_PAUSE_US;
+    ddl_state->drop_cursor = 0;
+    ddl_state->drop_again_us = controller->now_us + DROP_PAUSE_US;
 }
 
 static void drop_work(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    if (changes->drop_table_id != 0 && changes->drop_run.has_met_busy) {
-        changes->drop_table_id = 0;
-        changes->drop_run.is_active = false;
+    struct ddl_state *ddl_state = controller->ddl_state;
+    if (ddl_state->drop_table_id != 0 && ddl_state->drop_run.has_met_busy) {
+        ddl_state->drop_table_id = 0;
+        ddl_state->drop_run.is_active = false;
     }
-    if (changes->drop_table_id == 0) drop_begin_next(controller);
-    run_work(controller, &changes->drop_run);
+    if (ddl_state->drop_table_id == 0) drop_begin_next(controller);
+    run_work(controller, &ddl_state->drop_run);
 }
 
 static void drop_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = controller->changes;
-    if (changes->drop_table_id == 0) return;
-    bool is_over = run_is_done(&changes->drop_run) || changes->drop_run.failed != STATUS_OK;
-    if (is_over) decision_end_drop(decision, changes->drop_table_id);
+    struct ddl_state *ddl_state = controller->ddl_state;
+    if (ddl_state->drop_table_id == 0) return;
+    bool is_over = run_is_done(&ddl_state->drop_run) || ddl_state->drop_run.failed != STATUS_OK;
+    if (is_over) decision_end_drop(decision, ddl_state->drop_table_id);
 }
 
 /* ---- fencing dead SQL daemons (V5) ---- */
 
 void dictionary_on_daemon_ended(struct controller *controller) {
-    controller->changes->is_fence_due = true;
-    controller->changes->fence_run.is_active = false;
+    controller->ddl_state->is_fence_due = true;
+    controller->ddl_state->fence_run.is_active = false;
 }
 
 /* Makes every shard confirm that it refuses the SQL daemons that were declared dead (V5). Only jobs
  * depend on that, so the shards are asked only while a job is running. */
 static void fence_work(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    struct schema_run *run = &changes->fence_run;
-    if (!changes->is_fence_due) return;
+    struct ddl_state *ddl_state = controller->ddl_state;
+    struct schema_run *run = &ddl_state->fence_run;
+    if (!ddl_state->is_fence_due) return;
     if (!run->is_active && controller->state.dictionary.job_count > 0) {
         run_begin(controller, run, RUN_TO_ALL);
         run_add(run, &(struct schema_item){.change = SCHEMA_FENCE,
                                            .revision = controller->state.placement.revision});
     }
     run_work(controller, run);
-    if (run_is_done(run)) changes->is_fence_due = run->is_active = false;
+    if (run_is_done(run)) ddl_state->is_fence_due = run->is_active = false;
 }
 
 /* ---- entry points for controller.c ---- */
@@ -480,11 +480,11 @@ static void fence_work(struct controller *controller) {
 /* Removes from the queue the DDL requests that the dictionary shows as started or finished. This
  * also covers the requests that an earlier controller has decided. */
 static void queue_settle(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    LIST_EACH(link, &changes->queue) {
+    struct ddl_state *ddl_state = controller->ddl_state;
+    LIST_EACH(link, &ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         pending_request->is_decided = false;
-        struct running_job *running = job_find(changes, pending_request->message->ddl.nonce);
+        struct running_job *running = job_find(ddl_state, pending_request->message->ddl.nonce);
         if (running != NULL) {
             job_attach(controller, running, pending_request->message);
             uint64_t since_us = pending_request->blocked_since_us;
@@ -522,20 +522,20 @@ static void job_settle(struct controller *controller, struct running_job *runnin
 }
 
 void dictionary_on_load(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    changes->drop_table_id = 0;
-    changes->drop_run.is_active = false;
+    struct ddl_state *ddl_state = controller->ddl_state;
+    ddl_state->drop_table_id = 0;
+    ddl_state->drop_run.is_active = false;
     shard_load_reset(controller);
-    claims_forget_changes(changes, controller->state.dictionary.version);
+    claims_forget_changes(ddl_state, controller->state.dictionary.version);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        job_settle(controller, &changes->jobs[slot]);
+        job_settle(controller, &ddl_state->jobs[slot]);
     queue_settle(controller);
     dictionary_push_to_all(controller);
 }
 
 static void answers_work(struct controller *controller) {
-    LIST_EACH(link, &controller->changes->answers) {
+    LIST_EACH(link, &controller->ddl_state->answers) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!sql_daemons_have_learned(controller, pending_request->done.version)) continue;
         ddl_answer(controller, &pending_request->message->header, &pending_request->done);
@@ -544,8 +544,8 @@ static void answers_work(struct controller *controller) {
 }
 
 void dictionary_work(struct controller *controller) {
-    struct changes *changes = controller->changes;
-    LIST_EACH(link, &changes->queue) {
+    struct ddl_state *ddl_state = controller->ddl_state;
+    LIST_EACH(link, &ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         bool is_given_up = pending_request->message->ddl.ddl_kind == DDL_UNFILLABLE;
         if (is_given_up && !pending_request->is_decided)
@@ -560,33 +560,33 @@ void dictionary_work(struct controller *controller) {
     stream_work(controller);
     fence_work(controller);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        job_work(controller, &changes->jobs[slot]);
+        job_work(controller, &ddl_state->jobs[slot]);
     drop_work(controller);
 }
 
 void dictionary_on_peer(struct controller *controller, const struct peer *peer) {
     if (peer->peer_state != PEER_OPEN) return;
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        run_on_open(controller, &controller->changes->jobs[slot].run, peer->node);
-    run_on_open(controller, &controller->changes->drop_run, peer->node);
-    run_on_open(controller, &controller->changes->fence_run, peer->node);
-    run_on_open(controller, &controller->changes->load.run, peer->node);
-    run_on_open(controller, &controller->changes->stream_run, peer->node);
+        run_on_open(controller, &controller->ddl_state->jobs[slot].run, peer->node);
+    run_on_open(controller, &controller->ddl_state->drop_run, peer->node);
+    run_on_open(controller, &controller->ddl_state->fence_run, peer->node);
+    run_on_open(controller, &controller->ddl_state->load.run, peer->node);
+    run_on_open(controller, &controller->ddl_state->stream_run, peer->node);
 }
 
 uint64_t dictionary_deadline(const struct controller *controller) {
-    const struct changes *changes = controller->changes;
-    uint64_t at_us = MIN(run_deadline(&changes->drop_run), run_deadline(&changes->fence_run));
-    at_us = MIN(at_us, MIN(shard_load_deadline(controller), run_deadline(&changes->stream_run)));
-    if (changes->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
-        at_us = MIN(at_us, changes->drop_again_us);
+    const struct ddl_state *ddl_state = controller->ddl_state;
+    uint64_t at_us = MIN(run_deadline(&ddl_state->drop_run), run_deadline(&ddl_state->fence_run));
+    at_us = MIN(at_us, MIN(shard_load_deadline(controller), run_deadline(&ddl_state->stream_run)));
+    if (ddl_state->drop_table_id == 0 && controller->state.dictionary.drops.count > 0)
+        at_us = MIN(at_us, ddl_state->drop_again_us);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        const struct running_job *running = &changes->jobs[slot];
+        const struct running_job *running = &ddl_state->jobs[slot];
         at_us = MIN(at_us, run_deadline(&running->run));
         if (job_timeout_at(running) > controller->now_us)
             at_us = MIN(at_us, job_timeout_at(running));
     }
-    LIST_EACH(link, &changes->queue) {
+    LIST_EACH(link, &ddl_state->queue) {
         const struct pending_request *pending_request =
             CONTAINER_OF(link, struct pending_request, link);
         at_us = MIN(at_us, MIN(pending_request_timeout_at(pending_request),
@@ -597,9 +597,9 @@ uint64_t dictionary_deadline(const struct controller *controller) {
 
 /* Adds the next step of the job in this slot to the decision. Returns false if it has none yet. */
 static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
-    struct running_job *running = &controller->changes->jobs[slot];
+    struct running_job *running = &controller->ddl_state->jobs[slot];
     if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;
-    controller->changes->deciding = running;
+    controller->ddl_state->deciding = running;
     claims_note_change(controller, &running->claims, decision->dictionary_version);
     return true;
 }
@@ -612,12 +612,12 @@ static bool turn_decide(struct controller *controller, uint32_t turn, struct dec
 
 /* The jobs, the queue and a new binlog take turns, so that none of them starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
-    struct changes *changes = controller->changes;
-    changes->deciding = NULL;
+    struct ddl_state *ddl_state = controller->ddl_state;
+    ddl_state->deciding = NULL;
     drop_decide(controller, decision);
     for (uint32_t i = 0; i < TURN_COUNT; i++) {
-        uint32_t turn = changes->turn;
-        changes->turn = (turn + 1) % TURN_COUNT;
+        uint32_t turn = ddl_state->turn;
+        ddl_state->turn = (turn + 1) % TURN_COUNT;
         if (turn_decide(controller, turn, decision)) {
             controller->is_decision_wanted = true;
             return;
@@ -626,27 +626,27 @@ void dictionary_decide(struct controller *controller, struct decision *decision)
 }
 
 void dictionary_on_decided(struct controller *controller) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     const struct meta_drop *drop =
-        changes->drop_table_id == 0
+        ddl_state->drop_table_id == 0
             ? NULL
-            : map_find(&controller->state.dictionary.drops, changes->drop_table_id);
+            : map_find(&controller->state.dictionary.drops, ddl_state->drop_table_id);
     /* A later drop of more columns, or of the whole table, replaces the record that is being sent.
      */
-    if (drop == NULL || drop->version != changes->drop_run.items[0].version) {
-        changes->drop_table_id = 0;
-        changes->drop_run.is_active = false;
+    if (drop == NULL || drop->version != ddl_state->drop_run.items[0].version) {
+        ddl_state->drop_table_id = 0;
+        ddl_state->drop_run.is_active = false;
     }
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        job_settle(controller, &changes->jobs[slot]);
+        job_settle(controller, &ddl_state->jobs[slot]);
     queue_settle(controller);
 }
 
 bool dictionary_on_refused(struct controller *controller, enum status status) {
-    struct running_job *running = controller->changes->deciding;
+    struct running_job *running = controller->ddl_state->deciding;
     if (running != NULL && !job_alter_is_settled(&running->job)) running->refusal = status;
     bool has_some = false;
-    LIST_EACH(link, &controller->changes->queue) {
+    LIST_EACH(link, &controller->ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!pending_request->is_decided) continue;
         pending_request->is_decided = false;
@@ -657,8 +657,8 @@ bool dictionary_on_refused(struct controller *controller, enum status status) {
 }
 
 void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
-    struct changes *changes = controller->changes;
-    LIST_EACH(link, &changes->queue) {
+    struct ddl_state *ddl_state = controller->ddl_state;
+    LIST_EACH(link, &ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->since_us > since_us) continue;
         /* Without the dictionary, a new request looks like the repetition of a finished one. */
@@ -675,7 +675,7 @@ void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
         pending_request->since_us = controller->now_us;
     }
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        struct running_job *running = &changes->jobs[slot];
+        struct running_job *running = &ddl_state->jobs[slot];
         if (running->job.kind == 0 || running->request.request_id == 0) continue;
         struct ddl_done done = {.status = STATUS_UNKNOWN_OUTCOME, .nonce = running->job.nonce};
         wait_list_answer_job(controller, running, done);

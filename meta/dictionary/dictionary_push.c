@@ -227,7 +227,7 @@ void dictionary_push_whole(struct controller *controller, uint16_t node) {
     /* Each start of a controller raises incarnation_last. Using it as the upper half of the
      * transfer id keeps ids unique across restarts. */
     uint64_t generation = controller->state.placement.incarnation_last;
-    *transfer = (struct transfer){.id = generation << 32 | ++controller->changes->transfer_count};
+    *transfer = (struct transfer){.id = generation << 32 | ++controller->ddl_state->transfer_count};
     arena_open(&transfer->keys_arena, controller->options.source, 0);
     transfer->keys = reader_of(keys_of(&controller->state.dictionary, &transfer->keys_arena));
     transfer_send_part(controller, daemon);

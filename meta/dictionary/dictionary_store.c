@@ -168,7 +168,7 @@ static void request_send(struct controller *controller) {
         controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
     /* The epoch keeps a reply to an earlier controller from being taken for ours. */
     store->request_id = BIT(63) | (uint64_t)store->epoch << 31 |
-                        (++controller->changes->request_sequence & INT32_MAX);
+                        (++controller->ddl_state->request_sequence & INT32_MAX);
     store->term = shard->term;
     store->again_us = controller->now_us + AGAIN_US;
     message->header.request_id = store->request_id;
@@ -243,7 +243,7 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
 static void claim_begin(struct controller *controller) {
     uint64_t cursor = 0;
     for (struct sql_daemon *daemon;
-         (daemon = map_next(&controller->changes->daemons, &cursor, NULL)) != NULL;)
+         (daemon = map_next(&controller->ddl_state->daemons, &cursor, NULL)) != NULL;)
         transfer_end(&daemon->transfer);
     write_begin(controller, CLAIMING, (struct store_write){0});
 }
@@ -474,7 +474,7 @@ void dictionary_store_work(struct controller *controller) {
     if (store->machine.state == MARKING && controller->state.placement.has_dictionary)
         load_finish(controller);
     if (store->machine.state == READY) dictionary_work(controller);
-    controller_take_decision_wish(controller);
+    controller_schedule_decisions(controller);
     if (store->machine.state == READY && controller->is_dictionary_due &&
         store->again_us <= controller->now_us) {
         decision_begin(controller);

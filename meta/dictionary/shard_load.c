@@ -21,7 +21,7 @@
 #include "meta/dictionary/dictionary.h"
 #include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 #include "row/table/dictionary_table.h"
 
 #define REFUSED_US 1000000
@@ -35,19 +35,19 @@ static const struct machine_state states[] = {
 };
 
 void shard_load_open(struct controller *controller) {
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     machine_open(&load->machine, states, IDLE);
     run_open(&load->run, controller->options.source);
     arena_open(&load->pass_arena, controller->options.source, 0);
 }
 
 void shard_load_close(struct controller *controller) {
-    run_close(&controller->changes->load.run);
-    arena_close(&controller->changes->load.pass_arena);
+    run_close(&controller->ddl_state->load.run);
+    arena_close(&controller->ddl_state->load.pass_arena);
 }
 
 void shard_load_reset(struct controller *controller) {
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     if (load->machine.state != IDLE) machine_move(&load->machine, IDLE);
     load->run.is_active = false;
     load->pass_id_count = load->pass_version = 0;
@@ -75,16 +75,16 @@ static void pass_begin(struct shard_load *load, const struct meta_dictionary *di
 
 static void table_enter(struct controller *controller, uint32_t id) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     struct arena *arena = &load->run.run_arena;
     const struct meta_table *table = map_find(&dictionary->tables, id);
     if (table == NULL) return;
     struct table_definition definition =
-        stored_for_shards(meta_table_definition(table, arena), arena);
+        physical_for_shards(meta_table_definition(table, arena), arena);
     if (job_scope_of(&definition) == RUN_TO_SYSTEM) return;
-    definition.successor = NULL; /* Only the SQL daemons know of an online rebuild. */
-    stored_enter(controller, &load->run,
-                 &(struct stored_change){.definition = &definition, .make = SCHEMA_CREATE});
+    definition.shadow = NULL; /* Only the SQL daemons know of an online rebuild. */
+    physical_enter(controller, &load->run,
+                   &(struct physical_change){.definition = &definition, .make = SCHEMA_CREATE});
     load->run_ids = array_grow(arena, load->run_ids, load->run_id_count, &load->run_id_capacity,
                                sizeof *load->run_ids);
     load->run_ids[load->run_id_count++] = id;
@@ -93,7 +93,7 @@ static void table_enter(struct controller *controller, uint32_t id) {
 /* Starts a run with the tables for which jobs wait (SHARD-LOAD-2), and the next one of the pass. */
 static void run_next(struct controller *controller) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     run_begin(controller, &load->run, RUN_TO_LOADING);
     load->run_id_count = load->run_id_capacity = 0;
     load->run_version = dictionary->version;
@@ -107,7 +107,7 @@ static void run_next(struct controller *controller) {
         return;
     }
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
-        struct running_job *running = &controller->changes->jobs[slot];
+        struct running_job *running = &controller->ddl_state->jobs[slot];
         if (!running->run.is_active || !running->run.has_met_missing) continue;
         running->run.has_met_missing = false;
         for (uint32_t i = 0; i < running->drained_count; i++)
@@ -128,7 +128,7 @@ static bool run_is_outdated(const struct shard_load *load,
 
 /* Ends the present run if it has finished, has failed or is outdated. */
 static void run_review(struct controller *controller) {
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     if (run_is_done(&load->run)) {
         load->refusal = STATUS_OK;
         if (load->machine.state == SENDING) {
@@ -148,7 +148,7 @@ static void run_review(struct controller *controller) {
 
 void shard_load_work(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    struct shard_load *load = &controller->changes->load;
+    struct shard_load *load = &controller->ddl_state->load;
     if (load->machine.state == IDLE && load->revision == placement->revision) return;
     uint16_t first = loading_first(placement);
     if (first == 0 || first > load->last_shard) shard_load_reset(controller);
@@ -165,7 +165,7 @@ void shard_load_work(struct controller *controller) {
 }
 
 uint64_t shard_load_deadline(const struct controller *controller) {
-    const struct shard_load *load = &controller->changes->load;
+    const struct shard_load *load = &controller->ddl_state->load;
     if (load->machine.state == IDLE || load->machine.state == LOADED) return UINT64_MAX;
     if (!load->run.is_active) return load->again_us;
     bool has_ended = run_is_done(&load->run) || load->run.failed != STATUS_OK;
@@ -173,7 +173,7 @@ uint64_t shard_load_deadline(const struct controller *controller) {
 }
 
 void shard_load_decide(const struct controller *controller, struct decision *decision) {
-    const struct shard_load *load = &controller->changes->load;
+    const struct shard_load *load = &controller->ddl_state->load;
     for (uint32_t i = 0; i < decision->proposed.shard_count && load->machine.state == LOADED; i++) {
         struct configuration_shard *shard = &decision->proposed.shards[i];
         if (!shard->is_loading || shard->shard > load->last_shard) continue;

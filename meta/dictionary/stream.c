@@ -22,13 +22,13 @@ static bool repetition_is_due(const struct meta_state *state) {
 }
 
 static bool run_is_current(const struct controller *controller) {
-    const struct schema_run *run = &controller->changes->stream_run;
+    const struct schema_run *run = &controller->ddl_state->stream_run;
     return run->is_active && run->failed == STATUS_OK &&
            run->items[0].revision == controller->state.placement.binlog.generation;
 }
 
 void stream_work(struct controller *controller) {
-    struct schema_run *run = &controller->changes->stream_run;
+    struct schema_run *run = &controller->ddl_state->stream_run;
     if (!repetition_is_due(&controller->state)) {
         run->is_active = false;
         return;
@@ -69,7 +69,7 @@ static uint32_t definitions_append(const struct meta_dictionary *dictionary, uin
 bool stream_decide(struct controller *controller, struct decision *decision) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     uint32_t generation = controller->state.placement.binlog.generation;
-    const struct schema_run *run = &controller->changes->stream_run;
+    const struct schema_run *run = &controller->ddl_state->stream_run;
     if (!repetition_is_due(&controller->state) || !run_is_current(controller)) return false;
     if (run->shard_count == 0 || !run_is_done(run)) return false;
     uint32_t after = dictionary->stream_generation == generation ? dictionary->stream_table_id : 0;

@@ -30,7 +30,7 @@
 #include <inttypes.h>
 
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id) {
     for (uint32_t i = 1; i < definition->index_count; i++)
@@ -214,7 +214,7 @@ bool alter_prepare(const struct table_definition *now, const struct table_defini
     if (lacks_indexes(now, target)) {
         bool is_added = add_indexes(next_out, now, target, arena);
         CHECK(is_added); /* alter_may_prepare has tried it. */
-        stored_follow(next_out, target, now, arena);
+        physical_follow(next_out, target, now, arena);
         return true;
     }
     if (move_indexes(next_out, target, INDEX_DELETE_ONLY, INDEX_WRITE_ONLY, arena)) return true;
@@ -331,7 +331,7 @@ struct table_definition alter_commit(const struct table_definition *now,
         indexes[next.index_count].is_invisible = 1; /* ALTER-STEP-3 */
         next.index_count += index_recede(&indexes[next.index_count]);
     }
-    stored_follow(&next, target, now, arena);
+    physical_follow(&next, target, now, arena);
     return next;
 }
 
@@ -349,6 +349,6 @@ bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, 
         if (is_going && !index_recede(&index)) continue;
         indexes[next_out->index_count++] = index;
     }
-    stored_follow(next_out, now, now, arena);
+    physical_follow(next_out, now, now, arena);
     return going_count > 0;
 }

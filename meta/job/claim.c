@@ -152,7 +152,7 @@ static void claim_renames(struct claimant *claimant, struct slice renames) {
     }
 }
 
-struct claims claims_of_job(const struct controller *controller, const struct job *job,
+struct claims claims_of_job(const struct controller *controller, const struct schema_job *job,
                             struct arena *arena) {
     struct claimant claimant = claimant_of(controller, arena);
     claim_definition(&claimant, job->current);
@@ -260,46 +260,46 @@ void claims_add_wide(struct claims *to, const struct claims *from, struct arena 
 
 /* ---- names that have changed (CLAIM-2, CLAIM-4) ---- */
 
-static void database_note_change(struct changes *changes, uint64_t database, uint32_t version) {
-    uint32_t *known = map_find(&changes->database_versions, database);
+static void database_note_change(struct ddl_state *ddl_state, uint64_t database, uint32_t version) {
+    uint32_t *known = map_find(&ddl_state->database_versions, database);
     if (known == NULL) {
-        known = arena_new(&changes->versions_arena, uint32_t);
-        map_put(&changes->database_versions, database, known);
+        known = arena_new(&ddl_state->versions_arena, uint32_t);
+        map_put(&ddl_state->database_versions, database, known);
     }
     *known = version;
 }
 
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     /* This discards the entries of dropped databases. */
-    if (changes->database_versions.count >
+    if (ddl_state->database_versions.count >
         controller->state.dictionary.databases.count + DROPPED_DATABASES_MAX)
-        claims_forget_changes(changes, version);
+        claims_forget_changes(ddl_state, version);
     for (uint32_t i = 0; i < claims->count; i++) {
         const struct claim *one = &claims->items[i];
         if ((one->flags & CLAIM_EXCLUSIVE) == 0) continue;
-        changes->name_versions[one->key % NAME_VERSION_COUNT] = version;
-        database_note_change(changes, one->database, version);
+        ddl_state->name_versions[one->key % NAME_VERSION_COUNT] = version;
+        database_note_change(ddl_state, one->database, version);
     }
 }
 
-void claims_forget_changes(struct changes *changes, uint32_t version) {
-    for (uint32_t i = 0; i < NAME_VERSION_COUNT; i++) changes->name_versions[i] = version;
-    map_close(&changes->database_versions);
-    arena_reset(&changes->versions_arena);
-    changes->forgotten_version = version;
+void claims_forget_changes(struct ddl_state *ddl_state, uint32_t version) {
+    for (uint32_t i = 0; i < NAME_VERSION_COUNT; i++) ddl_state->name_versions[i] = version;
+    map_close(&ddl_state->database_versions);
+    arena_reset(&ddl_state->versions_arena);
+    ddl_state->forgotten_version = version;
 }
 
-bool claims_have_changed(const struct changes *changes, const struct claims *claims,
+bool claims_have_changed(const struct ddl_state *ddl_state, const struct claims *claims,
                          uint32_t since_version) {
     for (uint32_t i = 0; i < claims->count; i++) {
         const struct claim *one = &claims->items[i];
         if ((one->flags & CLAIM_CHECKED) == 0 ||
-            changes->name_versions[one->key % NAME_VERSION_COUNT] <= since_version)
+            ddl_state->name_versions[one->key % NAME_VERSION_COUNT] <= since_version)
             continue;
-        const uint32_t *known = map_find(&changes->database_versions, one->database);
-        if ((known != NULL ? *known : changes->forgotten_version) > since_version) return true;
+        const uint32_t *known = map_find(&ddl_state->database_versions, one->database);
+        if ((known != NULL ? *known : ddl_state->forgotten_version) > since_version) return true;
     }
     return false;
 }

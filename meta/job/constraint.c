@@ -20,7 +20,7 @@
  */
 #include "meta/core/context.h"
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 /* How many times the controller waits for the open transactions that have written to a table,
  * before the rows are validated against a new constraint (CONSTRAINT-3). */
@@ -29,7 +29,7 @@
 /* ---- steps ---- */
 
 static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
-    struct table_definition rest = stored_for_shards(definition, arena);
+    struct table_definition rest = physical_for_shards(definition, arena);
     rest.schema_version = 0;
     rest.check_count = rest.foreign_key_count = 0;
     return definition_bytes_of(&rest, arena);
@@ -45,13 +45,13 @@ bool constraints_step_alone(const struct table_definition *before,
 
 static void await_table(struct running_job *running, const struct table_definition *definition,
                         uint16_t round) {
-    struct stored_table stored = {0};
-    while (table_next_stored(definition, &stored)) {
+    struct physical_table physical = {0};
+    while (table_next_physical(definition, &physical)) {
         const struct schema_item item = {.change = SCHEMA_AWAIT,
-                                         .table_id = (uint32_t)stored.id,
+                                         .table_id = (uint32_t)physical.id,
                                          .version = running->job.version,
                                          .index_id = round};
-        if (stored.index == 0) run_add(&running->run, &item);
+        if (physical.index == 0) run_add(&running->run, &item);
     }
 }
 

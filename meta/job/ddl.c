@@ -293,7 +293,7 @@ static struct slice bytes_after_rename(const struct renames *renames, struct sli
 }
 
 /* The decision may have changed the table already, or a child for a renamed column. */
-static void rename_in_table(struct decision *decision, const struct job *job,
+static void rename_in_table(struct decision *decision, const struct schema_job *job,
                             const struct renames *renames, const struct meta_table *table) {
     struct slice bytes =
         bytes_after_rename(renames, decision_table(decision, table), decision->arena);
@@ -301,7 +301,7 @@ static void rename_in_table(struct decision *decision, const struct job *job,
     if (bytes.size > 0) decision_put_table(decision, table->id, next_index_id, bytes);
 }
 
-void rename_with_job(struct decision *decision, struct job *job) {
+void rename_with_job(struct decision *decision, struct schema_job *job) {
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
     struct arena *arena = decision->arena;
     struct reader reader = reader_of(job->rename);

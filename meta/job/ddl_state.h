@@ -25,7 +25,7 @@ struct shard_load {
 #define NAME_VERSION_COUNT 4096
 
 /* The controller's volatile state for DDL requests. */
-struct changes {
+struct ddl_state {
     struct list queue; /* The DDL requests that have not started (struct pending_request). */
     /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
      * (struct pending_request). */

@@ -3,17 +3,17 @@
  *
  * An exchange is a rebuild of the table (rebuild.c) in which the partition goes through the same
  * steps. Both become read-only and their writers finish. One decision then replaces each with its
- * successor. There are two variants:
+ * replacement. There are two variants:
  *
- *     swap   Both have the same row format. Each is the other's successor, and no row is written.
+ *     swap   Both have the same row format. Each is the other's replacement, and no row is written.
  *     copy   The formats differ. The requesting SQL daemon fills two new tables crosswise.
  *
  *     FREEZE --> COPY (the requester fills and checks) --> switch --> (swap: SETTLE) --> writable
  *        '---------'--> THAW
  *
  *   (EXCHANGE-1) The dictionary freezes the whole partitioned table, but in the shards only the
- *       exchanged partition gets new schema versions (STORED-3). So the shards do not wait for
- *       transactions that have written to other partitions.
+ *       exchanged partition gets new schema versions (PHYSICAL-TABLE-3). So the shards do not wait
+ *       for transactions that have written to other partitions.
  *   (EXCHANGE-2) After a swap, the same id means the table to new statements and the partition to
  *       older ones. Both stay read-only until the older statements have ended, because those would
  *       otherwise read the other table's new rows. The swap cannot be undone at this point, so a
@@ -23,12 +23,12 @@
 #include "meta/core/context.h"
 #include "meta/job/job.h"
 #include "meta/job/sql_daemon.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 static struct table_definition *partition_of(const struct table_definition *partitioned,
-                                             const struct job *job, struct arena *arena) {
-    const struct stored_table stored = {.partition = job->partition + 1u};
-    return table_of_stored(partitioned, &stored, arena);
+                                             const struct schema_job *job, struct arena *arena) {
+    const struct physical_table physical = {.partition = job->partition + 1u};
+    return table_of_physical(partitioned, &physical, arena);
 }
 
 /* ---- starting the job ---- */
@@ -53,23 +53,24 @@ static void swap_ids(struct table_definition *table, struct partition_definition
 }
 
 /* Stores in the job the definitions that the two tables will have after the exchange. */
-static void plan_successors(struct decision *decision, struct job *job,
-                            const struct table_definition *table,
-                            const struct table_definition *partitioned) {
+static void plan_replacements(struct decision *decision, struct schema_job *job,
+                              const struct table_definition *table,
+                              const struct table_definition *partitioned) {
     struct arena *arena = decision->arena;
     struct table_definition target = *table, other = *partitioned;
-    struct partition_definition *partition = &stored_own_partitions(&other, arena)[job->partition];
+    struct partition_definition *partition =
+        &physical_own_partitions(&other, arena)[job->partition];
     if (table_same_storage_format(table, partitioned, arena)) {
         swap_ids(&target, partition, arena);
     } else {
         target.id = decision_next_table_id(decision);
         partition->table_id = 0;
-        stored_assign_ids(decision, &other, partitioned);
+        physical_assign_ids(decision, &other, partitioned);
         /* The requesting SQL daemon is told only the id of the table's copy, and relies on the
          * partition's copy having the next id (wire/meta.h). */
         CHECK(other.partitioning->items[job->partition].table_id == target.id + 1);
         uint32_t next_index_id = 1;
-        stored_clear_ids(&target, arena);
+        physical_clear_ids(&target, arena);
         job_assign_ids(decision, &target, NULL, &next_index_id);
     }
     job->table_id = (uint32_t)target.id;
@@ -80,7 +81,7 @@ static void plan_successors(struct decision *decision, struct job *job,
 enum status exchange_begin(struct decision *decision, const struct message *request) {
     const struct ddl *ddl = &request->ddl;
     const struct meta_dictionary *dictionary = &decision->state->dictionary;
-    struct job job = job_open(decision, request);
+    struct schema_job job = job_open(decision, request);
     struct reader reader = reader_of(ddl->definition);
     const struct meta_table *table = dictionary_table(dictionary, ddl->database, ddl->name);
     uint32_t other_id = reader_u32(&reader);
@@ -98,7 +99,7 @@ enum status exchange_begin(struct decision *decision, const struct message *requ
     job.old_table_id = table->id;
     /* Neither table may reuse an index id (EXCHANGE-3). */
     job.next_index_id = MAX(table->next_index_id, other->next_index_id);
-    plan_successors(decision, &job, now, partitioned);
+    plan_replacements(decision, &job, now, partitioned);
     rebuild_freeze(decision, &job, now);
     return STATUS_OK;
 }
@@ -111,7 +112,7 @@ struct sides {
     struct table_definition *before, *after;
 };
 
-static struct sides sides_of(const struct meta_state *state, const struct job *job,
+static struct sides sides_of(const struct meta_state *state, const struct schema_job *job,
                              struct arena *arena) {
     struct sides sides = {.after = job_definition(job->partitioned, arena)};
     const struct meta_table *table = map_find(&state->dictionary.tables, sides.after->id);
@@ -123,13 +124,13 @@ static struct sides sides_of(const struct meta_state *state, const struct job *j
     return sides;
 }
 
-static void put_definition(struct decision *decision, const struct job *job,
+static void put_definition(struct decision *decision, const struct schema_job *job,
                            const struct table_definition *definition) {
     decision_put_table(decision, (uint32_t)definition->id, job->next_index_id,
                        definition_bytes_of(definition, decision->arena));
 }
 
-bool exchange_is_swap(const struct job *job, struct arena *arena) {
+bool exchange_is_swap(const struct schema_job *job, struct arena *arena) {
     if (!job_is_exchange(job)) return false;
     const struct table_definition *after = job_definition(job->partitioned, arena);
     return after->partitioning->items[job->partition].table_id == job->old_table_id;
@@ -138,19 +139,19 @@ bool exchange_is_swap(const struct job *job, struct arena *arena) {
 /* Only the exchanged partition gets a new schema version in the shards (EXCHANGE-1). */
 void exchange_begin_shards(struct controller *controller, struct running_job *running,
                            uint8_t alter) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     const struct sides sides = sides_of(&controller->state, job, arena);
     const struct table_definition *old = partition_of(sides.before, job, arena);
-    const struct stored_change made = {.definition = partition_of(sides.after, job, arena),
-                                       .make = SCHEMA_CREATE};
-    const struct stored_change kept = {.definition = old, .before = old, .alter = alter};
+    const struct physical_change made = {.definition = partition_of(sides.after, job, arena),
+                                         .make = SCHEMA_CREATE};
+    const struct physical_change kept = {.definition = old, .before = old, .alter = alter};
     if (job->step == REBUILD_COPY && !exchange_is_swap(job, arena))
-        stored_enter(controller, &running->run, &made);
-    stored_enter(controller, &running->run, &kept);
+        physical_enter(controller, &running->run, &made);
+    physical_enter(controller, &running->run, &kept);
 }
 
-void exchange_publish(struct decision *decision, const struct job *job) {
+void exchange_publish(struct decision *decision, const struct schema_job *job) {
     struct arena *arena = decision->arena;
     const struct sides sides = sides_of(decision->state, job, arena);
     put_definition(decision, job, sides.before);
@@ -158,10 +159,10 @@ void exchange_publish(struct decision *decision, const struct job *job) {
         rebuild_publish_copy(decision, partition_of(sides.after, job, arena), job->next_index_id);
 }
 
-void exchange_drop_copy(struct decision *decision, const struct job *job) {
+void exchange_drop_copy(struct decision *decision, const struct schema_job *job) {
     const struct sides sides = sides_of(decision->state, job, decision->arena);
     decision_forget_table(decision, job->table_id + 1);
-    stored_drop(decision, sides.after, sides.before);
+    physical_drop(decision, sides.after, sides.before);
 }
 
 /* ---- finishing the job ---- */
@@ -169,7 +170,7 @@ void exchange_drop_copy(struct decision *decision, const struct job *job) {
 /* Replaces both tables in one decision, so that no statement sees half of the exchange (REBUILD-2).
  */
 void exchange_switch(struct running_job *running, struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct arena *arena = decision->arena;
     const struct sides sides = sides_of(decision->state, &job, arena);
     struct table_definition *target = job_definition(job.target, arena);
@@ -186,8 +187,8 @@ void exchange_switch(struct running_job *running, struct decision *decision) {
         sides.after->options |= TABLE_FROZEN;
     } else {
         decision_forget_table(decision, job.table_id + 1);
-        stored_drop(decision, job_definition(job.current, arena), NULL);
-        stored_drop(decision, sides.before, sides.after);
+        physical_drop(decision, job_definition(job.current, arena), NULL);
+        physical_drop(decision, sides.before, sides.after);
         job_finish(decision, &job);
     }
     put_definition(decision, &job, target);
@@ -199,7 +200,7 @@ void exchange_switch(struct running_job *running, struct decision *decision) {
  * undone. */
 bool exchange_settle(struct controller *controller, struct running_job *running,
                      struct decision *decision) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     if (job_is_drained(controller, running)) {
         decision_next_version(decision);
         put_definition(decision, job, job_definition(job->target, decision->arena));

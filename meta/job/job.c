@@ -35,11 +35,11 @@
 #include "meta/core/context.h"
 #include "meta/job/ddl_state.h"
 #include "meta/job/sql_daemon.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 /* ---- encoding ---- */
 
-static struct slice job_encode(const struct job *job, struct arena *arena) {
+static struct slice job_encode(const struct schema_job *job, struct arena *arena) {
     size_t size =
         104 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
@@ -68,13 +68,13 @@ static struct slice job_encode(const struct job *job, struct arena *arena) {
     return writer_written(&writer);
 }
 
-void job_store(struct decision *decision, const struct job *job) {
+void job_store(struct decision *decision, const struct schema_job *job) {
     decision_put_job(decision, job->slot, job_encode(job, decision->arena));
 }
 
 /* The slices of the job point into `bytes`. */
-static void job_decode(struct slice bytes, uint16_t slot, struct job *job_out) {
-    *job_out = (struct job){.slot = slot};
+static void job_decode(struct slice bytes, uint16_t slot, struct schema_job *job_out) {
+    *job_out = (struct schema_job){.slot = slot};
     if (bytes.size == 0) return;
     struct reader reader = reader_of(bytes);
     job_out->kind = reader_u8(&reader);
@@ -130,7 +130,7 @@ enum run_scope job_scope_of(const struct table_definition *definition) {
 /* ---- messages to the shards ---- */
 
 static void job_begin_shards(struct controller *controller, struct running_job *running) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     if (job->kind == DDL_REBUILD_TABLE) {
         rebuild_begin_shards(controller, running);
@@ -140,20 +140,21 @@ static void job_begin_shards(struct controller *controller, struct running_job *
     const struct meta_table *before =
         job->kind == DDL_ALTER_TABLE ? map_find(&controller->state.dictionary.tables, job->table_id)
                                      : NULL;
-    struct stored_change change = {
+    struct physical_change change = {
         .definition = definition,
         .before = before == NULL ? NULL : meta_table_definition(before, arena),
         .make = job->kind == DDL_TRUNCATE_TABLE ? SCHEMA_REPLACE : SCHEMA_CREATE,
         .alter = job->step == ALTER_BACK ? SCHEMA_REVERT : SCHEMA_ALTER};
     bool are_kept = change.before != NULL && change.alter == SCHEMA_ALTER &&
-                    (stored_are_kept(change.before, definition, arena) ||
+                    (physical_are_kept(change.before, definition, arena) ||
                      constraints_step_alone(change.before, definition, arena));
     /* A step that changes only constraints or the list of partitions needs no message for the
-     * existing tables, because their definitions in the shards stay valid (STORED-3, CONSTRAINT-2).
+     * existing tables, because their definitions in the shards stay valid (PHYSICAL-TABLE-3,
+     * CONSTRAINT-2).
      */
     if (are_kept) change.alter = 0;
     run_begin(controller, &running->run, job_scope_of(definition));
-    stored_enter(controller, &running->run, &change);
+    physical_enter(controller, &running->run, &change);
     if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
 
@@ -161,7 +162,7 @@ static void job_begin_shards(struct controller *controller, struct running_job *
  * statement that deletes parent rows must know of every foreign key to them (JOB-3). */
 static void job_list_drained(struct running_job *running, const struct meta_dictionary *dictionary,
                              const struct table_definition *target) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     uint32_t *ids = arena_array(arena, uint32_t, target->foreign_key_count + 3u);
     uint32_t count = 0;
@@ -179,7 +180,7 @@ static void job_list_drained(struct running_job *running, const struct meta_dict
 
 /* Derives from the stored job what it claims, waits for and reserves in its current phase. */
 static void job_derive(struct controller *controller, struct running_job *running) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     running->claims = claims_of_job(controller, job, arena);
     running->needs_requester = false;
@@ -192,14 +193,14 @@ static void job_derive(struct controller *controller, struct running_job *runnin
         (job->confirms ||
          (job->kind == DDL_ALTER_TABLE && table_has_constraint(target, CONSTRAINT_UNVALIDATED)));
     running->is_online_rebuild =
-        job->kind == DDL_REBUILD_TABLE && job_definition(job->current, arena)->successor != NULL;
+        job->kind == DDL_REBUILD_TABLE && job_definition(job->current, arena)->shadow != NULL;
     running->reserved_key = object_key(arena, target->database, target->name);
     running->reserved_bytes = owner_table_cost(&controller->state, running->reserved_key, bytes);
 }
 
 void job_on_decided(struct controller *controller, struct running_job *running) {
     const struct slice bytes = controller->state.dictionary.jobs[running->job.slot];
-    struct job stored;
+    struct schema_job stored;
     job_decode(bytes, running->job.slot, &stored);
     bool is_same = stored.kind != 0 && stored.nonce == running->job.nonce &&
                    stored.version == running->job.version && stored.phase == running->job.phase &&
@@ -225,8 +226,8 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
 
 /* ---- steps ---- */
 
-void job_finish(struct decision *decision, const struct job *job) {
-    struct job finished = *job;
+void job_finish(struct decision *decision, const struct schema_job *job) {
+    struct schema_job finished = *job;
     if (job->status == STATUS_OK) rename_with_job(decision, &finished);
     struct meta_done done = {job->nonce, job->status, decision->dictionary_version, job->table_id};
     decision_put_done(decision, &done);
@@ -237,13 +238,14 @@ void job_finish(struct decision *decision, const struct job *job) {
  * so it has to be refused. */
 static bool job_loses_rows(const struct table_definition *current, const struct meta_table *before,
                            struct arena *arena) {
-    return before != NULL && stored_drops_partition(meta_table_definition(before, arena), current);
+    return before != NULL &&
+           physical_drops_partition(meta_table_definition(before, arena), current);
 }
 
 /* Publishes the step's definition in the dictionary, after all shards have accepted it. */
 static void job_publish(struct controller *controller, struct running_job *running,
                         struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     const struct meta_table *before = map_find(&dictionary->tables, job.table_id);
     uint32_t version = decision_next_version(decision);
@@ -276,7 +278,7 @@ static void job_publish(struct controller *controller, struct running_job *runni
     struct table_definition *current = job_definition(job.current, decision->arena);
     if (before != NULL) {
         const struct table_definition *then = meta_table_definition(before, decision->arena);
-        stored_drop(decision, then, current);
+        physical_drop(decision, then, current);
         foreign_keys_rename(decision, then, current);
     }
     job_alter_published(decision, &job);
@@ -286,13 +288,13 @@ static void job_publish(struct controller *controller, struct running_job *runni
  * shard has refused permanently or the requester has given up. */
 static void job_fail_shards(struct controller *controller, struct running_job *running,
                             struct decision *decision, enum status status) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
     const struct meta_table *table = map_find(&controller->state.dictionary.tables, job.table_id);
     const struct table_definition *before =
         table == NULL ? NULL : meta_table_definition(table, decision->arena);
     decision_next_version(decision);
-    stored_drop(decision, definition, before);
+    physical_drop(decision, definition, before);
     if (!job.is_committed) job.status = (uint8_t)status;
     job_finish(decision, &job);
 }
@@ -334,7 +336,7 @@ static bool job_decide_shards(struct controller *controller, struct running_job 
     }
     if (status == STATUS_OK) status = job_given_up(controller, running);
     if (status == STATUS_OK) return false;
-    struct job job = running->job;
+    struct schema_job job = running->job;
     if (job.kind == DDL_ALTER_TABLE && job.step != ALTER_BACK)
         job_alter_go_back(decision, &job, status);
     else
@@ -342,21 +344,21 @@ static bool job_decide_shards(struct controller *controller, struct running_job 
     return true;
 }
 
-bool job_requester_is_live(const struct controller *controller, const struct job *job) {
+bool job_requester_is_live(const struct controller *controller, const struct schema_job *job) {
     const struct meta_node *node = placement_node(&controller->state.placement, job->node);
     return node != NULL && node->is_live && node->incarnation == job->incarnation;
 }
 
 bool job_is_drained(struct controller *controller, struct running_job *running) {
-    return sql_daemons_have_left(controller, running->job.version, running->drained_ids,
-                                 running->drained_count) &&
-           !controller->changes->is_fence_due;
+    return sql_daemons_have_released(controller, running->job.version, running->drained_ids,
+                                     running->drained_count) &&
+           !controller->ddl_state->is_fence_due;
 }
 
 /* Makes a new table with foreign keys writable, once all statements that may delete parent rows
  * know of it (JOB-3). */
 static void job_thaw(struct running_job *running, struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct table_definition *definition = job_definition(job.current, decision->arena);
     definition->options &= ~(uint32_t)TABLE_FROZEN;
     decision_next_version(decision);
@@ -403,7 +405,7 @@ static void job_request_fill(struct controller *controller, struct running_job *
 }
 
 /* Returns whether the job's result is decided, and no client can see what is left of its work. */
-static bool job_has_result(const struct job *job) {
+static bool job_has_result(const struct schema_job *job) {
     if (job->kind == DDL_ALTER_TABLE) return job_alter_is_settled(job);
     return job->kind != DDL_REBUILD_TABLE && !job_is_select(job) && job->phase == JOB_DRAIN;
 }
@@ -412,7 +414,7 @@ static bool job_has_result(const struct job *job) {
  * the remaining steps (JOB-4). A step that sends nothing to the shards is completed first, because
  * it takes no time. */
 static void job_answer_early(struct controller *controller, struct running_job *running) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     if (running->request.request_id == 0 || !job_has_result(job)) return;
     bool has_given_up = job->status == STATUS_CANCELLED || job->status == STATUS_TIMEOUT ||
                         running->given_up != STATUS_OK ||
@@ -450,7 +452,7 @@ static enum job_stage job_stage_of(const struct running_job *running) {
 bool controller_next_job(const struct controller *controller, uint32_t *slot_io,
                          struct job_summary *summary_out) {
     while (*slot_io < META_JOBS_MAX && controller->state.dictionary.job_count > 0) {
-        const struct running_job *running = &controller->changes->jobs[(*slot_io)++];
+        const struct running_job *running = &controller->ddl_state->jobs[(*slot_io)++];
         if (running->job.kind == 0) continue;
         *summary_out = (struct job_summary){job_stage_of(running), running->job.node};
         return true;

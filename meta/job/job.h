@@ -5,7 +5,7 @@
 #include "meta/core/request.h"
 #include "meta/job/schema_run.h"
 
-struct changes;
+struct ddl_state;
 
 enum job_phase {
     /* The table definition of the schema change's current step is being sent to every shard. */
@@ -33,7 +33,7 @@ enum job_step {
 };
 /* A schema change in progress. It is stored under the key of its slot (meta/state/state.h), so it
  * survives a restart of the controller. */
-struct job {
+struct schema_job {
     uint16_t slot; /* The slot is part of the key, and not of the stored value. */
     uint8_t kind;  /* An enum ddl_kind, or 0 if the slot is free. */
     uint8_t phase;
@@ -65,7 +65,7 @@ struct job {
 /* A job and the controller's volatile knowledge of its progress. */
 struct running_job {
     struct arena phase_arena; /* Holds the bytes of `job`, and is reset when a new phase begins. */
-    struct job job;
+    struct schema_job job;
     /* The header of the DDL request that gets the job's reply. Its request_id is
      * 0 if no SQL daemon is waiting for one. */
     struct message_header request;
@@ -105,7 +105,7 @@ struct running_job {
 
 struct claims claims_of_request(const struct controller *controller, const struct ddl *ddl,
                                 struct arena *arena);
-struct claims claims_of_job(const struct controller *controller, const struct job *job,
+struct claims claims_of_job(const struct controller *controller, const struct schema_job *job,
                             struct arena *arena);
 /* Returns a claim of `wanted` that conflicts with one of `held`, or NULL. */
 const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held);
@@ -115,15 +115,15 @@ void claims_add_wide(struct claims *to, const struct claims *from, struct arena 
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version);
 /* Assumes that `version` has changed every name, because earlier changes are not known. */
-void claims_forget_changes(struct changes *changes, uint32_t version);
+void claims_forget_changes(struct ddl_state *ddl_state, uint32_t version);
 /* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
-bool claims_have_changed(const struct changes *changes, const struct claims *claims,
+bool claims_have_changed(const struct ddl_state *ddl_state, const struct claims *claims,
                          uint32_t since_version);
 
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
 /* Adds the first step to the decision. job->target must be set. */
-void rebuild_online_begin(struct decision *decision, struct job *job,
+void rebuild_online_begin(struct decision *decision, struct schema_job *job,
                           const struct table_definition *old, struct slice conversion);
 bool rebuild_online_decide(struct controller *controller, struct running_job *running,
                            struct decision *decision);
@@ -132,7 +132,7 @@ void rebuild_switch(struct controller *controller, struct running_job *running,
                     struct decision *decision);
 /* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
 void rebuild_drop_copy(struct controller *controller, struct decision *decision,
-                       const struct job *job);
+                       const struct schema_job *job);
 
 /* ---- schema change jobs (job_begin.c, job.c) ---- */
 
@@ -170,18 +170,19 @@ uint32_t job_map_of(const struct table_definition *definition);
 /* Returns the shards that have the table's definition. */
 enum run_scope job_scope_of(const struct table_definition *definition);
 /* Returns a new job for the request, in a free slot. */
-struct job job_open(const struct decision *decision, const struct message *request);
+struct schema_job job_open(const struct decision *decision, const struct message *request);
 /* Adds the job's new state to the decision. */
-void job_store(struct decision *decision, const struct job *job);
+void job_store(struct decision *decision, const struct schema_job *job);
 /* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
  * `before` is the table's previous definition, whose ids are kept, or NULL. */
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
                     const struct table_definition *before, uint32_t *next_index_id);
 /* Makes `definition` the table definition of the schema change's current step, and stamps it with
  * job->version. It then adds the job's new state to the next write of the dictionary. */
-void job_put(struct decision *decision, struct job *job, struct table_definition *definition);
+void job_put(struct decision *decision, struct schema_job *job,
+             struct table_definition *definition);
 /* Deletes the job and records its result, so that a repeated request gets the same reply. */
-void job_finish(struct decision *decision, const struct job *job);
+void job_finish(struct decision *decision, const struct schema_job *job);
 /* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if its
  * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
 MUST_USE enum status job_given_up(const struct controller *controller,
@@ -196,7 +197,7 @@ bool job_is_drained(struct controller *controller, struct running_job *running);
 bool job_is_filled(struct controller *controller, struct running_job *running);
 /* Returns whether the SQL daemon that requested the schema change is still live, and has not
  * registered anew since. */
-bool job_requester_is_live(const struct controller *controller, const struct job *job);
+bool job_requester_is_live(const struct controller *controller, const struct schema_job *job);
 
 /* ---- whether an ALTER TABLE must rewrite rows (alter.c) ---- */
 
@@ -240,22 +241,22 @@ const struct index_definition *alter_index(const struct table_definition *defini
 /* ---- the job for an ALTER TABLE in place (job_alter.c) ---- */
 
 /* Returns whether the job's result is decided, so that only its cleanup is left. */
-bool job_alter_is_settled(const struct job *job);
+bool job_alter_is_settled(const struct schema_job *job);
 /* Begins the prepare step or commit step that follows the definition `now`. */
-void job_alter_advance(struct decision *decision, struct job *job,
+void job_alter_advance(struct decision *decision, struct schema_job *job,
                        const struct table_definition *now);
 /* Continues the job after the decision has published the definition of its step. */
-void job_alter_published(struct decision *decision, struct job *job);
+void job_alter_published(struct decision *decision, struct schema_job *job);
 /* Undoes a step that is not published, by sending the dictionary's definition to all shards again.
  */
-void job_alter_go_back(struct decision *decision, struct job *job, enum status status);
+void job_alter_go_back(struct decision *decision, struct schema_job *job, enum status status);
 /* Does the work of job_decide in the phase JOB_DRAIN. */
 bool job_alter_decide(struct controller *controller, struct running_job *running,
                       struct decision *decision);
 
 /* ---- the job for CREATE TABLE .. SELECT (job_select.c) ---- */
 
-bool job_is_select(const struct job *job);
+bool job_is_select(const struct schema_job *job);
 /* Does the work of job_decide in the phase JOB_DRAIN. */
 bool job_select_decide(struct controller *controller, struct running_job *running,
                        struct decision *decision);
@@ -270,7 +271,7 @@ MUST_USE enum status ddl_decide(struct decision *decision, const struct message 
 
 /* Adds the job's rename, if it has one, to the decision that commits it. Call it after the decision
  * has got the table's new definition. */
-void rename_with_job(struct decision *decision, struct job *job);
+void rename_with_job(struct decision *decision, struct schema_job *job);
 
 /* ---- adding constraints to a table that has rows (constraint.c) ---- */
 
@@ -290,7 +291,8 @@ bool rebuild_decide(struct controller *controller, struct running_job *running,
                     struct decision *decision);
 /* Adds the first step of a table copy to the decision, which makes the old table read-only. The job
  * must already have its table ids and its target definition. */
-void rebuild_freeze(struct decision *decision, struct job *job, const struct table_definition *old);
+void rebuild_freeze(struct decision *decision, struct schema_job *job,
+                    const struct table_definition *old);
 /* Adds the new table of a rebuild to the dictionary, as a hidden table whose name no statement can
  * refer to. */
 void rebuild_publish_copy(struct decision *decision, struct table_definition *copy,
@@ -298,17 +300,19 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
 
 /* ---- the additional work of a rebuild for EXCHANGE PARTITION (exchange.c) ---- */
 
-static inline bool job_is_exchange(const struct job *job) { return job->partitioned.size > 0; }
+static inline bool job_is_exchange(const struct schema_job *job) {
+    return job->partitioned.size > 0;
+}
 MUST_USE enum status exchange_begin(struct decision *decision, const struct message *request);
 /* Returns whether the job is an EXCHANGE PARTITION that only swaps the ids of the table and the
  * partition, and so copies no rows. */
-bool exchange_is_swap(const struct job *job, struct arena *arena);
+bool exchange_is_swap(const struct schema_job *job, struct arena *arena);
 /* Adds the SCHEMA messages for the exchanged partition to the current step of an EXCHANGE
  * PARTITION. `alter` is the enum schema_change that the unpartitioned table gets in this step. */
 void exchange_begin_shards(struct controller *controller, struct running_job *running,
                            uint8_t alter);
-void exchange_publish(struct decision *decision, const struct job *job);
-void exchange_drop_copy(struct decision *decision, const struct job *job);
+void exchange_publish(struct decision *decision, const struct schema_job *job);
+void exchange_drop_copy(struct decision *decision, const struct schema_job *job);
 void exchange_switch(struct running_job *running, struct decision *decision);
 /* Finishes an EXCHANGE PARTITION that has swapped table ids, once the statements from before the
  * swap have ended. Returns whether it added anything to the decision. */

@@ -19,21 +19,21 @@
  *       `confirms`, and takes the table lock before it answers the last BUSY.
  */
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
-bool job_alter_is_settled(const struct job *job) {
+bool job_alter_is_settled(const struct schema_job *job) {
     return job->is_committed || job->status != STATUS_OK;
 }
 
-static void step_begin(struct decision *decision, struct job *job, struct table_definition *next,
-                       uint8_t step) {
+static void step_begin(struct decision *decision, struct schema_job *job,
+                       struct table_definition *next, uint8_t step) {
     job->version = decision_next_version(decision);
     job->phase = JOB_SHARDS;
     job->step = step;
     job_put(decision, job, next);
 }
 
-void job_alter_advance(struct decision *decision, struct job *job,
+void job_alter_advance(struct decision *decision, struct schema_job *job,
                        const struct table_definition *now) {
     const struct table_definition *target = job_definition(job->target, decision->arena);
     struct table_definition next;
@@ -48,13 +48,13 @@ void job_alter_advance(struct decision *decision, struct job *job,
 
 /* Computes the next cleanup step of a job that has committed or failed. Returns false if there is
  * none. */
-static bool cleanup_of(const struct job *job, struct arena *arena,
+static bool cleanup_of(const struct schema_job *job, struct arena *arena,
                        struct table_definition *next_out) {
     uint32_t first_gone_id = job->is_committed ? UINT32_MAX : job->first_index_id;
     return alter_clean_up(job_definition(job->current, arena), first_gone_id, arena, next_out);
 }
 
-static void clean_up(struct decision *decision, struct job *job) {
+static void clean_up(struct decision *decision, struct schema_job *job) {
     struct table_definition next;
     if (cleanup_of(job, decision->arena, &next))
         step_begin(decision, job, &next, 0);
@@ -62,7 +62,7 @@ static void clean_up(struct decision *decision, struct job *job) {
         job_finish(decision, job);
 }
 
-void job_alter_published(struct decision *decision, struct job *job) {
+void job_alter_published(struct decision *decision, struct schema_job *job) {
     struct table_definition next;
     if (job->step == ALTER_COMMIT) {
         job->is_committed = 1;
@@ -79,7 +79,7 @@ void job_alter_published(struct decision *decision, struct job *job) {
     job_store(decision, job);
 }
 
-void job_alter_go_back(struct decision *decision, struct job *job, enum status status) {
+void job_alter_go_back(struct decision *decision, struct schema_job *job, enum status status) {
     const struct meta_table *table = map_find(&decision->state->dictionary.tables, job->table_id);
     CHECK(table != NULL); /* No other DDL can drop the table during this job. */
     struct table_definition *before = meta_table_definition(table, decision->arena);
@@ -87,13 +87,13 @@ void job_alter_go_back(struct decision *decision, struct job *job, enum status s
     if (!job_alter_is_settled(job)) job->status = (uint8_t)status;
     job->holds_lock = 0;
     step_begin(decision, job, before, ALTER_BACK);
-    stored_drop(decision, refused, before);
+    physical_drop(decision, refused, before);
 }
 
 /* Begins the rollback of a job whose current step is published. New constraints are removed at
  * once, because the previous definition lacks them too. Indexes must wait until it is no longer in
  * use. */
-static void roll_back(struct decision *decision, struct job *job, enum status status) {
+static void roll_back(struct decision *decision, struct schema_job *job, enum status status) {
     job->status = (uint8_t)status;
     if (table_has_pending_constraints(job_definition(job->current, decision->arena)))
         clean_up(decision, job);
@@ -110,13 +110,13 @@ static void backfill_begin(struct controller *controller, struct running_job *ru
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;
-        struct stored_table stored = {0};
-        while (table_next_stored(now, &stored)) {
+        struct physical_table physical = {0};
+        while (table_next_physical(now, &physical)) {
             struct schema_item item = {.change = SCHEMA_BACKFILL,
-                                       .table_id = (uint32_t)stored.id,
+                                       .table_id = (uint32_t)physical.id,
                                        .version = running->job.version,
                                        .index_id = (uint16_t)index->id};
-            if (stored.index == 0) run_add(&running->run, &item);
+            if (physical.index == 0) run_add(&running->run, &item);
         }
     }
 }
@@ -134,7 +134,7 @@ static bool shards_prepare(struct controller *controller, struct running_job *ru
 
 /* Returns whether the requester has a part in the current prepare step (JOB-ALTER-2, JOB-ALTER-3).
  */
-static bool needs_answer(const struct job *job, const struct table_definition *now,
+static bool needs_answer(const struct schema_job *job, const struct table_definition *now,
                          const struct table_definition *target, struct arena *arena) {
     struct table_definition next;
     return table_has_constraint(now, CONSTRAINT_UNVALIDATED) ||
@@ -154,7 +154,7 @@ static enum status failure_of(const struct controller *controller,
 
 bool job_alter_decide(struct controller *controller, struct running_job *running,
                       struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct arena *arena = decision->arena;
     bool is_drained = job_is_drained(controller, running);
     if (job_alter_is_settled(&job)) {

@@ -2,7 +2,7 @@
  * their schema change job (job.c). */
 #include "base/hash.h"
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 #include "row/table/object_name.h"
 
 void job_assign_ids(struct decision *decision, struct table_definition *definition,
@@ -19,26 +19,27 @@ void job_assign_ids(struct decision *decision, struct table_definition *definiti
             indexes[i].index_table_id = decision_next_table_id(decision);
     }
     definition->indexes = indexes;
-    stored_assign_ids(decision, definition, before);
+    physical_assign_ids(decision, definition, before);
 }
 
-struct job job_open(const struct decision *decision, const struct message *request) {
+struct schema_job job_open(const struct decision *decision, const struct message *request) {
     uint16_t slot = 0;
     while (slot < META_JOBS_MAX && decision->state->dictionary.jobs[slot].size > 0) slot++;
     CHECK(slot < META_JOBS_MAX); /* The request has stayed in the queue until a slot was free. */
-    return (struct job){.slot = slot,
-                        .kind = request->ddl.ddl_kind,
-                        .phase = JOB_SHARDS,
-                        .nonce = request->ddl.nonce,
-                        .holds_lock = request->ddl.holds_lock,
-                        .confirms = request->ddl.confirms,
-                        .rename = request->ddl.rename,
-                        .owner_hash = hash_bytes(request->ddl.owner),
-                        .node = request->header.from_node,
-                        .incarnation = request->header.from_incarnation};
+    return (struct schema_job){.slot = slot,
+                               .kind = request->ddl.ddl_kind,
+                               .phase = JOB_SHARDS,
+                               .nonce = request->ddl.nonce,
+                               .holds_lock = request->ddl.holds_lock,
+                               .confirms = request->ddl.confirms,
+                               .rename = request->ddl.rename,
+                               .owner_hash = hash_bytes(request->ddl.owner),
+                               .node = request->header.from_node,
+                               .incarnation = request->header.from_incarnation};
 }
 
-void job_put(struct decision *decision, struct job *job, struct table_definition *definition) {
+void job_put(struct decision *decision, struct schema_job *job,
+             struct table_definition *definition) {
     definition->schema_version = job->version;
     job->current = definition_bytes_of(definition, decision->arena);
     job_store(decision, job);
@@ -48,8 +49,8 @@ void job_put(struct decision *decision, struct job *job, struct table_definition
  * replaces, or 0. */
 static void new_table_begin(struct decision *decision, const struct message *request,
                             struct table_definition *definition, uint32_t old_table_id) {
-    stored_clear_ids(definition, decision->arena);
-    struct job job = job_open(decision, request);
+    physical_clear_ids(definition, decision->arena);
+    struct schema_job job = job_open(decision, request);
     job.version = decision_next_version(decision);
     job.table_id = decision_next_table_id(decision);
     job.old_table_id = old_table_id;
@@ -79,7 +80,7 @@ static enum status create_begin(struct decision *decision, const struct message 
     if (!slice_equal(definition->name, ddl->name) ||
         !slice_equal(definition->database, ddl->database))
         return STATUS_INVALID;
-    if (!stored_fit(definition, decision->arena)) return STATUS_TOO_LARGE;
+    if (!physical_fit(definition, decision->arena)) return STATUS_TOO_LARGE;
     new_table_begin(decision, request, definition, 0);
     return STATUS_OK;
 }
@@ -122,15 +123,15 @@ static enum status alter_begin(struct decision *decision, const struct message *
     if (table_is_replicated(target) != table_is_replicated(now)) return STATUS_UNSUPPORTED;
     target->options = job_options_of(now, target);
     enum status status = alter_check(now, target, decision->arena);
-    if (status == STATUS_OK && !stored_may_change(now, target)) status = STATUS_UNSUPPORTED;
+    if (status == STATUS_OK && !physical_may_change(now, target)) status = STATUS_UNSUPPORTED;
     if (status == STATUS_OK && !alter_may_prepare(now, target, decision->arena))
         status = STATUS_UNSUPPORTED;
     if (status != STATUS_OK) return status;
     if (!index_ids_suffice(table, target)) return STATUS_FULL;
-    if (!stored_fit(target, decision->arena) ||
+    if (!physical_fit(target, decision->arena) ||
         foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
-    struct job job = job_open(decision, request);
+    struct schema_job job = job_open(decision, request);
     job.table_id = table->id;
     job.next_index_id = job.first_index_id = table->next_index_id;
     job_assign_ids(decision, target, now, &job.next_index_id);

@@ -10,9 +10,11 @@
  */
 #include "meta/job/job.h"
 
-bool job_is_select(const struct job *job) { return job->kind == DDL_CREATE_TABLE && job->confirms; }
+bool job_is_select(const struct schema_job *job) {
+    return job->kind == DDL_CREATE_TABLE && job->confirms;
+}
 
-static void show_table(struct decision *decision, const struct job *job) {
+static void show_table(struct decision *decision, const struct schema_job *job) {
     struct table_definition *definition = job_definition(job->current, decision->arena);
     definition->options &= ~(uint32_t)TABLE_HIDDEN;
     definition->creation_version = decision_next_version(decision);
@@ -20,7 +22,7 @@ static void show_table(struct decision *decision, const struct job *job) {
                        definition_bytes_of(definition, decision->arena));
 }
 
-static void drop_table(struct decision *decision, const struct job *job) {
+static void drop_table(struct decision *decision, const struct schema_job *job) {
     const struct meta_table *table = map_find(&decision->state->dictionary.tables, job->table_id);
     CHECK(table != NULL); /* No other DDL can drop the table during this job. */
     decision_next_version(decision);
@@ -29,7 +31,7 @@ static void drop_table(struct decision *decision, const struct job *job) {
 
 bool job_select_decide(struct controller *controller, struct running_job *running,
                        struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     bool has_failed = running->fill_answer == DDL_UNFILLABLE;
     job.status = (uint8_t)(has_failed ? STATUS_CANCELLED : job_given_up(controller, running));
     if (job.status == STATUS_OK && !job_is_filled(controller, running)) {

@@ -25,14 +25,14 @@
 
 #include "meta/core/context.h"
 #include "meta/job/job.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 /* ---- starting the job ---- */
 
 /* Starts the next step of a table copy, with a new schema version of the original table's
  * definition. `frozen` is TABLE_FROZEN to make that table read-only, or 0. */
-static void put_old(struct decision *decision, struct job *job, const struct table_definition *old,
-                    uint32_t frozen) {
+static void put_old(struct decision *decision, struct schema_job *job,
+                    const struct table_definition *old, uint32_t frozen) {
     struct table_definition next = *old;
     next.options = (old->options & ~(uint32_t)TABLE_FROZEN) | frozen;
     job->version = decision_next_version(decision);
@@ -40,7 +40,7 @@ static void put_old(struct decision *decision, struct job *job, const struct tab
     job_put(decision, job, &next);
 }
 
-void rebuild_freeze(struct decision *decision, struct job *job,
+void rebuild_freeze(struct decision *decision, struct schema_job *job,
                     const struct table_definition *old) {
     job->kind = DDL_REBUILD_TABLE;
     job->step = REBUILD_FREEZE;
@@ -55,8 +55,8 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     if (table == NULL) return STATUS_NOT_FOUND;
     if (ddl->based_on != 0 && table->version > ddl->based_on) return STATUS_OLD_SCHEMA;
     if (table_decode(ddl->definition, decision->arena, &target) != STATUS_OK) return STATUS_INVALID;
-    if (!stored_fit(target, decision->arena)) return STATUS_TOO_LARGE;
-    struct job job = job_open(decision, request);
+    if (!physical_fit(target, decision->arena)) return STATUS_TOO_LARGE;
+    struct schema_job job = job_open(decision, request);
     job.old_table_id = table->id;
     job.table_id = decision_next_table_id(decision);
     job.next_index_id = 1;
@@ -67,10 +67,10 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
     target->options = job_options_of(now, target);
     if (foreign_keys_rename_bytes(decision, now, target) > RENAME_BYTES_MAX)
         return STATUS_TOO_LARGE;
-    stored_clear_ids(target, decision->arena);
+    physical_clear_ids(target, decision->arena);
     job_assign_ids(decision, target, NULL, &job.next_index_id);
-    const struct table_successor *wanted = target->successor;
-    target->successor = NULL;
+    const struct table_shadow *wanted = target->shadow;
+    target->shadow = NULL;
     job.target = definition_bytes_of(target, decision->arena);
     if (wanted != NULL)
         rebuild_online_begin(decision, &job, now, wanted->conversion);
@@ -81,28 +81,28 @@ enum status rebuild_begin(struct decision *decision, const struct message *reque
 
 /* ---- messages to the shards ---- */
 
-static bool step_has_copy(const struct job *job, struct arena *arena) {
+static bool step_has_copy(const struct schema_job *job, struct arena *arena) {
     return job->step == REBUILD_COPY && !exchange_is_swap(job, arena);
 }
 
 void rebuild_begin_shards(struct controller *controller, struct running_job *running) {
-    const struct job *job = &running->job;
+    const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
     struct table_definition *target = job_definition(job->target, arena);
     struct table_definition *old = job_definition(job->current, arena);
     run_begin(controller, &running->run, job_scope_of(target));
-    const struct stored_change made = {.definition = target, .make = SCHEMA_CREATE};
+    const struct physical_change made = {.definition = target, .make = SCHEMA_CREATE};
     if (job->step == REBUILD_DELETE_ONLY) {
-        stored_enter(controller, &running->run, &made);
+        physical_enter(controller, &running->run, &made);
         return;
     }
-    const struct stored_change kept = {.definition = old,
-                                       .before = old,
-                                       .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
-                                                                          : SCHEMA_ALTER};
-    if (step_has_copy(job, arena)) stored_enter(controller, &running->run, &made);
+    const struct physical_change kept = {.definition = old,
+                                         .before = old,
+                                         .alter = job->step == REBUILD_THAW ? SCHEMA_REVERT
+                                                                            : SCHEMA_ALTER};
+    if (step_has_copy(job, arena)) physical_enter(controller, &running->run, &made);
     if (job_is_exchange(job)) exchange_begin_shards(controller, running, kept.alter);
-    stored_enter(controller, &running->run, &kept);
+    physical_enter(controller, &running->run, &kept);
 }
 
 /* ---- steps ---- */
@@ -113,12 +113,12 @@ static const struct meta_table *old_table(const struct controller *controller,
 }
 
 void rebuild_drop_copy(struct controller *controller, struct decision *decision,
-                       const struct job *job) {
+                       const struct schema_job *job) {
     const struct meta_table *copy = map_find(&controller->state.dictionary.tables, job->table_id);
     if (copy != NULL)
         decision_drop_table(decision, copy);
     else
-        stored_drop(decision, job_definition(job->target, decision->arena), NULL);
+        physical_drop(decision, job_definition(job->target, decision->arena), NULL);
     if (job_is_exchange(job)) exchange_drop_copy(decision, job);
 }
 
@@ -126,7 +126,7 @@ void rebuild_drop_copy(struct controller *controller, struct decision *decision,
  * (REBUILD-1). */
 static void give_up(struct controller *controller, struct running_job *running,
                     struct decision *decision, enum status status) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct table_definition *old = job_definition(job.current, decision->arena);
     bool has_copy = step_has_copy(&job, decision->arena);
     job.step = REBUILD_THAW;
@@ -136,7 +136,7 @@ static void give_up(struct controller *controller, struct running_job *running,
 }
 
 static void begin_copy(struct running_job *running, struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct table_definition *old = job_definition(job.current, decision->arena);
     struct table_definition *target = job_definition(job.target, decision->arena);
     job.step = REBUILD_COPY;
@@ -161,7 +161,7 @@ void rebuild_publish_copy(struct decision *decision, struct table_definition *co
 /* Publishes the step's definitions in the dictionary, after the shards have accepted them. */
 static void publish(struct controller *controller, struct running_job *running,
                     struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     const struct meta_table *old = old_table(controller, running);
     CHECK(old != NULL); /* No other DDL can drop the table during this job. */
     uint32_t version = decision_next_version(decision);
@@ -181,7 +181,7 @@ static void publish(struct controller *controller, struct running_job *running,
 
 void rebuild_switch(struct controller *controller, struct running_job *running,
                     struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     struct table_definition *target = job_definition(job.target, decision->arena);
     *target = table_with_pending(target, decision->arena);
     target->creation_version = decision_next_version(decision);

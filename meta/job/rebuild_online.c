@@ -1,28 +1,29 @@
 /* rebuild_online.c: the steps of an ALTER TABLE that builds a new table while others write (V10).
  *
- * The new table is the successor of the old one, and passes through the states of an F1 index:
+ * The new table is the shadow table of the old one, and passes through the states of an F1 index:
  *
- *     DELETE_ONLY  The shards create the successor. It is published under a hidden name, together
+ *     DELETE_ONLY  The shards create the shadow table. It is published under a hidden name,
+ *     together
  *                  with a definition of the old table that tells writers to delete from it.
- *     COPY         The successor becomes write-only. When every statement knows that, the requester
+ *     COPY         The shadow table becomes write-only. When all statements know it, the requester
  *                  backfills it, and reports success while it holds the table lock.
  *
- * The writers maintain the successor in the SQL daemons, so the shards get no new definition of the
- * old table, and no step waits for a transaction.
+ * The writers maintain the shadow table in the SQL daemons, so the shards get no new definition of
+ * the old table, and no step waits for a transaction.
  *
  *   (REBUILD-ONLINE-1) The switch relies on the requester's table lock, so it happens only while
  *       the requester is alive.
- *   (REBUILD-ONLINE-2) One decision undoes any step, because no reader has seen the successor.
+ *   (REBUILD-ONLINE-2) One decision undoes any step, because no reader has seen the shadow table.
  *       Statements that still mirror their writes do no harm.
  */
 #include "meta/job/job.h"
 
-void rebuild_online_begin(struct decision *decision, struct job *job,
+void rebuild_online_begin(struct decision *decision, struct schema_job *job,
                           const struct table_definition *old, struct slice conversion) {
-    const struct table_successor successor = {job->table_id, INDEX_DELETE_ONLY, conversion};
+    const struct table_shadow shadow = {job->table_id, INDEX_DELETE_ONLY, conversion};
     struct table_definition *target = job_definition(job->target, decision->arena);
     struct table_definition next = *old;
-    next.successor = &successor;
+    next.shadow = &shadow;
     job->step = REBUILD_DELETE_ONLY;
     job->version = decision_next_version(decision);
     target->schema_version = job->version;
@@ -30,45 +31,47 @@ void rebuild_online_begin(struct decision *decision, struct job *job,
     job_put(decision, job, &next);
 }
 
-/* Publishes the job's definition of the old table with another successor, or with none. */
-static void publish_old(struct decision *decision, struct job *job,
-                        const struct table_successor *successor) {
+/* Publishes the job's definition of the old table with another shadow table, or with none. */
+static void publish_old(struct decision *decision, struct schema_job *job,
+                        const struct table_shadow *shadow) {
     const struct meta_table *old = map_find(&decision->state->dictionary.tables, job->old_table_id);
     CHECK(old != NULL); /* No other DDL can drop the table during this job. */
     struct table_definition *next = job_definition(job->current, decision->arena);
-    next->successor = successor;
+    next->shadow = shadow;
     next->schema_version = job->version = decision_next_version(decision);
     job->current = definition_bytes_of(next, decision->arena);
     decision_put_table(decision, job->old_table_id, old->next_index_id, job->current);
 }
 
-static void publish_state(struct decision *decision, struct job *job, enum index_state state) {
-    struct table_successor successor = *job_definition(job->current, decision->arena)->successor;
-    successor.state = (uint8_t)state;
-    publish_old(decision, job, &successor);
+static void publish_state(struct decision *decision, struct schema_job *job,
+                          enum index_state state) {
+    struct table_shadow shadow = *job_definition(job->current, decision->arena)->shadow;
+    shadow.state = (uint8_t)state;
+    publish_old(decision, job, &shadow);
     job->phase = JOB_DRAIN;
     job->step = state == INDEX_DELETE_ONLY ? REBUILD_DELETE_ONLY : REBUILD_COPY;
     job_store(decision, job);
 }
 
-static void publish_successor(struct decision *decision, struct job *job) {
-    struct table_definition *successor = job_definition(job->target, decision->arena);
+static void publish_shadow(struct decision *decision, struct schema_job *job) {
+    struct table_definition *shadow = job_definition(job->target, decision->arena);
     struct foreign_key_definition *added =
-        arena_array(decision->arena, struct foreign_key_definition, successor->foreign_key_count);
+        arena_array(decision->arena, struct foreign_key_definition, shadow->foreign_key_count);
     uint16_t count = 0;
-    /* The successor gets only the new foreign keys, because the old table enforces the others. */
-    for (uint32_t i = 0; i < successor->foreign_key_count; i++)
-        if (successor->foreign_keys[i].state != CONSTRAINT_PUBLIC)
-            added[count++] = successor->foreign_keys[i];
-    successor->foreign_keys = added;
-    successor->foreign_key_count = count;
+    /* The shadow table gets only the new foreign keys, because the old table enforces the
+     * others. */
+    for (uint32_t i = 0; i < shadow->foreign_key_count; i++)
+        if (shadow->foreign_keys[i].state != CONSTRAINT_PUBLIC)
+            added[count++] = shadow->foreign_keys[i];
+    shadow->foreign_keys = added;
+    shadow->foreign_key_count = count;
     publish_state(decision, job, INDEX_DELETE_ONLY);
-    rebuild_publish_copy(decision, successor, job->next_index_id);
+    rebuild_publish_copy(decision, shadow, job->next_index_id);
 }
 
 /* Ends the job with `status`, and leaves the table as it was (REBUILD-ONLINE-2). */
-static void give_up(struct controller *controller, struct decision *decision, struct job *job,
-                    enum status status) {
+static void give_up(struct controller *controller, struct decision *decision,
+                    struct schema_job *job, enum status status) {
     publish_old(decision, job, NULL);
     rebuild_drop_copy(controller, decision, job);
     job->status = (uint8_t)status;
@@ -88,13 +91,13 @@ static enum status failure_of(const struct controller *controller,
 
 bool rebuild_online_decide(struct controller *controller, struct running_job *running,
                            struct decision *decision) {
-    struct job job = running->job;
+    struct schema_job job = running->job;
     enum status failure = failure_of(controller, running);
     if (failure != STATUS_OK) {
         give_up(controller, decision, &job, failure);
     } else if (job.phase == JOB_SHARDS) {
         if (!run_is_done(&running->run)) return false;
-        publish_successor(decision, &job);
+        publish_shadow(decision, &job);
     } else if (job.step == REBUILD_DELETE_ONLY) {
         if (!job_is_drained(controller, running)) return false;
         publish_state(decision, &job, INDEX_WRITE_ONLY);

@@ -13,7 +13,7 @@
 #include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
 #include "meta/job/sql_daemon.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 #define BUSY_US  5000
 #define AGAIN_US 3000000
@@ -31,7 +31,7 @@ void run_close(struct schema_run *run) { arena_close(&run->run_arena); }
 
 static bool run_covers(const struct controller *controller, const struct schema_run *run,
                        const struct configuration_shard *shard) {
-    bool is_served = shard->is_loading && shard->shard <= controller->changes->load.last_shard;
+    bool is_served = shard->is_loading && shard->shard <= controller->ddl_state->load.last_shard;
     switch (run->scope) {
     case RUN_TO_ALL: return !shard->is_loading || is_served; /* SHARD-LOAD-1 */
     case RUN_TO_SYSTEM: return shard->shard == SHARD_SYSTEM;
@@ -62,7 +62,7 @@ static bool run_follow_shards(const struct controller *controller, struct schema
     const struct placement *placement = &controller->state.placement;
     uint32_t count, at = 0;
     run->revision = placement->revision;
-    run->last_shard = controller->changes->load.last_shard;
+    run->last_shard = controller->ddl_state->load.last_shard;
     if (run_has_scope(controller, run, &count)) return false;
     struct run_shard *shards = arena_array(&run->run_arena, struct run_shard, count);
     count = 0;
@@ -109,7 +109,7 @@ static void run_send(struct controller *controller, struct schema_run *run,
     if (configured == NULL || configured->primary == 0) return;
     const struct schema_item *item = &run->items[shard->item];
     struct message *message = controller_message_to_shard(controller, MESSAGE_SCHEMA, configured);
-    shard->request_id = ++controller->changes->request_sequence;
+    shard->request_id = ++controller->ddl_state->request_sequence;
     shard->again_us = controller->now_us + AGAIN_US;
     shard->term = configured->term;
     shard->was_loading = configured->is_loading;
@@ -136,11 +136,11 @@ static size_t unanswered_bytes(const struct schema_run *run, const struct run_sh
     return shard->request_id == 0 ? 0 : run->items[shard->item].definition.size;
 }
 
-static size_t unanswered_bytes_of_all(const struct changes *changes) {
+static size_t unanswered_bytes_of_all(const struct ddl_state *ddl_state) {
     size_t bytes = 0;
     for (uint32_t slot = 0; slot <= META_JOBS_MAX; slot++) {
         const struct schema_run *run =
-            slot < META_JOBS_MAX ? &changes->jobs[slot].run : &changes->load.run;
+            slot < META_JOBS_MAX ? &ddl_state->jobs[slot].run : &ddl_state->load.run;
         if (!run->is_active || run->failed != STATUS_OK) continue;
         for (uint32_t i = 0; i < run->shard_count; i++)
             bytes += unanswered_bytes(run, &run->shards[i]);
@@ -151,13 +151,13 @@ static size_t unanswered_bytes_of_all(const struct changes *changes) {
 void run_work(struct controller *controller, struct schema_run *run) {
     if (!run->is_active || run->failed != STATUS_OK) return;
     bool is_current = run->revision == controller->state.placement.revision &&
-                      run->last_shard == controller->changes->load.last_shard;
+                      run->last_shard == controller->ddl_state->load.last_shard;
     if (!is_current && run_follow_shards(controller, run)) controller->is_decision_wanted = true;
     size_t bytes = SIZE_MAX; /* It is computed when the first message is due. */
     for (uint32_t i = 0; i < run->shard_count; i++) {
         struct run_shard *shard = &run->shards[i];
         if (shard->item == run->item_count || !is_due(controller, shard)) continue;
-        if (bytes == SIZE_MAX) bytes = unanswered_bytes_of_all(controller->changes);
+        if (bytes == SIZE_MAX) bytes = unanswered_bytes_of_all(controller->ddl_state);
         if (shard->request_id == 0 && bytes >= UNANSWERED_BYTES_MAX) {
             shard->again_us = controller->now_us + BUSY_US;
             continue;
@@ -221,21 +221,21 @@ bool run_on_done(struct controller *controller, struct schema_run *run,
 /* ---- the messages for a table definition ---- */
 
 static void enter_one(struct schema_run *run, const struct table_definition *definition,
-                      const struct stored_table *stored, uint8_t change) {
+                      const struct physical_table *physical, uint8_t change) {
     struct arena *arena = &run->run_arena;
     const struct schema_item item = {
         .change = change,
-        .table_id = (uint32_t)stored->id,
+        .table_id = (uint32_t)physical->id,
         .version = (uint32_t)definition->schema_version,
-        .definition = definition_bytes_of(table_of_stored(definition, stored, arena), arena)};
+        .definition = definition_bytes_of(table_of_physical(definition, physical, arena), arena)};
     run_add(run, &item);
 }
 
 static bool keeps_dropped_columns(struct controller *controller,
                                   const struct table_definition *definition) {
-    struct stored_table stored = {0};
-    while (definition->slots != NULL && table_next_stored(definition, &stored)) {
-        const struct meta_drop *drop = stored_reclaim_find(&controller->state, stored.id);
+    struct physical_table physical = {0};
+    while (definition->slots != NULL && table_next_physical(definition, &physical)) {
+        const struct meta_drop *drop = physical_reclaim_find(&controller->state, physical.id);
         if (drop != NULL && sql_daemons_keep(controller, drop)) return true;
     }
     return false;
@@ -243,7 +243,7 @@ static bool keeps_dropped_columns(struct controller *controller,
 
 /* Returns whether a unique index's internal table needs a new definition, because one of its
  * columns accepts more values than before. */
-static bool index_table_widens(const struct stored_change *change, uint32_t index,
+static bool index_table_widens(const struct physical_change *change, uint32_t index,
                                struct arena *arena) {
     const uint16_t *columns;
     const struct table_definition *after =
@@ -259,15 +259,16 @@ static bool index_table_widens(const struct stored_change *change, uint32_t inde
 }
 
 /* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
- * come before altered ones, so that a shard that runs out of memory has altered nothing (STORED-2).
+ * come before altered ones, so that a shard that runs out of memory has altered nothing
+ * (PHYSICAL-TABLE-2).
  */
-void stored_enter(struct controller *controller, struct schema_run *run,
-                  const struct stored_change *change) {
-    const struct stored_ids before = stored_ids_of(change->before, &run->run_arena);
-    struct table_definition altered = stored_for_shards(change->definition, &run->run_arena);
+void physical_enter(struct controller *controller, struct schema_run *run,
+                    const struct physical_change *change) {
+    const struct physical_ids before = physical_ids_of(change->before, &run->run_arena);
+    struct table_definition altered = physical_for_shards(change->definition, &run->run_arena);
     struct table_slots provisional;
-    if (stored_begins_row_version(change->before, &altered) ||
-        keeps_dropped_columns(controller, &altered)) { /* STORED-4, STORED-5 */
+    if (physical_begins_row_version(change->before, &altered) ||
+        keeps_dropped_columns(controller, &altered)) { /* PHYSICAL-TABLE-4, PHYSICAL-TABLE-5 */
         provisional = *altered.slots;
         provisional.is_provisional = 1;
         altered.slots = &provisional;
@@ -277,12 +278,12 @@ void stored_enter(struct controller *controller, struct schema_run *run,
         is_altered[i] =
             index_has_table(&altered.indexes[i]) && index_table_widens(change, i, &run->run_arena);
     for (int pass = 0; pass < 2; pass++) {
-        struct stored_table stored = {0};
-        while (table_next_stored(change->definition, &stored)) {
-            bool is_there = stored_ids_have(&before, stored.id);
-            if (!is_there && pass == 0) enter_one(run, change->definition, &stored, change->make);
-            if (is_there && pass == 1 && is_altered[stored.index])
-                enter_one(run, &altered, &stored, change->alter);
+        struct physical_table physical = {0};
+        while (table_next_physical(change->definition, &physical)) {
+            bool is_there = physical_ids_have(&before, physical.id);
+            if (!is_there && pass == 0) enter_one(run, change->definition, &physical, change->make);
+            if (is_there && pass == 1 && is_altered[physical.index])
+                enter_one(run, &altered, &physical, change->alter);
         }
     }
 }

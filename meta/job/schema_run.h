@@ -65,12 +65,12 @@ uint64_t run_deadline(const struct schema_run *run);
  * be NULL, to `definition`. A partition or other physical table that is new gets the change `make`.
  * An existing one gets the change `alter`, unless that is 0 or the table is the internal table of a
  * unique index. */
-struct stored_change {
+struct physical_change {
     const struct table_definition *definition, *before;
     uint8_t make, alter; /* enum schema_change */
 };
 
-void stored_enter(struct controller *controller, struct schema_run *run,
-                  const struct stored_change *change);
+void physical_enter(struct controller *controller, struct schema_run *run,
+                    const struct physical_change *change);
 
 #endif

@@ -6,12 +6,12 @@
 #include "meta/job/ddl_state.h"
 
 struct sql_daemon *sql_daemon_of(struct controller *controller, uint16_t node) {
-    struct sql_daemon *daemon = map_find(&controller->changes->daemons, node);
+    struct sql_daemon *daemon = map_find(&controller->ddl_state->daemons, node);
     if (daemon != NULL) return daemon;
     daemon = arena_new(&controller->controller_arena, struct sql_daemon);
     daemon->node = node;
     map_open(&daemon->outdated, controller->options.source);
-    map_put(&controller->changes->daemons, node, daemon);
+    map_put(&controller->ddl_state->daemons, node, daemon);
     return daemon;
 }
 
@@ -40,8 +40,8 @@ void sql_daemon_on_learned(struct controller *controller, struct sql_daemon *dae
     daemon->learned_version = learned->version;
 }
 
-bool sql_daemons_have_left(struct controller *controller, uint32_t version,
-                           const uint32_t *table_ids, uint32_t count) {
+bool sql_daemons_have_released(struct controller *controller, uint32_t version,
+                               const uint32_t *table_ids, uint32_t count) {
     const struct placement *placement = &controller->state.placement;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
@@ -71,5 +71,5 @@ bool sql_daemons_keep(struct controller *controller, const struct meta_drop *dro
 }
 
 bool sql_daemons_have_learned(struct controller *controller, uint32_t version) {
-    return sql_daemons_have_left(controller, version, NULL, 0);
+    return sql_daemons_have_released(controller, version, NULL, 0);
 }

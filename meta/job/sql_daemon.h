@@ -33,8 +33,8 @@ struct sql_daemon *sql_daemon_of(struct controller *controller, uint16_t node);
 bool sql_daemons_have_learned(struct controller *controller, uint32_t version);
 /* Returns whether no statement of a live SQL daemon uses, or will use, a definition of one of these
  * tables that the dictionary version `version` no longer has (V3). */
-bool sql_daemons_have_left(struct controller *controller, uint32_t version,
-                           const uint32_t *table_ids, uint32_t count);
+bool sql_daemons_have_released(struct controller *controller, uint32_t version,
+                               const uint32_t *table_ids, uint32_t count);
 /* Returns whether a backup may still read the rows or columns that a drop would free (B1). */
 bool sql_daemons_keep(struct controller *controller, const struct meta_drop *drop);
 /* Records a SQL daemon's report of its dictionary version and its outdated definitions. */

@@ -38,13 +38,13 @@ static void entry_append(struct buffer *list, const struct message_header *reque
 }
 
 void wait_list_answer(struct controller *controller, const struct message *message) {
-    struct changes *changes = controller->changes;
+    struct ddl_state *ddl_state = controller->ddl_state;
     struct buffer list = buffer_of(controller->out->arena);
     for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
-        if (job_waits(controller, &changes->jobs[slot]))
-            entry_append(&list, &changes->jobs[slot].request);
+        if (job_waits(controller, &ddl_state->jobs[slot]))
+            entry_append(&list, &ddl_state->jobs[slot].request);
     uint32_t left = message->lock_waits.count_max;
-    LIST_EACH(link, &changes->queue) {
+    LIST_EACH(link, &ddl_state->queue) {
         const struct pending_request *pending = CONTAINER_OF(link, struct pending_request, link);
         if (left == 0) break;
         if (pending->blocked_since_us == 0 || pending->is_decided) continue;
@@ -57,7 +57,7 @@ void wait_list_answer(struct controller *controller, const struct message *messa
 
 void wait_list_count_time(struct controller *controller, uint64_t now_us) {
     for (uint32_t slot = 0; slot < META_JOBS_MAX && now_us > controller->now_us; slot++) {
-        struct running_job *running = &controller->changes->jobs[slot];
+        struct running_job *running = &controller->ddl_state->jobs[slot];
         if (job_waits(controller, running)) running->blocked_us += now_us - controller->now_us;
     }
 }

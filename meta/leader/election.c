@@ -67,7 +67,7 @@ void election_open(struct controller *controller) {
     leader_open(&election->leader);
     arena_open(&election->configuration_arena, controller->options.source, 0);
     election->missed_since_us = controller->now_us + CONNECT_US;
-    election->has_heard_of_move = controller->options.knows_move;
+    election->has_heard_of_migration = controller->options.knows_migration;
     election->asks_until_us = controller->now_us + ASK_US;
     if (controller->options.is_joined && !controller->is_recovering) standby_begin(controller);
     placement_store_read(controller);
@@ -93,7 +93,7 @@ static bool has_other_controllers(const struct controller *controller) {
 }
 
 static bool own_store_is_outdated(const struct controller *controller) {
-    return controller->election->has_heard_of_move && !placement_store_is_shared(controller);
+    return controller->election->has_heard_of_migration && !placement_store_is_shared(controller);
 }
 
 /* Gives up leading or claiming (ELECTION-4). `reason` is NULL if there is nothing to log. */
@@ -139,7 +139,7 @@ static const struct cluster_configuration *configuration_keep(struct controller 
     arena_reset(&election->configuration_arena);
     election->configuration = (struct configuration){
         news->revision, arena_copy(&election->configuration_arena, news->configuration)};
-    election->has_heard_of_move |= decoded->is_placement_shared != 0;
+    election->has_heard_of_migration |= decoded->is_placement_shared != 0;
     election->controller_count = 0;
     for (uint32_t i = 0; i < decoded->node_count; i++)
         election->controller_count += decoded->nodes[i].role == ROLE_META;
@@ -236,7 +236,7 @@ static void standby_on_registered(struct controller *controller,
                                   const struct registered *registered) {
     struct election *election = controller->election;
     if (registered->nonce != election->nonce) return;
-    if (registered->verdict == VERDICT_REMOVED)
+    if (registered->action == NODE_ACTION_REMOVED)
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
     else if (registered->status == STATUS_UNSUPPORTED)
         effects_stop_as(controller->out, STOP_REFUSED,
@@ -263,7 +263,7 @@ static void standby_on_peer(struct controller *controller, const struct peer *pe
 }
 
 /* Turns to the shared store, because the own one was lost or restored after the move. */
-static void standby_follow_move(struct controller *controller) {
+static void standby_follow_migration(struct controller *controller) {
     controller->placement_store->place = STORE_SHARED;
     placement_store_read(controller);
 }
@@ -272,7 +272,7 @@ static void standby_on_configuration(struct controller *controller, const struct
     (void)configuration_keep(controller, &message->configuration);
     /* Without an epoch, the sender may know of a mark whose copy is still due. */
     if (own_store_is_outdated(controller) && message->header.controller_epoch != 0)
-        standby_follow_move(controller);
+        standby_follow_migration(controller);
 }
 
 static void standby_on_message(struct controller *controller, const struct message *message) {
@@ -310,7 +310,7 @@ static void standby_poll(struct controller *controller, uint16_t nominee) {
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
                 (struct leader_poll){.epoch = election->epoch_seen,
                                      .misses_leader = leader_is_missed(&election->leader, now_us),
-                                     .knows_move = election->has_heard_of_move,
+                                     .knows_migration = election->has_heard_of_migration,
                                      .successor = nominee};
 }
 
@@ -448,17 +448,17 @@ static void recovery_on_announced(struct controller *controller) {
 /* ---- an old copy of the own store (ELECTION-8) ---- */
 
 /* This rule would hide the missing mark, which is another deliberate bug. */
-static bool ignores_move(const struct controller *controller) {
+static bool ignores_migration(const struct controller *controller) {
     return controller->options.fault == CONTROLLER_IGNORES_MOVE ||
            controller->options.fault == CONTROLLER_SKIPS_MARK;
 }
 
-static void move_note(struct controller *controller, const struct message *message) {
+static void migration_note(struct controller *controller, const struct message *message) {
     const struct message_header *header = &message->header;
     struct cluster_configuration *decoded;
-    bool *has_heard = &controller->election->has_heard_of_move;
-    if (ignores_move(controller)) return;
-    if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_move != 0;
+    bool *has_heard = &controller->election->has_heard_of_migration;
+    if (ignores_migration(controller)) return;
+    if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_migration != 0;
     if (placement_store_is_shared(controller)) return;
     /* Another controller can lead only in the shared store. */
     *has_heard |= header->kind != MESSAGE_PEER && header->controller_epoch != 0 &&
@@ -472,7 +472,7 @@ static void move_note(struct controller *controller, const struct message *messa
 static bool own_store_is_in_doubt(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     if (placement_store_is_shared(controller) || controller->election->machine.state != CLAIMING ||
-        controller->now_us >= controller->election->asks_until_us || ignores_move(controller))
+        controller->now_us >= controller->election->asks_until_us || ignores_migration(controller))
         return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
@@ -495,7 +495,7 @@ static bool own_store_check(struct controller *controller) {
         return false;
     }
     if (!election_is_standby(controller)) election_yield(controller, OUTDATED_REASON);
-    standby_follow_move(controller);
+    standby_follow_migration(controller);
     return false;
 }
 
@@ -512,7 +512,7 @@ bool election_on_message(struct controller *controller, const struct message *me
         recovery_on_announced(controller);
         return false;
     }
-    move_note(controller, message);
+    migration_note(controller, message);
     if (header->kind == MESSAGE_POLLED) vote_note(controller, header->from_node, &message->polled);
     if (header->kind == MESSAGE_POLL)
         vote_note(controller, header->from_node,

@@ -58,8 +58,8 @@ struct election {
     /* The store's revision at that read, and since when each read has found it (ELECTION-2). */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
-    bool has_heard_of_move; /* The placement is known to be shared (ELECTION-8). */
-    uint64_t asks_until_us; /* Until when the other controllers may still say that. */
+    bool has_heard_of_migration; /* The placement is known to be shared (ELECTION-8). */
+    uint64_t asks_until_us;      /* Until when the other controllers may still say that. */
     struct takeover takeover;
     /* A standby's registration with the leader. */
     uint64_t nonce, register_at_us;

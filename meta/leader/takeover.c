@@ -49,29 +49,29 @@ void takeover_report(struct controller *controller) {
 
 void takeover_on_report(struct controller *controller, const struct suspect *suspect) {
     struct member *member = member_of(controller, suspect->node);
-    if (member != NULL) series_extend(controller, &member->vote.estrangement.is_missed);
+    if (member != NULL) series_extend(controller, &member->vote.partition.is_missed);
 }
 
 void takeover_on_vote(struct controller *controller, uint16_t node, const struct polled *polled) {
     struct member *member = member_of(controller, node);
     if (member == NULL) return;
-    struct member_estrangement *estrangement = &member->vote.estrangement;
+    struct member_partition *partition = &member->vote.partition;
     /* A stall of the node or of the leader is no partition. */
     if (!is_recent(controller, member->vote.at_us) || !hears_leader(controller))
-        *estrangement = (struct member_estrangement){0};
+        *partition = (struct member_partition){0};
     else if (polled->misses_leader)
-        series_extend(controller, &estrangement->misses_leader);
+        series_extend(controller, &partition->misses_leader);
     else
-        estrangement->misses_leader = (struct report_series){0};
+        partition->misses_leader = (struct report_series){0};
 }
 
-static bool member_is_estranged(const struct controller *controller, const struct member *member) {
+static bool member_is_cut_off(const struct controller *controller, const struct member *member) {
     const struct member_vote *vote = &member->vote;
     if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
         vote->at_us < vote->since_us + STEADY_US) /* TAKEOVER-3 */
         return false;
-    const struct report_series *is_missed = &vote->estrangement.is_missed;
-    return series_is_long(controller, &vote->estrangement.misses_leader) ||
+    const struct report_series *is_missed = &vote->partition.is_missed;
+    return series_is_long(controller, &vote->partition.misses_leader) ||
            (series_is_long(controller, is_missed) &&
             vote->at_us >= is_missed->first_us + SERIES_US);
 }
@@ -85,19 +85,19 @@ bool takeover_is_wanted(struct controller *controller) {
         controller->options.fault == CONTROLLER_SKIPS_TAKEOVER)
         return false;
     for (uint32_t i = 0; i < controller->member_count; i++)
-        if (member_is_estranged(controller, &controller->members[i])) return true;
+        if (member_is_cut_off(controller, &controller->members[i])) return true;
     return false;
 }
 
 /* ---- the decision ---- */
 
-/* Returns an estranged node, which must be on `host` unless that is NULL. Returns NULL if there is
+/* Returns an cut off node, which must be on `host` unless that is NULL. Returns NULL if there is
  * none. */
-static const struct meta_node *estranged_find(const struct controller *controller,
-                                              const struct slice *host) {
+static const struct meta_node *cut_off_find(const struct controller *controller,
+                                            const struct slice *host) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
         const struct member *member = &controller->members[i];
-        if (!member_is_estranged(controller, member)) continue;
+        if (!member_is_cut_off(controller, member)) continue;
         const struct meta_node *node = placement_node(&controller->state.placement, member->node);
         if (node != NULL && node->departure < DEPARTURE_EXITING &&
             (host == NULL || slice_equal(node->host, *host)))
@@ -128,8 +128,7 @@ static bool shard_has_neutral_replica(const struct controller *controller,
         const struct configuration_replica *replica = &shard->replicas[i];
         if (!replica_is_live(placement, replica->node, replica->incarnation)) continue;
         const struct meta_node *node = placement_node(placement, replica->node);
-        if (!slice_equal(node->host, leading_host) &&
-            estranged_find(controller, &node->host) == NULL)
+        if (!slice_equal(node->host, leading_host) && cut_off_find(controller, &node->host) == NULL)
             return true;
     }
     return false;
@@ -138,8 +137,8 @@ static bool shard_has_neutral_replica(const struct controller *controller,
 bool takeover_decide(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const struct meta_node *leader = placement_node(placement, placement->leader);
-    const struct meta_node *estranged = estranged_find(controller, NULL);
-    if (leader == NULL || estranged == NULL || !takeover_is_wanted(controller) ||
+    const struct meta_node *cut_off = cut_off_find(controller, NULL);
+    if (leader == NULL || cut_off == NULL || !takeover_is_wanted(controller) ||
         !hears_all_live_nodes(controller))
         return false;
     for (uint32_t i = 0; i < placement->shard_count; i++)
@@ -149,7 +148,7 @@ bool takeover_decide(struct controller *controller) {
         controller->out->arena,
         "%.*s cannot reach the leading controller %.*s. This one reaches both, and takes over. "
         "Check the network between their hosts.",
-        (int)estranged->name.size, (const char *)estranged->name.data, (int)leader->name.size,
+        (int)cut_off->name.size, (const char *)cut_off->name.data, (int)leader->name.size,
         (const char *)leader->name.data);
     event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_WARNING, text);
     return true;

@@ -4,7 +4,7 @@
  * of service, although the third host reaches both. The standby of that host therefore claims the
  * placement. The partition is then an ordinary one between two followers (reachability.h).
  *
- *   (TAKEOVER-1) A storage node or SQL daemon is estranged if it keeps answering the standby's
+ *   (TAKEOVER-1) A storage node or SQL daemon is cut off if it keeps answering the standby's
  *       polls while it misses the leader, or while the leader reports that it misses the node.
  *   (TAKEOVER-2) The standby must hear the leader and every node that is live. Each takeover thus
  *       adds to the nodes that the leader hears, so the takeovers end while the network stays the
@@ -12,7 +12,7 @@
  *   (TAKEOVER-3) A node that has just connected and a leader that has just been elected get two
  *       seconds to find each other. That also limits the rate of takeovers.
  *   (TAKEOVER-4) Every shard needs an in-sync replica outside the hosts of the leader and of the
- *       estranged nodes. Otherwise one of the two sides cannot serve under any leader, and the
+ *       cut off nodes. Otherwise one of the two sides cannot serve under any leader, and the
  *       present one has decided which.
  */
 #ifndef META_LEADER_TAKEOVER_H
@@ -33,7 +33,7 @@ void takeover_report(struct controller *controller);
 void takeover_on_report(struct controller *controller, const struct suspect *suspect);
 /* Call this before the vote is recorded. */
 void takeover_on_vote(struct controller *controller, uint16_t node, const struct polled *polled);
-/* Returns whether a standby should read the placement, because some node is estranged. */
+/* Returns whether a standby should read the placement, because some node is cut off. */
 bool takeover_is_wanted(struct controller *controller);
 /* Returns whether a standby should claim the placement that it has just read, and logs why. */
 bool takeover_decide(struct controller *controller);

@@ -1,5 +1,5 @@
 /* departure.c: handles the registration of nodes that have left their node group or the cluster.
- * meta/placement/move.h has the invariants. */
+ * meta/placement/replica_move.h has the invariants. */
 #include "meta/member/departure.h"
 #include "meta/core/context.h"
 #include "meta/member/membership.h"
@@ -22,9 +22,9 @@ void departure_on_register(struct controller *controller, struct decision *decis
                            const struct register_node *request) {
     struct meta_node *node = proposed_node(decision, request->node);
     if (node->group != 0 || meta_node_is_admitted(node) || request->is_damaged) return;
-    if (move_group_count(&decision->proposed) == 0) return;
+    if (placement_group_count(&decision->proposed) == 0) return;
     struct reader stores = reader_of(request->stores);
-    struct member_store first;
+    struct log_end first;
     uint16_t left_group = 0;
     if (registration_next_store(&stores, &first)) {
         /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
@@ -37,13 +37,13 @@ void departure_on_register(struct controller *controller, struct decision *decis
     if (left_group == 0) log_floors_forget_node(controller, node->node);
 }
 
-enum node_verdict departure_verdict(struct controller *controller, const struct meta_node *node,
-                                    const char **reason_out) {
+enum node_action departure_action(struct controller *controller, const struct meta_node *node,
+                                  const char **reason_out) {
     const struct member *member = member_of(controller, node->node);
-    enum directory_state state = verdict_state_of(controller, node);
-    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
+    enum directory_state state = directory_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return NODE_ACTION_WAIT;
     /* The next registration of an empty node clears its left_group. */
-    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return VERDICT_WAIT;
+    if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return NODE_ACTION_WAIT;
     uint16_t shard = departure_unserved_shard(&controller->state.placement, node->left_group);
     if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
     *reason_out = shard == 0 ? ERASE_REASON
@@ -51,22 +51,23 @@ enum node_verdict departure_verdict(struct controller *controller, const struct 
                                             "this daemon has left its node group. It keeps its old "
                                             "rows until another replica serves shard %u.",
                                             shard);
-    return shard == 0 ? VERDICT_ERASE : VERDICT_WAIT;
+    return shard == 0 ? NODE_ACTION_ERASE : NODE_ACTION_WAIT;
 }
 
 bool departure_admit(struct decision *decision, struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = proposed_node(decision, request->node);
     /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
-     * released otherwise, and all DDL would wait for it (MOVE-5). */
+     * released otherwise, and all DDL would wait for it (REPLICA-MOVE-5). */
     bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
                        node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
     if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
-        pending_request->verdict = VERDICT_REMOVED;
+        pending_request->action = NODE_ACTION_REMOVED;
         pending_request->reason = departure_reason(node);
         return false;
     }
-    bool is_spare = (node == NULL || node->group == 0) && move_group_count(&decision->proposed) > 0;
+    bool is_spare =
+        (node == NULL || node->group == 0) && placement_group_count(&decision->proposed) > 0;
     if (!is_spare || request->stores.size == 0 || request->cluster_id != 0) return true;
     pending_request->reason = "this directory holds rows of an unknown cluster, but a new storage "
                               "daemon must start empty. Check --node and --data.";

@@ -17,11 +17,12 @@ uint16_t departure_unserved_shard(const struct placement *placement, uint16_t gr
 bool departure_admit(struct decision *decision, struct pending_request *pending_request);
 /* Frees the controller number that a new host takes over from a removed one (HOST-1). */
 void departure_on_host_admitted(struct decision *decision, const struct host_record *host);
-/* Notes whether a storage node that has just got its incarnation still has old rows (MOVE-1). */
+/* Notes whether a storage node that has just got its incarnation still has old rows
+ * (REPLICA-MOVE-1). */
 void departure_on_register(struct controller *controller, struct decision *decision,
                            const struct register_node *request);
 /* Returns what a node with a left_group must do, if it is not admitted yet. */
-enum node_verdict departure_verdict(struct controller *controller, const struct meta_node *node,
-                                    const char **reason_out);
+enum node_action departure_action(struct controller *controller, const struct meta_node *node,
+                                  const char **reason_out);
 
 #endif

@@ -12,7 +12,7 @@
  *       commands that are still on their way are refused, or one of them could create another.
  *   (HOSTS-5) A controller stops when it reads that its own key is removed. Its host may have been
  *       off at the removal, and etcd still admits it. Its node number proves nothing, because the
- *       successor has the same one.
+ *       new voter has the same one.
  *   (HOSTS-6) A node that gets a used number continues that number's record. To the cluster it is
  *       the old node with a new address and an empty directory. So incarnations go on rising, and
  *       an old directory is recognised as stale (N4a).
@@ -504,13 +504,13 @@ const struct host_record *hosts_next_voter(const struct placement *placement) {
 }
 
 uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
-                         struct slice successor) {
+                         struct slice new_voter) {
     struct host_record demoted = *voter;
     struct meta_node *node = proposed_node(decision, voter->nodes.controller);
     demoted.nodes.controller = 0;
     decision_put_host(decision, &demoted);
     node->is_live = false;
-    node->host = arena_copy(decision->arena, successor);
+    node->host = arena_copy(decision->arena, new_voter);
     node->address = SLICE_EMPTY;
     decision_put_node(decision, node);
     return node->node;
@@ -527,9 +527,9 @@ void hosts_decide_voter(const struct controller *controller, struct decision *de
     if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
     const struct host_record *next = hosts_next_voter(&decision->proposed);
     if (next == NULL) return;
-    struct host_record successor = *next;
-    successor.nodes.controller = vacant;
-    hosts_promote(decision, &successor);
+    struct host_record new_voter = *next;
+    new_voter.nodes.controller = vacant;
+    hosts_promote(decision, &new_voter);
 }
 
 bool hosts_own_vote_has_moved(const struct controller *controller) {

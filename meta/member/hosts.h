@@ -27,9 +27,9 @@ void hosts_decide_voter(const struct controller *controller, struct decision *de
 
 /* Returns the running host without a vote whose zone has the fewest voters, or NULL. */
 const struct host_record *hosts_next_voter(const struct placement *placement);
-/* Takes the controller away from a running host, for the host `successor`. Returns its number. */
+/* Takes the controller away from a running host, for the host `new_voter`. Returns its number. */
 uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
-                         struct slice successor);
+                         struct slice new_voter);
 /* Stores the record of a host that has got a controller number (HOSTS-8). */
 void hosts_promote(struct decision *decision, struct host_record *host);
 /* Returns whether the placement in memory has given the controller's number to another host. */

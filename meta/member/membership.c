@@ -291,7 +291,8 @@ static uint64_t member_dead_at(const struct controller *controller, const struct
 /* Returns when to declare a host's storage nodes dead together (MEMBERSHIP-3). That is when the
  * last of their timeouts expires, but at most TOGETHER_US after the first. Returns NEVER_US if no
  * timeout is running. */
-static uint64_t host_verdict_at(const struct controller *controller, const struct meta_node *of) {
+static uint64_t host_declare_dead_at(const struct controller *controller,
+                                     const struct meta_node *of) {
     const struct placement *placement = &controller->state.placement;
     uint64_t first_us = NEVER_US, last_us = 0;
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -308,11 +309,11 @@ static uint64_t host_verdict_at(const struct controller *controller, const struc
 
 /* Returns when the controller declares the node dead. This is the node's own timeout, adjusted so
  * that the nodes of a failed host are declared dead together. */
-static uint64_t member_verdict_at(const struct controller *controller, const struct member *member,
-                                  const struct meta_node *node) {
+static uint64_t member_declare_dead_at(const struct controller *controller,
+                                       const struct member *member, const struct meta_node *node) {
     uint64_t dead_us = member_dead_at(controller, member, node);
     if (dead_us == NEVER_US || !has_several_hosts(&controller->state.placement)) return dead_us;
-    uint64_t host_us = host_verdict_at(controller, node);
+    uint64_t host_us = host_declare_dead_at(controller, node);
     if (host_us == NEVER_US) return dead_us;
     return member->closed_since_us <= controller->now_us ? host_us : MAX(dead_us, host_us);
 }
@@ -340,7 +341,7 @@ void members_decide(struct controller *controller, struct decision *decision) {
             decision_put_node(decision, node);
         }
         member->is_back = false;
-        if (member_verdict_at(controller, member, node) > controller->now_us) continue;
+        if (member_declare_dead_at(controller, member, node) > controller->now_us) continue;
         node->is_live = false;
         decision_put_node(decision, node);
         if (node->role == ROLE_SQL) decision_end_incarnation(decision, node->incarnation);
@@ -368,7 +369,7 @@ static uint64_t spare_suspect_at(const struct controller *controller, const stru
     bool is_watched = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
                       member->is_connected && member->suspect_since_us == NEVER_US &&
                       !slice_equal(node->host, controller->options.node_host) &&
-                      move_group_count(&controller->state.placement) > 0;
+                      placement_group_count(&controller->state.placement) > 0;
     return is_watched ? MAX(member->heard_us, controller->resumed_us) + SUSPECT_US : NEVER_US;
 }
 
@@ -380,7 +381,7 @@ void members_on_deadline(struct controller *controller) {
         if (node == NULL) continue;
         if (spare_suspect_at(controller, member, node) <= controller->now_us)
             host_suspect(controller, node);
-        if (member_verdict_at(controller, member, node) <= controller->now_us)
+        if (member_declare_dead_at(controller, member, node) <= controller->now_us)
             controller->is_decision_wanted = true;
     }
 }
@@ -391,7 +392,7 @@ uint64_t members_deadline(const struct controller *controller) {
         const struct member *member = &controller->members[i];
         const struct meta_node *node = node_of(controller, member->node);
         if (node == NULL) continue;
-        uint64_t dead_us = member_verdict_at(controller, member, node);
+        uint64_t dead_us = member_declare_dead_at(controller, member, node);
         uint64_t suspect_us = spare_suspect_at(controller, member, node);
         if (dead_us > controller->now_us) at_us = MIN(at_us, dead_us);
         if (suspect_us > controller->now_us) at_us = MIN(at_us, suspect_us);

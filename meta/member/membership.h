@@ -14,7 +14,7 @@ struct report_series {
 };
 
 /* The part of struct member_vote that takeover.c owns (TAKEOVER-1). */
-struct member_estrangement {
+struct member_partition {
     struct report_series misses_leader, is_missed;
 };
 
@@ -23,11 +23,12 @@ struct member_vote {
     uint64_t at_us;    /* 0 if it has said nothing. */
     uint64_t since_us; /* Since when its votes have arrived without a long gap. */
     bool misses_leader;
-    struct member_estrangement estrangement;
+    struct member_partition partition;
 };
 
-/* The part of struct member that move.c owns. Most comes from a storage node's heartbeats. */
-struct member_move {
+/* The part of struct member that replica_move.c owns. Most comes from a storage node's
+ * heartbeats. */
+struct member_storage {
     uint32_t incarnation; /* The incarnation that has sent the sizes. */
     uint64_t memory_bytes, memory_used;
     bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
@@ -70,7 +71,7 @@ struct member {
     struct member_directory directory; /* Only for a storage node. */
     struct member_reach reach;
     struct member_vote vote;
-    struct member_move move;
+    struct member_storage storage;
     struct member_program program;
     struct binlog_report binlog_report; /* A stream node's report that awaits a decision. */
 };

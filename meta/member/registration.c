@@ -95,7 +95,7 @@ void registration_decide_own(struct controller *controller, struct decision *dec
     decision_put_leader(decision);
 }
 
-bool registration_next_store(struct reader *stores, struct member_store *store_out) {
+bool registration_next_store(struct reader *stores, struct log_end *store_out) {
     store_out->shard = reader_u16(stores);
     store_out->term = reader_u32(stores);
     store_out->position = reader_u64(stores);
@@ -107,11 +107,10 @@ bool registration_next_store(struct reader *stores, struct member_store *store_o
 static void directory_note(struct controller *controller, const struct placement *proposed,
                            struct member_directory *directory,
                            const struct register_node *request) {
-    directory->state = verdict_classify(controller, proposed, request);
+    directory->state = directory_classify(controller, proposed, request);
     directory->nonce = request->nonce;
     if (directory->stores == NULL)
-        directory->stores =
-            arena_array(&controller->controller_arena, struct member_store, SHARDS_MAX);
+        directory->stores = arena_array(&controller->controller_arena, struct log_end, SHARDS_MAX);
     struct reader stores = reader_of(request->stores);
     directory->store_count = 0;
     while (directory->store_count < SHARDS_MAX &&
@@ -149,7 +148,7 @@ void registration_decide(struct controller *controller, struct decision *decisio
                          struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
     bool is_storage = request->role == ROLE_STORAGE;
-    pending_request->verdict = VERDICT_REFUSE;
+    pending_request->action = NODE_ACTION_REFUSE;
     pending_request->reason =
         "the controller refuses to register this daemon. Check that --node is one of the cluster's "
         "nodes, and that --meta names the controller of this cluster.";
@@ -159,7 +158,7 @@ void registration_decide(struct controller *controller, struct decision *decisio
         return;
     if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
-    if (is_storage && !verdict_check(controller, decision, pending_request)) return;
+    if (is_storage && !directory_check(controller, decision, pending_request)) return;
     registration_note(controller, &decision->proposed, request);
     pending_request->status = incarnation_decide(decision, request);
     if (pending_request->status == STATUS_OK) upgrade_note_program(controller, request);
@@ -187,14 +186,14 @@ void registration_confirm_all(struct controller *controller) {
 
 /* Adds to the reply what a storage node or a refused program must do, and logs the reason unless it
  * is the same as last time. `node` is NULL if the node has no incarnation. */
-static void verdict_answer(struct controller *controller,
-                           const struct pending_request *pending_request,
-                           const struct meta_node *node, struct registered *answer) {
+static void action_answer(struct controller *controller,
+                          const struct pending_request *pending_request,
+                          const struct meta_node *node, struct registered *answer) {
     const struct register_node *request = &pending_request->message->register_node;
     const char *reason = pending_request->reason;
-    enum node_verdict verdict = pending_request->verdict;
-    if (node != NULL) verdict = verdict_of(controller, node, &reason);
-    answer->verdict = (uint8_t)verdict;
+    enum node_action action = pending_request->action;
+    if (node != NULL) action = directory_action_of(controller, node, &reason);
+    answer->action = (uint8_t)action;
     answer->cluster_id = controller->state.placement.dictionary_id;
     answer->timestamp_floor = controller->state.placement.timestamp_floor;
     struct member *member = member_of(controller, request->node);
@@ -203,7 +202,7 @@ static void verdict_answer(struct controller *controller,
     uint64_t hash = hash_bytes_seeded(answer->reason, request->nonce);
     if (member->directory.logged_hash == hash) return;
     member->directory.logged_hash = hash;
-    bool is_refused = verdict == VERDICT_REFUSE;
+    bool is_refused = action == NODE_ACTION_REFUSE;
     struct slice name = slice_part(request->name, 0, IDENTIFIER_BYTES_MAX);
     const char *text = arena_printf(controller->out->arena, "%.*s (node %u) is %s: %s",
                                     (int)name.size, (const char *)name.data, request->node,
@@ -231,12 +230,13 @@ void registration_answer(struct controller *controller,
         .revision = placement->revision,
         .dictionary_version = controller_dictionary_version(controller),
     };
-    if (pending_request->verdict == VERDICT_REMOVED) answer->registered.verdict = VERDICT_REMOVED;
-    bool needs_verdict = is_storage || pending_request->status == STATUS_UNSUPPORTED;
-    if (needs_verdict)
-        verdict_answer(controller, pending_request, is_ok ? node : NULL, &answer->registered);
+    if (pending_request->action == NODE_ACTION_REMOVED)
+        answer->registered.action = NODE_ACTION_REMOVED;
+    bool needs_action = is_storage || pending_request->status == STATUS_UNSUPPORTED;
+    if (needs_action)
+        action_answer(controller, pending_request, is_ok ? node : NULL, &answer->registered);
     struct member *member = member_of(controller, request->node);
-    if (member == NULL || pending_request->status == STATUS_DENIED || (needs_verdict && !is_ok))
+    if (member == NULL || pending_request->status == STATUS_DENIED || (needs_action && !is_ok))
         return;
     if (is_current && !member->is_registered)
         controller->is_decision_wanted = true; /* The node can now be chosen as a primary. */

@@ -1,7 +1,7 @@
 /* meta/member/registration.h: the registration of nodes, and the checks of their directories (N4).
  *
  *     registration.c   gives each starting process an incarnation, and answers it
- *     verdict.c        decides whether a storage node may serve from its directory
+ *     directory_check.c        decides whether a storage node may serve from its directory
  *     log_floor.c      remembers how far each replica's log has been
  */
 #ifndef META_MEMBER_REGISTRATION_H
@@ -24,13 +24,12 @@ enum directory_state {
 };
 
 /* The end of one shard's log on a storage node, as reported when the node registered. */
-struct member_store {
+struct log_end {
     uint16_t shard;
     uint32_t term;
     uint64_t position;
 };
-static inline bool member_store_is_higher(const struct member_store *a,
-                                          const struct member_store *b) {
+static inline bool member_store_is_higher(const struct log_end *a, const struct log_end *b) {
     return a->term != b->term ? a->term > b->term : a->position > b->position;
 }
 /* A position up to which that incarnation of a replica had confirmed and synced its log. */
@@ -44,14 +43,14 @@ struct log_floor {
 struct member_directory {
     uint64_t nonce; /* The process that has reported `state` and `stores`. */
     enum directory_state state;
-    struct member_store *stores; /* NULL, or an array with capacity SHARDS_MAX. */
+    struct log_end *stores; /* NULL, or an array with capacity SHARDS_MAX. */
     uint32_t store_count;
     struct log_floor *floors; /* Likewise. */
     uint32_t floor_count;
     bool are_floors_unstored;
     bool owes_floors; /* The controller is about to exit, and awaits the node's last floors. */
     /* A second process that wants to replace the running one, when it first asked, and whether the
-     * running one has registered since (VERDICT-2). */
+     * running one has registered since (DIRECTORY-CHECK-2). */
     uint64_t rival_nonce, rival_since_us;
     bool is_rival_refuted;
     uint64_t logged_hash; /* The last reason for a refusal or a wait that was logged. */
@@ -71,27 +70,28 @@ void registration_answer(struct controller *controller,
 /* Tells the registered SQL daemons the version of the dictionary that has just been loaded (V5). */
 void registration_confirm_all(struct controller *controller);
 /* Reads the next entry of the field `stores` of a REGISTER message. */
-bool registration_next_store(struct reader *stores, struct member_store *store_out);
+bool registration_next_store(struct reader *stores, struct log_end *store_out);
 
-/* ---- verdict.c ---- */
+/* ---- directory_check.c ---- */
 
 /* Returns whether a storage node may get an incarnation. If not, it stores the reply in
  * `pending_request`, or stops the controller because the placement is old. */
-bool verdict_check(struct controller *controller, struct decision *decision,
-                   struct pending_request *pending_request);
+bool directory_check(struct controller *controller, struct decision *decision,
+                     struct pending_request *pending_request);
 /* Returns whether a directory of this cluster has a later history than the placement (R6). */
-bool verdict_is_ahead(const struct placement *placement, const struct register_node *request);
-enum directory_state verdict_classify(struct controller *controller,
-                                      const struct placement *placement,
-                                      const struct register_node *request);
+bool directory_is_ahead(const struct placement *placement, const struct register_node *request);
+enum directory_state directory_classify(struct controller *controller,
+                                        const struct placement *placement,
+                                        const struct register_node *request);
 /* Returns the state of the directory from which the node's present incarnation has registered. */
-enum directory_state verdict_state_of(struct controller *controller, const struct meta_node *node);
+enum directory_state directory_state_of(struct controller *controller,
+                                        const struct meta_node *node);
 /* Returns what a node that has an incarnation must do next. *reason_out is in the arena of the
  * effects, and is NULL if there is nothing to explain. */
-enum node_verdict verdict_of(struct controller *controller, const struct meta_node *node,
-                             const char **reason_out);
+enum node_action directory_action_of(struct controller *controller, const struct meta_node *node,
+                                     const char **reason_out);
 /* Returns a phrase such as "is empty" for a directory that lacks the node's data. */
-const char *verdict_state_text(enum directory_state state);
+const char *directory_state_text(enum directory_state state);
 
 /* ---- log_floor.c ---- */
 

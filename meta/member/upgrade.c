@@ -64,7 +64,7 @@ bool upgrade_admit(struct controller *controller, const struct placement *placem
         program_obstacle(placement, request, &pending_request->pending_request_arena);
     if (obstacle != NULL && controller->options.fault != CONTROLLER_ADMITS_OLD_PROGRAM) {
         pending_request->status = STATUS_UNSUPPORTED;
-        pending_request->verdict = VERDICT_REFUSE;
+        pending_request->action = NODE_ACTION_REFUSE;
         pending_request->reason = obstacle;
         return false;
     }

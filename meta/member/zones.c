@@ -108,8 +108,8 @@ static bool voters_work(const struct controller *controller, const struct placem
 
 const struct host_record *zones_voter_for(const struct controller *controller,
                                           const struct placement *placement,
-                                          const struct host_record *successor) {
-    if (successor->zone.size == 0 || zone_vote_count(placement, successor) > 0) return NULL;
+                                          const struct host_record *new_voter) {
+    if (new_voter->zone.size == 0 || zone_vote_count(placement, new_voter) > 0) return NULL;
     const struct host_record *surplus = voter_surplus(controller, placement);
     bool is_possible = surplus != NULL && surplus->nodes.controller != controller->options.node &&
                        voters_work(controller, placement);
@@ -120,8 +120,8 @@ void zones_decide_voters(struct controller *controller, struct decision *decisio
     const struct placement *proposed = &decision->proposed;
     struct zones *zones = controller->zones;
     const struct host_record *surplus = voter_surplus(controller, proposed);
-    const struct host_record *successor = surplus == NULL ? NULL : hosts_next_voter(proposed);
-    if (successor == NULL || zone_vote_count(proposed, successor) > 0 ||
+    const struct host_record *new_voter = surplus == NULL ? NULL : hosts_next_voter(proposed);
+    if (new_voter == NULL || zone_vote_count(proposed, new_voter) > 0 ||
         controller->options.fault == CONTROLLER_KEEPS_VOTERS) {
         *zones = (struct zones){0};
         return;
@@ -136,7 +136,7 @@ void zones_decide_voters(struct controller *controller, struct decision *decisio
     zones->must_abdicate = is_due && surplus->nodes.controller == controller->options.node;
     if (!is_due || zones->must_abdicate) return;
     zones->steady_since_us = 0;
-    struct host_record promoted = *successor;
+    struct host_record promoted = *new_voter;
     promoted.nodes.controller = hosts_take_vote(decision, surplus, promoted.name);
     hosts_promote(decision, &promoted);
 }
@@ -148,13 +148,13 @@ uint64_t zones_deadline(const struct controller *controller) {
 /* ---- warnings ---- */
 
 /* A summary of the zones of the present hosts. */
-struct census {
+struct zone_summary {
     uint32_t zone_count, storage_zone_count, labelled_count;
     const struct host_record *unlabelled; /* A host without a label, or NULL. */
 };
 
-static struct census census_take(const struct placement *placement) {
-    struct census census = {0};
+static struct zone_summary zones_summarize(const struct placement *placement) {
+    struct zone_summary summary = {0};
     for (uint32_t i = 0; i < placement->host_count; i++) {
         const struct host_record *host = &placement->hosts[i];
         if (host->is_removed) continue;
@@ -164,12 +164,12 @@ static struct census census_take(const struct placement *placement) {
             is_first = false;
             is_first_with_storage &= other->is_witness;
         }
-        census.zone_count += is_first;
-        census.storage_zone_count += is_first_with_storage;
-        census.labelled_count += host->zone.size > 0;
-        if (host->zone.size == 0) census.unlabelled = host;
+        summary.zone_count += is_first;
+        summary.storage_zone_count += is_first_with_storage;
+        summary.labelled_count += host->zone.size > 0;
+        if (host->zone.size == 0) summary.unlabelled = host;
     }
-    return census;
+    return summary;
 }
 
 /* The members of one group, as far as they have been counted. */
@@ -189,7 +189,7 @@ static const char *groups_text(uint32_t first, uint32_t count, struct arena *are
     return arena_printf(arena, "group %u and %u more", first, count - 1);
 }
 
-static void groups_warn(const struct placement *placement, const struct census *census,
+static void groups_warn(const struct placement *placement, const struct zone_summary *summary,
                         struct json_builder *warnings) {
     struct arena *arena = warnings->arena;
     struct group_zones *groups = arena_array(arena, struct group_zones, NODE_GROUPS_MAX + 1);
@@ -198,7 +198,7 @@ static void groups_warn(const struct placement *placement, const struct census *
         if (node->group != 0 && node->group <= NODE_GROUPS_MAX)
             group_zones_add(&groups[node->group], node);
     }
-    uint32_t possible = MIN((uint32_t)placement->replicas_wanted, census->storage_zone_count);
+    uint32_t possible = MIN((uint32_t)placement->replicas_wanted, summary->storage_zone_count);
     uint32_t single_count = 0, single_first = 0, uneven_count = 0, uneven_first = 0;
     for (uint32_t group = 1; group <= NODE_GROUPS_MAX; group++) {
         uint32_t count = groups[group].zone_count;
@@ -236,15 +236,15 @@ static void voters_warn(const struct placement *placement, struct json_builder *
 void zones_describe(const struct placement *placement, struct json_builder *json) {
     struct arena *arena = json->arena;
     struct json_builder zones = json_build_object(arena), warnings = json_build_array(arena);
-    const struct census census = census_take(placement);
-    if (census.labelled_count > 0 && census.unlabelled != NULL)
+    const struct zone_summary summary = zones_summarize(placement);
+    if (summary.labelled_count > 0 && summary.unlabelled != NULL)
         json_add_text(&warnings, NULL,
                       arena_printf(arena,
                                    "the host %s has no zone, so it counts as a zone of its own. "
                                    "`tessera zone label` gives it one.",
-                                   arena_text(arena, census.unlabelled->name)));
-    if (census.labelled_count > 0 && census.zone_count > 1) {
-        groups_warn(placement, &census, &warnings);
+                                   arena_text(arena, summary.unlabelled->name)));
+    if (summary.labelled_count > 0 && summary.zone_count > 1) {
+        groups_warn(placement, &summary, &warnings);
         voters_warn(placement, &warnings);
     }
     if (placement->primary_zone.size > 0 && !zone_has_storage(placement, placement->primary_zone))

@@ -1,14 +1,14 @@
 /* meta/member/zones.h: zone labels, the zone that primaries prefer, and the spread of the voters
  * (E8).
  *
- * A zone is a set of hosts that may fail together. move_plan.h spreads the replicas over the zones,
- * and placement.c moves the primaries. This file does the rest.
+ * A zone is a set of hosts that may fail together. replica_plan.h spreads the replicas over the
+ * zones, and placement.c moves the primaries. This file does the rest.
  *
  *   (ZONES-1) If two voting hosts share a zone and a running host of a zone without a voter exists,
- *       that host takes over one of the two votes. It then proceeds like the successor of a voter
+ *       that host takes over one of the two votes. It then proceeds like the new voter of a voter
  *       that has left (N3b), and the former voter stops its controller and its member of etcd.
  *   (ZONES-2) A vote moves only after all three controllers and members of etcd have worked for
- *       STEADY_US, because etcd has only two members until the successor's has started.
+ *       STEADY_US, because etcd has only two members until the new voter's has started.
  *   (ZONES-3) The first host and the witnesses keep their votes. A leader never takes its own vote
  *       away, but passes the lead on first (ABDICATION-3).
  */
@@ -38,10 +38,10 @@ bool zones_check_label(const struct placement *placement, struct pending_request
 /* Moves a vote to another zone if that is due (ZONES-1). */
 void zones_decide_voters(struct controller *controller, struct decision *decision);
 uint64_t zones_deadline(const struct controller *controller);
-/* Returns the voter whose vote the host `successor` could take now, or NULL. */
+/* Returns the voter whose vote the host `new_voter` could take now, or NULL. */
 const struct host_record *zones_voter_for(const struct controller *controller,
                                           const struct placement *placement,
-                                          const struct host_record *successor);
+                                          const struct host_record *new_voter);
 
 /* Adds the member "zones" to the controller's status. */
 void zones_describe(const struct placement *placement, struct json_builder *json);

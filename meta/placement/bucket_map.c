@@ -58,11 +58,11 @@ void bucket_map_on_beat(struct controller *controller, const struct message *mes
         return;
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || !member->is_registered) return;
-    bool is_due = controller->now_us >= member->move.queried_us + QUERY_US;
-    if (is_due) member->move.queried_us = controller->now_us;
-    for (uint32_t i = 0; i < member->move.led_count; i++) {
+    bool is_due = controller->now_us >= member->storage.queried_us + QUERY_US;
+    if (is_due) member->storage.queried_us = controller->now_us;
+    for (uint32_t i = 0; i < member->storage.led_count; i++) {
         const struct configuration_shard *shard =
-            placement_shard(placement, member->move.led[i].shard);
+            placement_shard(placement, member->storage.led[i].shard);
         if (shard == NULL || shard->primary != member->node) continue;
         if (is_due || shard->is_retiring || placement->is_repair_due)
             controller_message_to_shard(controller, MESSAGE_QUERY_OWNERSHIP, shard)
@@ -215,7 +215,7 @@ static void repair_decide(struct controller *controller, struct decision *decisi
     if (!is_done) return;
     proposed->is_repair_due = false;
     proposed->wanted = NULL;
-    decision_put_shape(decision);
+    decision_put_rebalance(decision);
     decision_put_wanted(decision);
 }
 

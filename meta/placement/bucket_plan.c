@@ -1,4 +1,4 @@
-/* bucket_plan.c: plans the wanted bucket map (SHAPE-PLAN-3).
+/* bucket_plan.c: plans the wanted bucket map (REBALANCE-PLAN-3).
  *
  * The buckets are first dealt out to the groups in rounds, like cards, and a group whose memory is
  * used up is passed over. Each group's share is then divided among its shards. Last, every shard
@@ -16,19 +16,19 @@ struct holder {
     uint32_t weight, count_max;
 };
 
-uint32_t planner_count_kept(const struct planner *planner) {
+uint32_t planner_count_kept(const struct group_planner *planner) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < planner->group_count; i++) count += group_is_kept(&planner->groups[i]);
     return count;
 }
 
-static bool shard_gets_buckets(const struct planner *planner,
+static bool shard_gets_buckets(const struct group_planner *planner,
                                const struct configuration_shard *shard, uint32_t kept_count) {
     return shard->shard != SHARD_SYSTEM ||
            kept_count * planner->placement->replicas_wanted < SYSTEM_APART_NODES;
 }
 
-uint32_t group_weight(const struct planner *planner, const struct group *group,
+uint32_t group_weight(const struct group_planner *planner, const struct group *group,
                       uint32_t kept_count) {
     uint32_t wanted = planner->placement->replicas_wanted;
     if (!group_is_kept(group)) return 0;
@@ -36,7 +36,7 @@ uint32_t group_weight(const struct planner *planner, const struct group *group,
     return group->shard_count > 1 ? wanted - 1 : 0;
 }
 
-uint64_t group_room_bytes(const struct planner *planner, const struct group *group,
+uint64_t group_room_bytes(const struct group_planner *planner, const struct group *group,
                           uint64_t newcomer_bytes) {
     bool is_short = group->staying_count < planner->placement->replicas_wanted;
     uint64_t least = is_short ? newcomer_bytes : UINT64_MAX;
@@ -74,7 +74,8 @@ static void holders_deal(struct holder *holders, uint32_t holder_count, uint32_t
 
 /* Limits each group to the buckets that fit into its room. If the rows need more than all the room,
  * the limits are proportional to it. A group that has reported no memory has no limit. */
-static void groups_limit(const struct planner *planner, struct holder *holders, uint32_t count) {
+static void groups_limit(const struct group_planner *planner, struct holder *holders,
+                         uint32_t count) {
     double row_bytes = 1, room_bytes = 0;
     for (uint32_t i = 0; i < planner->group_count; i++)
         row_bytes += (double)planner->groups[i].row_bytes;
@@ -89,7 +90,7 @@ static void groups_limit(const struct planner *planner, struct holder *holders, 
 }
 
 struct dealer {
-    struct planner planner;
+    struct group_planner planner;
     uint32_t kept_count;
     uint32_t *present_counts, *wanted_counts; /* One for each shard of the placement. */
 };
@@ -111,7 +112,7 @@ static void group_divide(struct dealer *dealer, const struct group *group, uint3
 }
 
 static void groups_deal(struct dealer *dealer, struct arena *arena) {
-    const struct planner *planner = &dealer->planner;
+    const struct group_planner *planner = &dealer->planner;
     struct holder *holders = arena_array(arena, struct holder, planner->group_count);
     uint32_t count = 0;
     for (uint32_t i = 0; i < planner->group_count; i++) {
@@ -128,7 +129,7 @@ static void groups_deal(struct dealer *dealer, struct arena *arena) {
         group_divide(dealer, &planner->groups[holders[i].index], holders[i].wanted_count, arena);
 }
 
-uint16_t *bucket_plan(const struct move_facts *facts, struct arena *arena) {
+uint16_t *bucket_plan(const struct planner_facts *facts, struct arena *arena) {
     const struct placement *placement = facts->placement;
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
     struct dealer dealer = {.planner = planner_open(facts, arena),

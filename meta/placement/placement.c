@@ -24,7 +24,8 @@
  *   (PLACEMENT-6) Node groups are formed once, when the first storage nodes have registered. The
  *       nodes of each host are assigned to the groups round-robin, which separates replicas as far
  *       as possible. All replicas of a shard are on different hosts if no host has more nodes than
- *       there are groups. Later nodes begin as spares, and move.h changes the groups from then on.
+ *       there are groups. Later nodes begin as spares, and replica_move.h changes the groups from
+ *       then on.
  *   (PLACEMENT-7) A live primary is replaced if more hosts can reach another in-sync replica
  *       (reachability.h). The same decision removes the replicas that the new primary cannot reach.
  *   (PLACEMENT-8) If the operator prefers a zone, its replicas come first in failovers and in
@@ -37,8 +38,8 @@
 #include "meta/core/mediator.h"
 #include "meta/leader/abdication.h"
 #include "meta/member/membership.h"
-#include "meta/placement/move.h"
 #include "meta/placement/placement.h"
+#include "meta/placement/replica_move.h"
 
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
@@ -207,7 +208,7 @@ static void shard_follow_reachability(struct controller *controller, struct deci
 
 /* ---- restart of all in-sync replicas (PLACEMENT-2) ---- */
 
-static const struct member_store *member_store_find(const struct member *member, uint16_t shard) {
+static const struct log_end *member_store_find(const struct member *member, uint16_t shard) {
     for (uint32_t i = 0; member != NULL && i < member->directory.store_count; i++)
         if (member->directory.stores[i].shard == shard) return &member->directory.stores[i];
     return NULL;
@@ -218,18 +219,18 @@ static void shard_restart(struct controller *controller, struct decision *decisi
                           struct configuration_shard *shard) {
     const struct placement *proposed = &decision->proposed;
     const struct meta_node *best = NULL;
-    const struct member_store *best_store = NULL;
+    const struct log_end *best_store = NULL;
     uint32_t back = 0;
-    static const struct member_store nothing;
+    static const struct log_end nothing;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct meta_node *node = placement_node(proposed, shard->replicas[i].node);
         if (node == NULL || !node->is_live || node->incarnation == shard->replicas[i].incarnation)
             continue; /* The node has not restarted yet. */
-        enum directory_state state = verdict_state_of(controller, node);
+        enum directory_state state = directory_state_of(controller, node);
         back += state != DIRECTORY_UNKNOWN;
         if (state != DIRECTORY_USABLE) continue;
         const struct member *member = member_of(controller, node->node);
-        const struct member_store *store = member_store_find(member, shard->shard);
+        const struct log_end *store = member_store_find(member, shard->shard);
         /* A replica with an empty log has no data. */
         if (store != NULL && store->position == 0) store = NULL;
         if (store == NULL &&
@@ -305,7 +306,7 @@ void hand_over_request(struct controller *controller, const struct configuration
     const struct member *primary = member_of(controller, shard->primary);
     controller_message_to_shard(controller, MESSAGE_HAND_OVER, shard)->hand_over =
         (struct hand_over){successor->node, successor->incarnation,
-                           primary != NULL && primary->move.is_forced};
+                           primary != NULL && primary->storage.is_forced};
 }
 
 /* Returns the replica that should take over the shard now, or NULL. */
@@ -314,8 +315,9 @@ shard_successor(struct controller *controller, const struct decision *decision,
                 const struct configuration_shard *shard) {
     const struct configuration_replica *better = shard_better(decision, shard);
     if (better == NULL || reachability_avoids(controller, better)) return NULL;
-    return moves_avoid(controller, placement_node(&decision->proposed, better->node)) ? NULL
-                                                                                      : better;
+    return replica_moves_avoid(controller, placement_node(&decision->proposed, better->node))
+               ? NULL
+               : better;
 }
 
 static bool hand_over_enters_zone(const struct placement *placement,
@@ -363,7 +365,7 @@ void placement_decide(struct controller *controller, struct decision *decision) 
     struct placement *proposed = &decision->proposed;
     if (controller->now_us >= controller->reachability->settled_us)
         controller->reachability->is_decision_due = false;
-    if (move_group_count(proposed) == 0) groups_form(decision);
+    if (placement_group_count(proposed) == 0) groups_form(decision);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shard_decide(controller, decision, &proposed->shards[i]);
     bool is_quiet = controller->now_us >= controller->balancer->placement_changed_us + BALANCE_US;

@@ -1,16 +1,16 @@
 /* meta/placement/planner_private.h: the survey of the node groups, on which the planners of members
- * (move_plan.c), of groups (shape_plan.c) and of buckets (bucket_plan.c) work. */
+ * (replica_plan.c), of groups (rebalance_plan.c) and of buckets (bucket_plan.c) work. */
 #ifndef META_PLACEMENT_PLANNER_PRIVATE_H
 #define META_PLACEMENT_PLANNER_PRIVATE_H
 
-#include "meta/placement/shape_plan.h"
+#include "meta/placement/rebalance_plan.h"
 
 /* `tessera recover` can add a member beyond GROUP_NODES_MAX, which the planner then releases. */
 enum { MEMBERS_MAX = 2 * GROUP_NODES_MAX };
 
 struct group_member {
     const struct meta_node *node;
-    const struct move_node *facts;
+    const struct planner_node *facts;
     uint32_t listed_count;  /* The in-sync sets that name any incarnation of the node. */
     uint32_t in_sync_count; /* Those that name the present one. */
     uint32_t primary_count;
@@ -29,8 +29,8 @@ struct group {
     bool is_donor; /* This plan displaces one of its members. */
 };
 
-struct planner {
-    const struct move_facts *facts;
+struct group_planner {
+    const struct planner_facts *facts;
     const struct placement *placement;
     struct group *groups; /* groups[i] has the number i + 1. */
     uint32_t group_count;
@@ -38,43 +38,43 @@ struct planner {
     bool expects_spare; /* Some node is going to become a usable spare. */
 };
 
-struct planner planner_open(const struct move_facts *facts, struct arena *arena);
-/* Works like move_find_shortage, but takes the groups as the planner has changed them. */
-struct move_shortage planner_find_shortage(struct planner *planner);
+struct group_planner planner_open(const struct planner_facts *facts, struct arena *arena);
+/* Works like replica_plan_shortage, but takes the groups as the planner has changed them. */
+struct node_shortage planner_find_shortage(struct group_planner *planner);
 
 /* A group that can take a spare, and the member that it would release in return. */
-struct exchange {
+struct spare_swap {
     struct group *donor; /* NULL if there is none. */
     const struct meta_node *member;
 };
 /* Finds the member of another group that would crowd `needy` least in the place of `spare`
- * (MOVE-PLAN-5). The spare may already be among the members of `needy`. */
-struct exchange planner_find_exchange(const struct planner *planner, const struct group *needy,
-                                      const struct meta_node *spare);
+ * (REPLICA-PLAN-5). The spare may already be among the members of `needy`. */
+struct spare_swap planner_find_exchange(const struct group_planner *planner,
+                                        const struct group *needy, const struct meta_node *spare);
 
 static inline bool group_is_kept(const struct group *group) {
     return group->shard_count > 0 && !group->is_draining;
 }
 /* Returns whether the group is kept, and has just the wanted members, all in sync and present. */
-bool group_is_settled(const struct planner *planner, const struct group *group);
-const struct configuration_shard *group_shard(const struct planner *planner,
+bool group_is_settled(const struct group_planner *planner, const struct group *group);
+const struct configuration_shard *group_shard(const struct group_planner *planner,
                                               const struct group *group, uint32_t index);
 /* Returns the highest crowding of a staying member. */
 uint32_t group_crowding(const struct group *group);
 /* Returns the closeness of the node to all other members that will stay in the group. */
 uint32_t node_crowding(const struct group *group, const struct meta_node *node);
-bool member_is_whole(const struct group *group, const struct group_member *member);
+bool member_is_healthy(const struct group *group, const struct group_member *member);
 bool node_is_spare(const struct meta_node *node);
 /* Returns whether the node at this index of the placement could join a group now. */
-bool spare_is_usable(const struct planner *planner, uint32_t place);
+bool spare_is_usable(const struct group_planner *planner, uint32_t place);
 
 /* Returns the bytes of rows that a kept group may be given (bucket_plan.c). `newcomer_bytes` is the
  * memory of a member that it still has to get. */
-uint64_t group_room_bytes(const struct planner *planner, const struct group *group,
+uint64_t group_room_bytes(const struct group_planner *planner, const struct group *group,
                           uint64_t newcomer_bytes);
 /* Returns how many members of the group should be primaries of shards with buckets. */
-uint32_t group_weight(const struct planner *planner, const struct group *group,
+uint32_t group_weight(const struct group_planner *planner, const struct group *group,
                       uint32_t kept_count);
-uint32_t planner_count_kept(const struct planner *planner);
+uint32_t planner_count_kept(const struct group_planner *planner);
 
 #endif

@@ -27,7 +27,7 @@
 #include "row/json/json_build.h"
 
 #define NUMBER_GAP 65536
-static_assert(NUMBER_GAP > 2 * PLACEMENT_MOVED_FLOOR, "no directory may have seen the move");
+static_assert(NUMBER_GAP > 2 * PLACEMENT_MIGRATED_FLOOR, "no directory may have seen the move");
 /* The reported timestamps leave out the records that a replica has not applied yet. */
 #define TIMESTAMP_GAP ((uint64_t)1 << 32)
 #define TABLE_ID_GAP  4096
@@ -60,7 +60,7 @@ void recover_on_register(struct controller *controller, const struct message *me
             (struct registered){
                 .status = STATUS_INVALID,
                 .nonce = request->nonce,
-                .verdict = VERDICT_RESTART,
+                .action = NODE_ACTION_RESTART,
                 .reason = SLICE_LITERAL("the controller is rebuilding the placement, for which "
                                         "this daemon must start again")};
         return;
@@ -101,19 +101,19 @@ static uint64_t number_after(const struct controller *controller, uint64_t known
     return MAX(known + NUMBER_GAP, controller->options.recover_clock);
 }
 
-static bool node_is_chosen(const struct survey *survey, uint16_t node) {
-    for (uint32_t i = 0; i < survey->shape->shard_count; i++)
-        if (survey->chosen[i] == node) return true;
+static bool node_is_chosen(const struct recover_inventory *inventory, uint16_t node) {
+    for (uint32_t i = 0; i < inventory->newest->shard_count; i++)
+        if (inventory->chosen[i] == node) return true;
     return false;
 }
 
-static void storage_rebuild(struct decision *decision, const struct survey *survey,
+static void storage_rebuild(struct decision *decision, const struct recover_inventory *inventory,
                             struct meta_node *node) {
     struct placement *proposed = &decision->proposed;
-    const struct survey_node *found = &survey->nodes[node_storage_index(node->node)];
+    const struct inventory_node *found = &inventory->nodes[node_storage_index(node->node)];
     proposed->storage_nodes = (uint16_t)(node_storage_index(node->node) + 1);
     node->revision_max = proposed->revision;
-    if (found->flaw != NULL && !node_is_chosen(survey, node->node)) {
+    if (found->flaw != NULL && !node_is_chosen(inventory, node->node)) {
         node->incarnation = node->recorded_incarnation = proposed->incarnation_last; /* RECOVER-4 */
         return;
     }
@@ -126,36 +126,38 @@ static bool host_is_later(const struct host_record *host, const struct host_reco
     return host->serial == other->serial ? host->is_removed : host->serial > other->serial;
 }
 
-static void nodes_rebuild(struct decision *decision, const struct survey *survey) {
-    const struct cluster_configuration *shape = survey->shape;
+static void nodes_rebuild(struct decision *decision, const struct recover_inventory *inventory) {
+    const struct cluster_configuration *newest = inventory->newest;
     struct placement *proposed = &decision->proposed;
-    proposed->ended_count = shape->ended_count;
-    for (uint32_t i = 0; i < shape->ended_count; i++) proposed->ended[i] = shape->ended[i];
-    for (uint32_t i = 0; i < shape->node_count; i++) {
-        const struct configuration_node *known = &shape->nodes[i];
+    proposed->ended_count = newest->ended_count;
+    for (uint32_t i = 0; i < newest->ended_count; i++) proposed->ended[i] = newest->ended[i];
+    for (uint32_t i = 0; i < newest->node_count; i++) {
+        const struct configuration_node *known = &newest->nodes[i];
         if (known->role == ROLE_SQL) decision_end_incarnation(decision, known->incarnation);
         if (!node_is_storage(known->node)) continue;
         struct meta_node *node = proposed_add_node(decision, known->node);
         node->role = ROLE_STORAGE;
         node->group = known->group;
         node->name = known->name;
-        const struct host_record *host = host_of_node(shape->hosts, shape->host_count, node->node);
+        const struct host_record *host =
+            host_of_node(newest->hosts, newest->host_count, node->node);
         if (host != NULL) node->host = host->name; /* `tessera leave` must find an absent node. */
-        storage_rebuild(decision, survey, node);
+        storage_rebuild(decision, inventory, node);
         decision_put_node(decision, node);
     }
     /* RECOVER-3 */
-    uint32_t seen = survey->incarnation_max;
-    if (shape->is_placement_shared) seen = MAX(seen, (uint32_t)PLACEMENT_MOVED_FLOOR);
+    uint32_t seen = inventory->incarnation_max;
+    if (newest->is_placement_shared) seen = MAX(seen, (uint32_t)PLACEMENT_MIGRATED_FLOOR);
     uint32_t last = MIN(seen + SQL_NODES_MAX, proposed->incarnation_last);
     for (uint32_t unseen = seen + 1; unseen <= last; unseen++)
         decision_end_incarnation(decision, unseen);
 }
 
-static void shards_rebuild(struct decision *decision, const struct survey *survey, uint32_t term) {
-    for (uint32_t i = 0; i < survey->shape->shard_count; i++) {
-        const struct configuration_shard *known = &survey->shape->shards[i];
-        struct meta_node *node = proposed_node(decision, survey->chosen[i]);
+static void shards_rebuild(struct decision *decision, const struct recover_inventory *inventory,
+                           uint32_t term) {
+    for (uint32_t i = 0; i < inventory->newest->shard_count; i++) {
+        const struct configuration_shard *known = &inventory->newest->shards[i];
+        struct meta_node *node = proposed_node(decision, inventory->chosen[i]);
         if (node == NULL) continue; /* The shard has no log and no buckets. */
         /* The newest log may be on a node that has left the group and not erased its files (E1). */
         node->group = known->group;
@@ -174,7 +176,7 @@ static void shards_rebuild(struct decision *decision, const struct survey *surve
         decision_put_shard(decision, &shard);
     }
     for (uint32_t i = 0; i < META_MAPS; i++) {
-        decision->proposed.maps[i] = survey->shape->maps[i];
+        decision->proposed.maps[i] = inventory->newest->maps[i];
         decision_put_map(decision, i);
     }
 }
@@ -213,32 +215,33 @@ static void orphans_note(struct decision *decision, const struct register_node *
 }
 
 /* Lets the shards' logs correct the bucket map (RECOVER-5). */
-static void buckets_rebuild(struct decision *decision, const struct survey *survey) {
+static void buckets_rebuild(struct decision *decision, const struct recover_inventory *inventory) {
     struct placement *proposed = &decision->proposed;
-    const struct cluster_configuration *shape = survey->shape;
+    const struct cluster_configuration *newest = inventory->newest;
     if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
     uint16_t *wanted = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
-    memcpy(wanted, shape->maps[MAP_DEFAULT].shard_of_bucket, BUCKET_COUNT * sizeof *wanted);
-    for (uint32_t i = 0; i < shape->shard_count; i++) {
-        const struct configuration_shard *shard = &shape->shards[i];
+    memcpy(wanted, newest->maps[MAP_DEFAULT].shard_of_bucket, BUCKET_COUNT * sizeof *wanted);
+    for (uint32_t i = 0; i < newest->shard_count; i++) {
+        const struct configuration_shard *shard = &newest->shards[i];
         proposed->is_plan_due |=
             shard->ownership_version != 0 || configuration_shard_stage(shard) != 0;
-        if (survey->chosen[i] != 0 && shard->ownership_version != 0)
-            orphans_note(decision, survey->nodes[node_storage_index(survey->chosen[i])].report,
+        if (inventory->chosen[i] != 0 && shard->ownership_version != 0)
+            orphans_note(decision,
+                         inventory->nodes[node_storage_index(inventory->chosen[i])].report,
                          shard->shard, wanted);
     }
     proposed->wanted = wanted;
-    proposed->shard_id_max = MAX(proposed->shard_id_max, shape->shard_id_max);
+    proposed->shard_id_max = MAX(proposed->shard_id_max, newest->shard_id_max);
     proposed->is_repair_due = true;
     decision_put_wanted(decision);
-    decision_put_shape(decision);
+    decision_put_rebalance(decision);
 }
 
 static void placement_rebuild(struct controller *controller, struct decision *decision,
-                              const struct survey *survey) {
+                              const struct recover_inventory *inventory) {
     struct placement *proposed = &decision->proposed;
-    uint64_t term = number_after(controller, survey->term_max);
-    uint64_t incarnation = number_after(controller, survey->incarnation_max);
+    uint64_t term = number_after(controller, inventory->term_max);
+    uint64_t incarnation = number_after(controller, inventory->incarnation_max);
     if (MAX(term, incarnation) > UINT32_MAX - NUMBER_GAP) {
         controller->stop_reason = "the cluster has used up its terms or incarnations, so it cannot "
                                   "be recovered. Restore a dump into a new cluster.";
@@ -246,28 +249,28 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     }
     decision_clear_placement(decision);
     proposed->is_formed = true;
-    proposed->durability = survey->shape->durability;
-    proposed->replicas_wanted = survey->shape->replicas_wanted;
+    proposed->durability = inventory->newest->durability;
+    proposed->replicas_wanted = inventory->newest->replicas_wanted;
     proposed->incarnation_last = (uint32_t)incarnation;
-    proposed->revision = number_after(controller, survey->revision_max);
+    proposed->revision = number_after(controller, inventory->revision_max);
     /* Without this mark, a system shard that lacks the dictionary would get an empty one. */
-    proposed->has_dictionary |= !survey->is_placement_current;
-    proposed->dictionary_id = survey->cluster_id;
+    proposed->has_dictionary |= !inventory->is_placement_current;
+    proposed->dictionary_id = inventory->cluster_id;
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */
-    proposed->timestamp_floor = survey->timestamp_max + TIMESTAMP_GAP;
+    proposed->timestamp_floor = inventory->timestamp_max + TIMESTAMP_GAP;
     proposed->table_id_floor =
-        survey->table_id_max +
+        inventory->table_id_max +
         (controller->recover->plan.state == RECOVER_LOSSY ? TABLE_ID_GAP : 0);
-    for (uint32_t i = 0; i < survey->shape->host_count; i++)
+    for (uint32_t i = 0; i < inventory->newest->host_count; i++)
         if (i >= proposed->host_count ||
-            !host_is_later(&proposed->hosts[i], &survey->shape->hosts[i]))
-            decision_put_host(decision, &survey->shape->hosts[i]);
-    upgrade_rebuild(decision, survey->shape->format_level);
-    nodes_rebuild(decision, survey);
-    shards_rebuild(decision, survey, (uint32_t)term);
+            !host_is_later(&proposed->hosts[i], &inventory->newest->hosts[i]))
+            decision_put_host(decision, &inventory->newest->hosts[i]);
+    upgrade_rebuild(decision, inventory->newest->format_level);
+    nodes_rebuild(decision, inventory);
+    shards_rebuild(decision, inventory, (uint32_t)term);
     groups_rebuild(decision);
-    buckets_rebuild(decision, survey);
-    binlog_rebuild(controller, decision, &survey->shape->binlog);
+    buckets_rebuild(decision, inventory);
+    binlog_rebuild(controller, decision, &inventory->newest->binlog);
     registration_decide_own(controller, decision);
 }
 
@@ -292,15 +295,15 @@ static void plan_log(struct controller *controller, const struct recover_plan *p
 
 void recover_decide(struct controller *controller, struct decision *decision) {
     struct recover *recover = controller->recover;
-    struct survey *survey = arena_new(decision->arena, struct survey);
+    struct recover_inventory *inventory = arena_new(decision->arena, struct recover_inventory);
     struct recover_plan plan;
-    recover_plan_make(controller, decision->arena, survey, &plan);
+    recover_plan_make(controller, decision->arena, inventory, &plan);
     if (plan.id != recover->plan.id && plan.report_count > 0) plan_log(controller, &plan);
     arena_reset(&recover->plan_arena);
     recover->plan = plan;
     recover->plan.text = arena_copy(&recover->plan_arena, plan.text);
     if (plan_can_be_confirmed(&plan) && plan.id == controller->options.recover_plan_id)
-        placement_rebuild(controller, decision, survey);
+        placement_rebuild(controller, decision, inventory);
 }
 
 const struct recover_plan *controller_recover_plan(const struct controller *controller) {

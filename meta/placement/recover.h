@@ -13,7 +13,7 @@ struct controller;
 struct pending_request;
 
 /* A storage node, as the plan sees it. */
-struct survey_node {
+struct inventory_node {
     /* Its registration, or NULL if there is none with a directory of this cluster. */
     const struct register_node *report;
     /* A phrase that says why the directory may lack commits, or NULL if there is no such sign. */
@@ -21,12 +21,12 @@ struct survey_node {
 };
 
 /* What the directories and the configuration store say, and what follows from it. */
-struct survey {
+struct recover_inventory {
     uint64_t cluster_id;
     bool is_placement_current; /* No directory is ahead of the configuration store. */
     /* The newest known configuration, which gives the node groups and the bucket maps. */
-    const struct cluster_configuration *shape;
-    struct survey_node nodes[NODES_MAX]; /* by node_storage_index */
+    const struct cluster_configuration *newest;
+    struct inventory_node nodes[NODES_MAX]; /* by node_storage_index */
     uint16_t *chosen; /* For each shard of `shape`, the node to continue from, or 0. */
     /* The highest numbers that were found anywhere. */
     uint64_t revision_max, timestamp_max;
@@ -50,6 +50,6 @@ void recover_describe(const struct controller *controller, struct json_builder *
 
 /* Makes a plan from the reports so far. Both results are in `arena`. */
 void recover_plan_make(struct controller *controller, struct arena *arena,
-                       struct survey *survey_out, struct recover_plan *plan_out);
+                       struct recover_inventory *inventory_out, struct recover_plan *plan_out);
 
 #endif

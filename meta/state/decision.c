@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "base/grow.h"
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 void decision_open(struct decision *decision, struct meta_state *state, struct arena *arena) {
     const struct placement *from = &state->placement;
@@ -151,7 +151,7 @@ void decision_put_shard(struct decision *decision, const struct configuration_sh
 void decision_remove_shard(struct decision *decision, uint16_t shard) {
     placement_remove_shard(&decision->proposed, shard);
     decision_put(decision, key_numbered(decision, "shard/%05" PRIu64, shard), SLICE_EMPTY);
-    decision_put_shape(decision); /* It remembers that the id has been used. */
+    decision_put_rebalance(decision); /* It remembers that the id has been used. */
 }
 
 static struct slice map_encode(struct decision *decision, const struct configuration_map *map) {
@@ -183,7 +183,7 @@ void decision_put_wanted(struct decision *decision) {
     decision->is_placement_changed = true;
 }
 
-void decision_put_shape(struct decision *decision) {
+void decision_put_rebalance(struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     CHECK(proposed->format_level >= FORMAT_LEVEL_ELASTIC);
     struct buffer value = buffer_of(decision->arena);
@@ -359,7 +359,7 @@ void decision_forget_table(struct decision *decision, uint32_t id) {
 
 void decision_drop_table(struct decision *decision, const struct meta_table *table) {
     decision_forget_table(decision, table->id);
-    stored_drop(decision, meta_table_definition(table, decision->arena), NULL);
+    physical_drop(decision, meta_table_definition(table, decision->arena), NULL);
 }
 
 void decision_put_object(struct decision *decision, struct slice key, struct slice bytes) {

@@ -1,5 +1,5 @@
 /* owner.c: the ledger that charges dictionary entries to accounts. owner.h states its rules. */
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 
 /* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
  * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
@@ -49,7 +49,7 @@ uint64_t owner_table_cost(const struct meta_state *state, struct slice key, stru
     uint64_t copies = 0;
     arena_open(&scratch, state->source, 0);
     if (table_decode(bytes, &scratch, &definition) == STATUS_OK)
-        copies = stored_bytes(definition, &scratch);
+        copies = physical_bytes(definition, &scratch);
     arena_close(&scratch);
     return cost_of(key, SLICE_EMPTY) + MAX(copies, (uint64_t)bytes.size);
 }

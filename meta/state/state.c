@@ -318,7 +318,7 @@ static enum status apply_wanted(struct meta_state *state, struct reader *reader)
     return status;
 }
 
-static enum status apply_shape(struct meta_state *state, struct reader *reader) {
+static enum status apply_rebalance(struct meta_state *state, struct reader *reader) {
     struct placement *placement = &state->placement;
     uint16_t shard_id_max = reader_u16(reader);
     placement->shard_id_max = MAX(placement->shard_id_max, shard_id_max);
@@ -575,7 +575,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("binlog"))) return apply_binlog(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("wanted"))) return apply_wanted(state, &reader);
-    if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_shape(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_rebalance(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {
         dictionary->version = reader_u32(&reader);
         dictionary->next_table_id = reader_u32(&reader);
@@ -696,7 +696,7 @@ bool shard_has_live_primary(const struct placement *placement,
     return shard != NULL && replica_is_live(placement, shard->primary, shard->primary_incarnation);
 }
 
-uint32_t move_group_count(const struct placement *placement) {
+uint32_t placement_group_count(const struct placement *placement) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         if (placement->shards[i].term == 0) return 0;

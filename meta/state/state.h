@@ -77,7 +77,7 @@
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 #define STATE_KEY_LEVEL       SLICE_LITERAL("level")
 
-/* How far a node's host has got in leaving the cluster (MOVE-3). The numbers are stored. */
+/* How far a node's host has got in leaving the cluster (REPLICA-MOVE-3). The numbers are stored. */
 enum departure { DEPARTURE_NONE, DEPARTURE_LEAVING, DEPARTURE_EXITING, DEPARTURE_REMOVED };
 
 struct meta_node {
@@ -101,10 +101,10 @@ struct meta_node {
      * admitted by the present controller process (REGISTRATION-2). */
     uint64_t revision_max;
     enum departure departure;
-    /* The group whose rows a spare may still have in its directory, or 0 (MOVE-1). */
+    /* The group whose rows a spare may still have in its directory, or 0 (REPLICA-MOVE-1). */
     uint16_t left_group;
     bool leaves_alone; /* The departure is the node's own, and its host stays. */
-    bool is_displaced; /* It has to leave its group, and becomes a spare (MOVE-PLAN-5). */
+    bool is_displaced; /* It has to leave its group, and becomes a spare (REPLICA-PLAN-5). */
 };
 
 /* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
@@ -163,8 +163,8 @@ struct placement {
     const uint16_t *wanted;
     uint16_t shard_id_max; /* The highest id that a shard has ever had. */
     bool is_paused;        /* The operator has paused rebalancing. */
-    bool is_plan_due;      /* The shape has changed since the wanted map was planned (SHAPE-2). */
-    bool is_repair_due;    /* The shards' logs may disagree about the buckets (BUCKET-MAP-4). */
+    bool is_plan_due;   /* The shape has changed since the wanted map was planned (REBALANCE-2). */
+    bool is_repair_due; /* The shards' logs may disagree about the buckets (BUCKET-MAP-4). */
     /* hosts[i] has the number i + 1. Only decision_put_host may change a proposed record. */
     struct host_record *hosts;
     uint32_t host_count, token_count;
@@ -296,7 +296,7 @@ void decision_put_map(struct decision *decision, uint32_t number);
 /* Writes the proposed wanted map. */
 void decision_put_wanted(struct decision *decision);
 /* Writes the proposed shard_id_max, is_paused, is_plan_due and is_repair_due. */
-void decision_put_shape(struct decision *decision);
+void decision_put_rebalance(struct decision *decision);
 /* Replaces the proposed record with this number, or appends it if the number is the next one. */
 void decision_put_host(struct decision *decision, const struct host_record *host);
 void decision_put_tokens(struct decision *decision);
@@ -363,7 +363,7 @@ bool shard_has_live_primary(const struct placement *placement,
                             const struct configuration_shard *shard);
 /* Returns the highest number of a node group, or 0 until every shard has had a primary. Lower
  * numbers may be unused. */
-uint32_t move_group_count(const struct placement *placement);
+uint32_t placement_group_count(const struct placement *placement);
 struct slice definition_bytes_of(const struct table_definition *definition, struct arena *arena);
 /* Decodes the table's definition in the arena. */
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);

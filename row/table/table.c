@@ -497,7 +497,7 @@ static bool partitioning_legal(const struct table_definition *table) {
     if (!level_legal(table, partitioning) || !subpartitions_legal(table)) return false;
     for (uint32_t i = 0; i < partitioning->count; i++)
         if (!partition_legal(partitioning, i)) return false;
-    return table_stored_count(table) <= TABLE_STORED_MAX;
+    return table_physical_count(table) <= TABLE_STORED_MAX;
 }
 
 static bool shard_clause_legal(const struct table_definition *table) {

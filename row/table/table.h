@@ -34,7 +34,7 @@
 #define INDEX_KEY_BYTES_MAX 3072
 #define PARTITION_COUNT_MAX 1024 /* counts subpartitions, if the table has them */
 /* The most physical tables that the shards store for one table: one for its rows and one for each
- * UNIQUE or GLOBAL index, repeated for each partition (struct stored_table). */
+ * UNIQUE or GLOBAL index, repeated for each partition (struct physical_table). */
 #define TABLE_STORED_MAX 8192
 
 enum default_kind {
@@ -363,7 +363,7 @@ enum table_option {
 /* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every
  * statement that writes a row also writes the row's image, which is the row in the new definition.
  */
-struct table_successor {
+struct table_shadow {
     uint64_t table_id; /* 0 in the ALTER's request, until the controller assigns an id */
     uint8_t state;     /* INDEX_DELETE_ONLY or INDEX_WRITE_ONLY */
     /* How a row is converted to its image. Only the SQL daemons read it (sql/dml/image.h). */
@@ -426,7 +426,7 @@ struct table_definition {
     const struct partitioning *partitioning; /* NULL if the table is not partitioned */
     const struct shard_clause *shard_clause; /* NULL unless an NDB table has PARTITION BY KEY */
     const struct table_slots *slots; /* NULL if the rows store the columns in their logical order */
-    const struct table_successor *successor; /* NULL unless the table is being rebuilt online */
+    const struct table_shadow *shadow; /* NULL unless the table is being rebuilt online */
 };
 
 static inline bool table_is_replicated(const struct table_definition *table) {
@@ -457,7 +457,7 @@ bool table_has_constraint(const struct table_definition *table, enum constraint_
 bool table_has_pending_constraints(const struct table_definition *table);
 /* Pending constraints are those that an ALTER TABLE is still adding. These two return the
  * definition with them rolled back, or fully in force. If there are any, the result has new
- * constraint lists in `arena`. The first also leaves out the successor. */
+ * constraint lists in `arena`. The first also leaves out the shadow table. */
 struct table_definition table_without_pending(const struct table_definition *table,
                                               struct arena *arena);
 struct table_definition table_with_pending(const struct table_definition *table,
@@ -557,7 +557,7 @@ uint32_t table_global_key_rest(const struct table_definition *table,
 /* One of the physical tables that the shards store for a definition. These are the table itself,
  * the index table of each UNIQUE or GLOBAL index, and the same again for each partition. The table
  * itself has no rows if it is partitioned. */
-struct stored_table {
+struct physical_table {
     uint64_t id;
     uint32_t partition; /* the 1-based partition number, or 0 for the table itself */
     uint32_t index;     /* the index whose entries it holds, or 0 if it holds rows */
@@ -565,11 +565,12 @@ struct stored_table {
 };
 /* Advances *stored_io to the definition's next physical table. Start with a zeroed struct. Returns
  * false after the last one. */
-bool table_next_stored(const struct table_definition *table, struct stored_table *stored_io);
-uint32_t table_stored_count(const struct table_definition *table);
+bool table_next_physical(const struct table_definition *table, struct physical_table *stored_io);
+uint32_t table_physical_count(const struct table_definition *table);
 /* Derives the definition of one physical table, in `arena`. */
-struct table_definition *table_of_stored(const struct table_definition *table,
-                                         const struct stored_table *stored, struct arena *arena);
+struct table_definition *table_of_physical(const struct table_definition *table,
+                                           const struct physical_table *physical,
+                                           struct arena *arena);
 
 /* Returns whether two tables store rows and index entries identically, so that EXCHANGE PARTITION
  * can swap their physical tables without rewriting rows. */

@@ -30,8 +30,8 @@
 #define COLUMN_ID_UNIT 256u
 /* A column's hints share one varint with its options: hints * COLUMN_HINT_UNIT + options. */
 #define COLUMN_HINT_UNIT 256u
-/* This bit in the serialised table options says that a successor follows the partitions. */
-#define HAS_SUCCESSOR (1u << 20)
+/* This bit in the serialised table options says that a shadow table follows the partitions. */
+#define HAS_SHADOW (1u << 20)
 
 /* --- writing --- */
 
@@ -144,11 +144,11 @@ static void put_partitioning(struct buffer *out, const struct table_definition *
     for (uint32_t i = 0; i < partitioning->count; i++) put_partition(out, table, i);
 }
 
-static void put_successor(struct buffer *out, const struct table_successor *successor) {
-    if (successor == NULL) return;
-    put_varint(out, successor->table_id);
-    put_varint(out, successor->state);
-    put_text(out, successor->conversion);
+static void put_shadow(struct buffer *out, const struct table_shadow *shadow) {
+    if (shadow == NULL) return;
+    put_varint(out, shadow->table_id);
+    put_varint(out, shadow->state);
+    put_text(out, shadow->conversion);
 }
 
 static void put_ndb(struct buffer *out, const struct table_definition *table) {
@@ -189,7 +189,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
     put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0) |
-                        (table->successor != NULL ? HAS_SUCCESSOR : 0));
+                        (table->shadow != NULL ? HAS_SHADOW : 0));
     put_varint(out, table->collation);
     put_varint(out, table->collation_weights_version);
     put_varint(out, table->partition_part_count);
@@ -203,7 +203,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
     put_partitioning(out, table);
     if (format >= 7) put_ndb(out, table);
-    put_successor(out, table->successor);
+    put_shadow(out, table->shadow);
     put_expiry(out, table);
     if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
 }
@@ -425,14 +425,14 @@ static void take_ndb(struct decoder *decoder, struct table_definition *table) {
     table->shard_clause = clause;
 }
 
-static void take_successor(struct decoder *decoder, struct table_definition *table) {
-    if ((table->options & HAS_SUCCESSOR) == 0) return;
-    struct table_successor *successor = arena_new(decoder->arena, struct table_successor);
-    successor->table_id = take_number(decoder, UINT64_MAX);
-    successor->state = (uint8_t)take_number(decoder, INDEX_WRITE_ONLY);
-    successor->conversion = take_text(decoder);
-    table->options &= ~HAS_SUCCESSOR;
-    table->successor = successor;
+static void take_shadow(struct decoder *decoder, struct table_definition *table) {
+    if ((table->options & HAS_SHADOW) == 0) return;
+    struct table_shadow *shadow = arena_new(decoder->arena, struct table_shadow);
+    shadow->table_id = take_number(decoder, UINT64_MAX);
+    shadow->state = (uint8_t)take_number(decoder, INDEX_WRITE_ONLY);
+    shadow->conversion = take_text(decoder);
+    table->options &= ~HAS_SHADOW;
+    table->shadow = shadow;
 }
 
 static void take_expiry(struct decoder *decoder, struct table_definition *table) {
@@ -534,7 +534,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     table->spatial_keys = indexes + table->index_count;
     take_partitioning(&decoder, table);
     if (format >= 7) take_ndb(&decoder, table);
-    take_successor(&decoder, table);
+    take_shadow(&decoder, table);
     take_expiry(&decoder, table);
     take_auto_id_cache(&decoder, table);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;

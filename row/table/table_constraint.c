@@ -67,7 +67,7 @@ static struct table_definition table_resolve_pending(const struct table_definiti
 struct table_definition table_without_pending(const struct table_definition *table,
                                               struct arena *arena) {
     struct table_definition settled = table_resolve_pending(table, SIDE_WITHOUT, arena);
-    settled.successor = NULL;
+    settled.shadow = NULL;
     return settled;
 }
 

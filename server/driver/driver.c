@@ -101,7 +101,7 @@ static void driver_post(struct driver *driver, const struct message *message) {
  * The removal of a SQL daemon is such a message, because a stopped machine could not drain. */
 static bool driver_takes_restart(struct driver *driver, const struct message *message) {
     bool is_removal = message->header.kind == MESSAGE_REGISTERED &&
-                      message->registered.verdict == VERDICT_REMOVED &&
+                      message->registered.action == NODE_ACTION_REMOVED &&
                       node_is_sql(message->header.to_node);
     if (message->header.kind != MESSAGE_RESTART && !is_removal) return false;
     if (message->header.from_node >= NODE_STORAGE_FIRST) return true;

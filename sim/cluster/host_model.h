@@ -8,8 +8,9 @@
  *   (HOST-MODEL-1) Only invited hosts have a record, and each has one. No two present hosts share a
  *       node number, and a removed host stays removed (N4d).
  *   (HOST-MODEL-2) A working member of etcd exits only if all three have worked at some time since
- *       its host was asked to leave (MOVE-4).
- *   (HOST-MODEL-3) Without faults, a host is removed only after its daemons have exited (MOVE-3).
+ *       its host was asked to leave (REPLICA-MOVE-4).
+ *   (HOST-MODEL-3) Without faults, a host is removed only after its daemons have exited
+ *       (REPLICA-MOVE-3).
  */
 #ifndef SIM_CLUSTER_HOST_MODEL_H
 #define SIM_CLUSTER_HOST_MODEL_H

@@ -6,8 +6,8 @@
  *   (MEMBERS-2) A node then holds the shards of its group and no others.
  *   (MEMBERS-3) The nodes of a host that has left are in no configuration, and exit even if they
  *       come back later.
- *   (MEMBERS-4) An order to erase that arrives late finds its node in no group (MOVE-2).
- *   (MEMBERS-5) A released node keeps its rows while its old group is down (MOVE-1).
+ *   (MEMBERS-4) An order to erase that arrives late finds its node in no group (REPLICA-MOVE-2).
+ *   (MEMBERS-5) A released node keeps its rows while its old group is down (REPLICA-MOVE-1).
  */
 #ifndef SIM_OPERATOR_MEMBERS_H
 #define SIM_OPERATOR_MEMBERS_H

@@ -1,6 +1,6 @@
 /* row.c: binds all stored expressions of a table for rows that no statement names as its target.
  *
- * An online rebuild computes such rows for the hidden successor of a table (sql/dml/image.h).
+ * An online rebuild computes such rows for the hidden shadow table of a table (sql/dml/image.h).
  * A referential action computes them for a child table (sql/dml/foreign_key_virtual.c).
  */
 #include "sql/bind/private.h"

@@ -132,9 +132,9 @@ bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
 /* Returns the definition with which DDL_REBUILD_TABLE asks for an online rebuild. */
 struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
                                               const struct table_definition *definition);
-/* Fills the table's successor. After OK, the successor is complete and the session has locked the
- * table. The statuses without an error are those of rebuild.h. */
-MUST_USE enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor_id,
+/* Fills the table's shadow table. After OK, the shadow table is complete and the session has locked
+ * the table. The statuses without an error are those of rebuild.h. */
+MUST_USE enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id,
                                         uint64_t *row_count_out);
 
 #endif

@@ -1,4 +1,4 @@
-/* backfill.c: inserts the images of existing rows into the successor of a table (V10).
+/* backfill.c: inserts the images of existing rows into the shadow table of a table (V10).
  *
  * The backfill lists a segment of primary keys without locks, and then works through it in chunks.
  * A chunk is one transaction. It takes shared locks on its rows, so that they cannot change before
@@ -7,8 +7,8 @@
  *
  *   (DDL-BACKFILL-1) A chunk never waits for a running transaction while it holds a lock, so it is
  *       never part of a deadlock. It skips a locked row, and that row later gets a chunk of its
- *       own. If it meets a lock in the successor, it rolls back and starts again.
- *   (DDL-BACKFILL-2) Every row of the successor is the image of a current row (MIRROR-1). A row
+ *       own. If it meets a lock in the shadow table, it rolls back and starts again.
+ *   (DDL-BACKFILL-2) Every row of the shadow table is the image of a current row (MIRROR-1). A row
  *       with the same key but other bytes therefore proves a duplicate.
  *   (DDL-BACKFILL-3) The requests of a chunk queue together with those of clients, so a slow chunk
  *       means that clients are delayed too. The backfill then halves its chunks and pauses, and
@@ -43,16 +43,16 @@ struct chunk {
     uint64_t elapsed_us; /* The time until the commit began. */
 };
 
-static size_t chunk_bytes_max(const struct table_definition *successor) {
-    for (uint32_t i = 1; i < successor->index_count; i++)
-        if (index_has_key_list(&successor->indexes[i])) return CHUNK_LISTS_BYTES_MAX;
+static size_t chunk_bytes_max(const struct table_definition *shadow) {
+    for (uint32_t i = 1; i < shadow->index_count; i++)
+        if (index_has_key_list(&shadow->indexes[i])) return CHUNK_LISTS_BYTES_MAX;
     return CHUNK_BYTES_MAX;
 }
 
 /* Computes the images of the locked rows in `batch`, as far as the chunk has room. */
 static enum status chunk_add(struct rebuild_step *step, struct chunk *chunk,
                              const struct scan_batch *batch) {
-    const size_t bytes_max = chunk_bytes_max(step->successor->definition);
+    const size_t bytes_max = chunk_bytes_max(step->shadow->definition);
     struct waiter *waiter = step->rebuild->session->waiter;
     for (uint32_t i = 0; i < batch->count && !chunk->is_full; i++) {
         const struct scan_row *row = &batch->rows[i];
@@ -93,11 +93,11 @@ static enum status chunk_lock_rows(struct rebuild_step *step, struct chunk *chun
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Notes which images of `batch` the successor has already. */
+/* Notes which images of `batch` the shadow table has already. */
 static enum status chunk_compare(struct rebuild_step *step, const struct chunk *chunk,
                                  const struct scan_batch *batch, uint8_t *is_there) {
     for (uint32_t i = 0; i < batch->count; i++) {
-        const struct txn_error error = {.table = step->successor,
+        const struct txn_error error = {.table = step->shadow,
                                         .row = chunk->writes[batch->rows[i].ordinal].row};
         if (!slice_equal(batch->rows[i].bytes, error.row))
             return image_report_duplicate(step->images, &error); /* DDL-BACKFILL-2 */
@@ -111,10 +111,10 @@ static enum status chunk_find_images(struct rebuild_step *step, const struct chu
     struct buffer points = buffer_of(step->arena), key = buffer_of(step->arena);
     for (uint32_t i = 0; i < chunk->write_count; i++) {
         key.size = 0;
-        key_of_row(step->successor->index_keys[0], chunk->writes[i].row, &key);
+        key_of_row(step->shadow->index_keys[0], chunk->writes[i].row, &key);
         scan_add_point(&points, buffer_slice(&key));
     }
-    const struct scan_spec spec = {.table = step->successor,
+    const struct scan_spec spec = {.table = step->shadow,
                                    .position_kind = POSITION_POINTS,
                                    .positions = buffer_slice(&points),
                                    .position_count = chunk->write_count,
@@ -136,13 +136,13 @@ static enum status chunk_find_images(struct rebuild_step *step, const struct chu
 static enum status check_refused(struct rebuild_step *step, const struct write_spec *refused) {
     struct txn_error error = *txn_error(step->txn);
     if (error.index == 0) return STATUS_LOCK_NOWAIT;
-    struct scan_spec spec = {.table = step->successor, .index = error.index, .takes_stubs = 1};
+    struct scan_spec spec = {.table = step->shadow, .index = error.index, .takes_stubs = 1};
     error.row = refused->writes[error.op].row;
-    if (index_is_multi_valued(&step->successor->definition->indexes[error.index])) {
+    if (index_is_multi_valued(&step->shadow->definition->indexes[error.index])) {
         dml_array_positions(error.row, step->arena, &spec);
     } else {
         struct buffer points = buffer_of(step->arena), key = buffer_of(step->arena);
-        key_of_row(step->successor->index_keys[error.index], error.row, &key);
+        key_of_row(step->shadow->index_keys[error.index], error.row, &key);
         scan_add_point(&points, buffer_slice(&key));
         spec.positions = buffer_slice(&points);
         spec.position_count = 1;
@@ -160,15 +160,15 @@ static enum status check_refused(struct rebuild_step *step, const struct write_s
 /* Locks the parents of the images under the ALTER's new foreign keys. The first pass leaves that to
  * a validation without locks, because a busy parent would keep its chunks from succeeding. */
 static enum status lock_parents(struct rebuild_step *step, const struct write_spec *spec) {
-    const struct table_definition *successor = step->successor->definition;
+    const struct table_definition *shadow = step->shadow->definition;
     uint32_t violated;
     if (step->rebuild->is_first_pass) return STATUS_OK;
     enum status status =
         dml_parents_lock(step->txn, step->rebuild->session->schema, spec, step->arena, &violated);
     if (status != STATUS_NOT_FOUND) return status;
     return diagnostics_error(&step->diagnostics, ER_NO_REFERENCED_ROW_2,
-                             foreign_key_text(successor, step->old->definition->name,
-                                              &successor->foreign_keys[violated], step->arena));
+                             foreign_key_text(shadow, step->old->definition->name,
+                                              &shadow->foreign_keys[violated], step->arena));
 }
 
 static enum status chunk_insert_images(struct rebuild_step *step, const struct chunk *chunk) {
@@ -176,7 +176,7 @@ static enum status chunk_insert_images(struct rebuild_step *step, const struct c
     uint8_t *is_there = arena_alloc_zeroed(step->arena, chunk->write_count);
     enum status status = chunk_find_images(step, chunk, is_there);
     if (status != STATUS_OK) return status;
-    struct write_spec spec = {.table = step->successor, .writes = chunk->writes};
+    struct write_spec spec = {.table = step->shadow, .writes = chunk->writes};
     for (uint32_t i = 0; i < chunk->write_count; i++)
         if (!is_there[i]) chunk->writes[spec.count++] = chunk->writes[i];
     status = lock_parents(step, &spec);
@@ -317,8 +317,7 @@ static enum status segment_list(struct rebuild_step *step, void *context) {
     segment->table = step->old;
     segment->count_max =
         MIN(SEGMENT_KEYS_MAX, 4 * cluster_batch_rows(session_cluster(session), SEGMENT_KEYS_MAX));
-    enum status status =
-        image_check_stale(session_cluster(session), session->waiter, step->successor);
+    enum status status = image_check_stale(session_cluster(session), session->waiter, step->shadow);
     if (status == STATUS_OK) status = rebuild_scan_run(step, &scan);
     segment->ends_partition = status == STATUS_END;
     return status == STATUS_END || status == STATUS_BUSY ? STATUS_OK : status;

@@ -195,16 +195,16 @@ static enum status check_rows(const struct exchange *exchange, const struct tabl
 
 /* Raises the AUTO_INCREMENT counters of both tables above every value that either has handed out
  * (PARTITION-EXCHANGE-2). A counter is keyed by table id, and after the exchange the unpartitioned
- * table has the id `successor_id`. */
-static enum status raise_counters(const struct exchange *exchange, uint32_t successor_id) {
+ * table has the id `shadow_id`. */
+static enum status raise_counters(const struct exchange *exchange, uint32_t shadow_id) {
     struct cluster *cluster = session_cluster(exchange->session);
     struct waiter *waiter = exchange->session->waiter;
     struct table_definition definition = *exchange->table->definition;
     if (table_auto_increment_column(&definition) < 0) return STATUS_OK;
-    definition.id = successor_id;
-    const struct table successor = {.definition = &definition};
+    definition.id = shadow_id;
+    const struct table shadow = {.definition = &definition};
     const struct table *before[] = {exchange->partitioned, exchange->table};
-    const struct table *after[] = {exchange->partitioned, &successor};
+    const struct table *after[] = {exchange->partitioned, &shadow};
     enum status status = STATUS_OK;
     uint64_t used = 0, next;
     for (size_t i = 0; i < ARRAY_COUNT(before) && status == STATUS_OK; i++) {
@@ -222,10 +222,10 @@ static enum status raise_counters(const struct exchange *exchange, uint32_t succ
 /* Copies the unpartitioned table and the partition, each into a new table with the other's row
  * layout. The rows that enter the partition go first, because they are refused if they do not
  * belong there. */
-static enum status copy_rows(const struct exchange *exchange, uint32_t successor_id) {
+static enum status copy_rows(const struct exchange *exchange, uint32_t shadow_id) {
     struct session *session = exchange->session;
-    const struct table *outgoing = schema_table_by_id(session->schema, successor_id);
-    const struct table *incoming = schema_table_by_id(session->schema, successor_id + 1);
+    const struct table *outgoing = schema_table_by_id(session->schema, shadow_id);
+    const struct table *incoming = schema_table_by_id(session->schema, shadow_id + 1);
     if (outgoing == NULL || incoming == NULL)
         return diagnostics_status(exchange->diagnostics, STATUS_ABORTED);
     enum status status = ddl_copy_same_columns(session, exchange->table, SLICE_EMPTY, incoming,
@@ -239,13 +239,13 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t successor
 /* Checks the rows, and copies them if necessary, after the controller has blocked writes to both
  * tables and before it swaps them. It repeats all checks of the definitions, because another table
  * may have added a foreign key to one of the two without changing their definitions. */
-static enum status exchange_prepare(struct exchange *exchange, uint32_t successor_id) {
+static enum status exchange_prepare(struct exchange *exchange, uint32_t shadow_id) {
     enum status status = exchange_find(exchange);
     if (status != STATUS_OK) return status;
     bool is_swap = table_same_storage_format(exchange->table->definition,
                                              exchange->partitioned->definition, exchange->arena);
-    status = is_swap ? check_rows(exchange, exchange->table) : copy_rows(exchange, successor_id);
-    return status == STATUS_OK ? raise_counters(exchange, successor_id) : status;
+    status = is_swap ? check_rows(exchange, exchange->table) : copy_rows(exchange, shadow_id);
+    return status == STATUS_OK ? raise_counters(exchange, shadow_id) : status;
 }
 
 static struct table_access access_of(const struct exchange *exchange, const struct table *table) {

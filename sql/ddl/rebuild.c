@@ -1,14 +1,14 @@
 /* rebuild.c: an ALTER TABLE that rewrites all rows while others write to the table (V10).
  *
- * The controller creates the table's successor, and makes all writers mirror their writes in it
+ * The controller creates the table's shadow table, and makes all writers mirror their writes in it
  * (meta/job/rebuild_online.c, sql/dml/mirror.c). This session then does the rest:
  *
  *     backfill --> lock the table --> count both tables --equal--> the controller switches
  *                        ^                    |
  *                        '--- reconcile <-- unlock
  *
- *   (DDL-REBUILD-1) Every row of the successor is the image of a current row, and no two of them
- *       are equal. If the successor has as many rows as the table, every row thus has its image.
+ *   (DDL-REBUILD-1) Every row of the shadow table is the image of a current row, and no two of them
+ *       are equal. If the shadow table has as many rows as the table, every row thus has its image.
  *   (DDL-REBUILD-2) Writers wait only while the table is locked. Nothing that happens under the
  *       lock depends on the number of rows.
  *
@@ -158,26 +158,26 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
         .trusts_rows = alter_trusts_rows(alter),
         .locale = slice_of_text(settings->locale == NULL ? "" : locale_title(settings->locale))};
     conversion_set_zone(&conversion, session);
-    struct table_successor *successor = arena_new(alter->table.arena, struct table_successor);
-    successor->conversion = conversion_encode(&conversion, alter->table.arena);
+    struct table_shadow *shadow = arena_new(alter->table.arena, struct table_shadow);
+    shadow->conversion = conversion_encode(&conversion, alter->table.arena);
     struct table_definition request = *definition;
-    request.successor = successor;
+    request.shadow = shadow;
     request.foreign_keys = foreign_keys_of(alter, definition);
     return request;
 }
 
 /* ---- counters ---- */
 
-/* Sets *largest_out to the largest value of a column that leads an index of the successor. It is 0
- * if no value is positive, or if no index is ordered by the column (counter_needs_scan). */
+/* Sets *largest_out to the largest value of a column that leads an index of the shadow table. It is
+ * 0 if no value is positive, or if no index is ordered by the column (counter_needs_scan). */
 static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64_t *largest_out) {
-    const struct index_definition *indexes = step->successor->definition->indexes;
-    const int32_t index = index_ordered_by(step->successor->definition, column);
+    const struct index_definition *indexes = step->shadow->definition->indexes;
+    const int32_t index = index_ordered_by(step->shadow->definition, column);
     *largest_out = 0;
     if (index < 0) return STATUS_OK;
     struct buffer range = buffer_of(step->arena);
     scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    struct scan_spec spec = {.table = step->successor,
+    struct scan_spec spec = {.table = step->shadow,
                              .index = (uint16_t)index,
                              .position_kind = POSITION_RANGES,
                              .positions = buffer_slice(&range),
@@ -194,7 +194,7 @@ static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64
     status = scan_next(scan, &batch);
     if (status == STATUS_OK) {
         struct value value =
-            row_value(step->successor->layout, batch.rows[0].bytes, column, step->arena);
+            row_value(step->shadow->layout, batch.rows[0].bytes, column, step->arena);
         if (value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i > 0))
             *largest_out = value.u;
     }
@@ -203,17 +203,18 @@ static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64
 }
 
 struct cut_over {
-    bool lowers_counter; /* The successor does not inherit the old AUTO_INCREMENT counter. */
+    bool lowers_counter; /* The shadow table does not inherit the old AUTO_INCREMENT counter. */
     enum { CUT_OVER_UNSETTLED, CUT_OVER_INCOMPLETE, CUT_OVER_READY } state;
     uint64_t row_count;
 };
 
-/* Raises the successor's AUTO_INCREMENT counter above its values, and to the old table's counter.
+/* Raises the shadow table's AUTO_INCREMENT counter above its values, and to the old table's
+ * counter.
  */
 static enum status carry_counter(struct rebuild_step *step, const struct cut_over *cut_over) {
     struct session *session = step->rebuild->session;
     struct cluster *cluster = session_cluster(session);
-    int32_t column = table_auto_increment_column(step->successor->definition);
+    int32_t column = table_auto_increment_column(step->shadow->definition);
     uint64_t largest, next = 1;
     if (column < 0) return STATUS_OK;
     enum status status = largest_of(step, (uint32_t)column, &largest);
@@ -221,24 +222,23 @@ static enum status carry_counter(struct rebuild_step *step, const struct cut_ove
         table_auto_increment_column(step->old->definition) >= 0)
         status = cluster_sequence_peek(cluster, session->waiter, step->old, &next);
     if (status != STATUS_OK || MAX(largest, next - 1) == 0) return status;
-    return cluster_sequence_raise(cluster, session->waiter, step->successor,
-                                  MAX(largest, next - 1));
+    return cluster_sequence_raise(cluster, session->waiter, step->shadow, MAX(largest, next - 1));
 }
 
 static enum status carry_row_ids(struct rebuild_step *step) {
     struct session *session = step->rebuild->session;
-    int32_t column = table_row_id_column(step->successor->definition);
+    int32_t column = table_row_id_column(step->shadow->definition);
     uint64_t next;
     if (column < 0) return STATUS_OK;
     enum status status = largest_of(step, (uint32_t)column, &next);
     if (status != STATUS_OK) return status;
     next++;
-    return cluster_row_ids_raise(session_cluster(session), session->waiter, step->successor, &next);
+    return cluster_row_ids_raise(session_cluster(session), session->waiter, step->shadow, &next);
 }
 
 /* ---- the cut-over ---- */
 
-/* Decides whether the successor is complete (DDL-REBUILD-1), and if so sets its counters. */
+/* Decides whether the shadow table is complete (DDL-REBUILD-1), and if so sets its counters. */
 static enum status cut_over_work(struct rebuild_step *step, void *context) {
     struct cut_over *cut_over = context;
     struct session *session = step->rebuild->session;
@@ -247,20 +247,21 @@ static enum status cut_over_work(struct rebuild_step *step, void *context) {
     cut_over->state = CUT_OVER_UNSETTLED;
     enum status status = rebuild_count_settled(session, step->old, until_us, &cut_over->row_count);
     if (status == STATUS_OK)
-        status = rebuild_count_settled(session, step->successor, until_us, &image_count);
+        status = rebuild_count_settled(session, step->shadow, until_us, &image_count);
     if (status == STATUS_OK)
-        status = image_check_stale(session_cluster(session), session->waiter, step->successor);
+        status = image_check_stale(session_cluster(session), session->waiter, step->shadow);
     if (status != STATUS_OK) return status == STATUS_BUSY ? STATUS_OK : status;
     bool is_complete =
         image_count == cut_over->row_count || session->server->options.skips_row_counts;
     cut_over->state = is_complete ? CUT_OVER_READY : CUT_OVER_INCOMPLETE;
     if (!is_complete) return STATUS_OK;
     status = carry_counter(step, cut_over);
-    /* The row ids come last, because their counter also holds the mark of a stale successor. */
+    /* The row ids come last, because their counter also holds the mark of a stale shadow table. */
     return status == STATUS_OK ? carry_row_ids(step) : status;
 }
 
-/* Locks the table and examines the successor. The lock stays only if the successor is ready. */
+/* Locks the table and examines the shadow table. The lock stays only if the shadow table is
+ * ready. */
 static enum status cut_over_try(struct rebuild *rebuild, const struct ddl_lock *lock,
                                 struct cut_over *cut_over) {
     struct session *session = rebuild->session;
@@ -271,7 +272,8 @@ static enum status cut_over_try(struct rebuild *rebuild, const struct ddl_lock *
     return status;
 }
 
-/* Repeats the cut-over until the successor is ready. It then returns OK with the table locked. */
+/* Repeats the cut-over until the shadow table is ready. It then returns OK with the table
+ * locked. */
 static enum status cut_over_run(struct rebuild *rebuild, const struct ddl_lock *lock,
                                 struct cut_over *cut_over) {
     struct session *session = rebuild->session;
@@ -302,14 +304,14 @@ static enum status cut_over_run(struct rebuild *rebuild, const struct ddl_lock *
 /* ---- the statement ---- */
 
 /* Returns the lock of the cut-over. It includes the parents of new foreign keys, whose writers
- * treat the successor differently from a finished table (MIRROR-5). */
-static struct ddl_lock lock_of(const struct ddl_alter *alter, const struct table *successor) {
+ * treat the shadow table differently from a finished table (MIRROR-5). */
+static struct ddl_lock lock_of(const struct ddl_alter *alter, const struct table *shadow) {
     struct arena *arena = alter->table.arena;
-    const uint32_t count = successor == NULL ? 0 : successor->definition->foreign_key_count;
+    const uint32_t count = shadow == NULL ? 0 : shadow->definition->foreign_key_count;
     struct table_access *tables = arena_array(arena, struct table_access, count + 1);
     tables[0] = (struct table_access){alter->old->database, alter->old->name, TABLE_LOCK_WRITE};
     for (uint32_t i = 0; i < count; i++) {
-        const struct foreign_key_definition *key = &successor->definition->foreign_keys[i];
+        const struct foreign_key_definition *key = &shadow->definition->foreign_keys[i];
         tables[i + 1] = (struct table_access){arena_copy(arena, key->database),
                                               arena_copy(arena, key->table), TABLE_LOCK_WRITE};
     }
@@ -326,14 +328,14 @@ static enum status validate_parents(struct rebuild *rebuild, const struct ddl_lo
     enum status status = table_lock_take_again(session, lock);
     if (status != STATUS_OK) return ddl_refused(session, status);
     table_lock_give_back(session);
-    return ddl_validation_run(session, schema_table_by_id(session->schema, rebuild->successor_id),
+    return ddl_validation_run(session, schema_table_by_id(session->schema, rebuild->shadow_id),
                               lock->tables[0].table, &row_count);
 }
 
 static enum status check_stale(struct rebuild_step *step, void *context) {
     struct session *session = step->rebuild->session;
     (void)context;
-    return image_check_stale(session_cluster(session), session->waiter, step->successor);
+    return image_check_stale(session_cluster(session), session->waiter, step->shadow);
 }
 
 /* Turns the failure of a backfill into that of the statement. A stale image can look like a
@@ -349,14 +351,14 @@ static enum status failure_of(struct rebuild *rebuild, enum status status) {
     return status;
 }
 
-enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t successor_id,
+enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id,
                                uint64_t *row_count_out) {
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
-    const struct ddl_lock lock = lock_of(alter, schema_table_by_id(session->schema, successor_id));
+    const struct ddl_lock lock = lock_of(alter, schema_table_by_id(session->schema, shadow_id));
     struct rebuild rebuild = {.session = session,
                               .old_id = old->id,
-                              .successor_id = successor_id,
+                              .shadow_id = shadow_id,
                               .partition_count =
                                   old->partitioning == NULL ? 1 : old->partitioning->count,
                               .is_first_pass = true};

@@ -2,10 +2,10 @@
  *
  * rebuild.c runs the statement and its cut-over, backfill.c inserts the missing images, and
  * reconcile.c finds the rows that still lack one. The old table's new version is called its
- * successor, and a row's image is the row in that new definition (sql/dml/image.h).
+ * shadow table, and a row's image is the row in that new definition (sql/dml/image.h).
  *
  * A function that fails has put its error into the session's diagnostics, except for
- *     OLD_SCHEMA   a writer has marked the successor as stale, so the ALTER must start again
+ *     OLD_SCHEMA   a writer has marked the shadow table as stale, so the ALTER must start again
  *     UNSUPPORTED  a row needs a generated value, which only a blocking copy can give it
  */
 #ifndef SQL_DDL_REBUILD_H
@@ -17,7 +17,7 @@
 
 struct rebuild {
     struct session *session;
-    uint64_t old_id, successor_id;
+    uint64_t old_id, shadow_id;
     uint32_t partition_count; /* The old table's number of partitions, or 1 if it has none. */
     uint32_t chunk_rows;      /* The size of the next backfill transaction (DDL-BACKFILL-3). */
     /* The first pass over the rows is running. Only that pass reports warnings and progress. */
@@ -28,7 +28,7 @@ struct rebuild {
  * rebuild does not hold other schema changes back. Its memory is freed when it ends. */
 struct rebuild_step {
     struct rebuild *rebuild;
-    const struct table *old, *successor;
+    const struct table *old, *shadow;
     struct txn *txn; /* NULL after a commit. */
     struct image_maker *images;
     struct diagnostics diagnostics; /* The warnings and errors of `images`. */

@@ -18,10 +18,10 @@ static enum status step_open(struct rebuild_step *step) {
     struct eval_context eval;
     session_renew_schema(session);
     step->old = schema_table_by_id(session->schema, step->rebuild->old_id);
-    step->successor = schema_table_by_id(session->schema, step->rebuild->successor_id);
+    step->shadow = schema_table_by_id(session->schema, step->rebuild->shadow_id);
     step->arena = frame_add_arena(session);
     diagnostics_open(&step->diagnostics, step->arena, session->frame->diagnostics->count_max);
-    if (step->old == NULL || step->successor == NULL) return STATUS_NOT_FOUND;
+    if (step->old == NULL || step->shadow == NULL) return STATUS_NOT_FOUND;
     step->txn = txn_open(session_cluster(session), session->waiter, &txn_options);
     txn_set_expired(step->txn, EXPIRED_SHOWN);
     txn_begin_statement(step->txn);

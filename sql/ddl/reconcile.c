@@ -53,13 +53,13 @@ static enum status count_image(void *context, struct slice image) {
     struct reconciliation *search = context;
     arena_reset(search->row_arena);
     struct buffer key = buffer_of(search->row_arena);
-    key_of_row(search->step->successor->index_keys[0], image, &key);
+    key_of_row(search->step->shadow->index_keys[0], image, &key);
     --*surplus_of(search, buffer_slice(&key));
     return STATUS_OK;
 }
 
 static enum status report_twin(struct reconciliation *search, struct slice row) {
-    struct txn_error error = {.table = search->step->successor};
+    struct txn_error error = {.table = search->step->shadow};
     enum status status = image_make(search->step->images, row, search->row_arena, &error.row);
     return status == STATUS_OK ? image_report_duplicate(search->step->images, &error) : status;
 }
@@ -107,7 +107,7 @@ static enum status search_work(struct rebuild_step *step, void *context) {
         .row_arena = frame_add_arena(step->rebuild->session)};
     value_table_open(&search->image_keys, step->arena, &of_key, 1, 0);
     struct rebuild_scan rows = {.table = step->old, .needs_values = true, .visit = count_row};
-    const struct rebuild_scan images = {.table = step->successor, .visit = count_image};
+    const struct rebuild_scan images = {.table = step->shadow, .visit = count_image};
     enum status status = scan_all(search, rows);
     if (status == STATUS_OK) status = scan_all(search, images);
     rows.visit = list_suspect;

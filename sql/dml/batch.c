@@ -235,7 +235,7 @@ static void batch_count(const struct dml_batch *batch, const struct write_spec *
 
 static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
                                struct arena *arena) {
-    if (batch->table->definition->successor != NULL && batch->mirror == NULL)
+    if (batch->table->definition->shadow != NULL && batch->mirror == NULL)
         batch->mirror = dml_mirror_open(batch->execution, batch->table);
     const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,
                                         batch->mirror};

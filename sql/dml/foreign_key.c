@@ -81,10 +81,10 @@ static void open_children(struct dml_foreign_keys *foreign_keys) {
             foreign_keys->batches[foreign_keys->child_count++] = NULL;
             continue;
         }
-        if (foreign_keys->successors == NULL)
-            foreign_keys->successors =
+        if (foreign_keys->shadows == NULL)
+            foreign_keys->shadows =
                 arena_array(arena, struct resolved_foreign_key, table->child_key_count);
-        foreign_keys->successors[foreign_keys->successor_count++] = *constraint;
+        foreign_keys->shadows[foreign_keys->shadow_count++] = *constraint;
     }
 }
 

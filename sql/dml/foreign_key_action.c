@@ -247,9 +247,9 @@ static enum status images_delete(struct dml_foreign_keys *foreign_keys,
 }
 
 /* Removes the images whose parents the writes have deleted or changed (MIRROR-5). */
-static enum status successor_follow(struct dml_foreign_keys *foreign_keys,
-                                    const struct resolved_foreign_key *constraint,
-                                    const struct write_spec *spec) {
+static enum status shadow_follow(struct dml_foreign_keys *foreign_keys,
+                                 const struct resolved_foreign_key *constraint,
+                                 const struct write_spec *spec) {
     const struct exec_context *context = foreign_keys->execution->context;
     struct lookup_keys keys;
     struct scan *scan;
@@ -292,8 +292,8 @@ enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
         if (status != STATUS_OK) return status;
     }
     enum status status = STATUS_OK;
-    for (uint32_t i = 0; i < foreign_keys->successor_count && status == STATUS_OK; i++)
-        status = successor_follow(foreign_keys, &foreign_keys->successors[i], spec);
+    for (uint32_t i = 0; i < foreign_keys->shadow_count && status == STATUS_OK; i++)
+        status = shadow_follow(foreign_keys, &foreign_keys->shadows[i], spec);
     return status;
 }
 

@@ -12,10 +12,10 @@ struct dml_foreign_keys {
     /* The table's own foreign keys, and the foreign keys that reference the table. */
     struct resolved_foreign_key *parents, *children;
     uint32_t parent_count, child_count;
-    /* The new foreign keys by which the successors of online rebuilds reference the table. They are
-     * not among `children`, because they refuse nothing yet (MIRROR-5). */
-    struct resolved_foreign_key *successors;
-    uint32_t successor_count;
+    /* The new foreign keys by which the shadow tables of online rebuilds reference the table. They
+     * are not among `children`, because they refuse nothing yet (MIRROR-5). */
+    struct resolved_foreign_key *shadows;
+    uint32_t shadow_count;
     /* For each entry of `children`, the batch of writes that its CASCADE or SET NULL makes to the
      * child table. Created on first use. */
     struct dml_batch **batches;

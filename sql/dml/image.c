@@ -18,13 +18,13 @@
 #define CONVERSION_FIXED_BYTES_MAX 80
 /* The largest row id that is derived from a dropped primary key. It leaves room for new rows. */
 #define ROW_ID_MAX (UINT64_MAX - (UINT64_C(1) << 48))
-/* Nothing draws from the row id counter of a successor before the cut-over, so the counter serves
- * as a durable flag. This value marks the successor as stale. */
+/* Nothing draws from the row id counter of a shadow table before the cut-over, so the counter
+ * serves as a durable flag. This value marks the shadow table as stale. */
 #define STALE_ROW_ID (UINT64_C(1) << 40)
 
 struct image_maker {
     const struct table *old;
-    struct bound_table successor; /* Only `base` is set. */
+    struct bound_table shadow; /* Only `base` is set. */
     struct conversion conversion;
     struct bound_row bound;
     struct execution execution;
@@ -32,7 +32,7 @@ struct image_maker {
     struct exec_copy copy;
     struct eval_context eval;
     bool is_in_binlog;
-    int32_t counter_column, row_id_column; /* These are columns of the successor, or -1. */
+    int32_t counter_column, row_id_column; /* These are columns of the shadow table, or -1. */
     struct value *values;                  /* The columns of the image. */
     /* The layout of a key over rows that have only the primary key's columns. It is NULL if one of
      * those columns is computed from others. */
@@ -67,7 +67,7 @@ struct slice conversion_encode(const struct conversion *conversion, struct arena
 }
 
 static enum status conversion_decode(struct image_maker *maker, struct arena *arena) {
-    struct reader reader = reader_of(maker->old->definition->successor->conversion);
+    struct reader reader = reader_of(maker->old->definition->shadow->conversion);
     struct conversion *conversion = &maker->conversion;
     conversion->now_epoch_us = (int64_t)reader_u64(&reader);
     conversion->packet_bytes_max = reader_u64(&reader);
@@ -83,7 +83,7 @@ static enum status conversion_decode(struct image_maker *maker, struct arena *ar
     conversion->locale = reader_slice(&reader);
     conversion->zone_offset = reader_slice(&reader);
     conversion->zone_rules = reader_slice(&reader);
-    conversion->source_count = maker->successor.base->definition->column_count;
+    conversion->source_count = maker->shadow.base->definition->column_count;
     int32_t *sources = arena_array(arena, int32_t, conversion->source_count);
     for (uint32_t i = 0; i < conversion->source_count; i++) {
         sources[i] = reader_u16(&reader) - 1;
@@ -129,7 +129,7 @@ static enum status expressions_open(struct image_maker *maker,
         .connection_collation = COLLATION_DEFAULT,
         .quotient_places_more = (int8_t)(maker->conversion.division_scale - DECIMAL_DIV_INCREMENT),
         .waiter = options->eval->waiter};
-    enum status status = bind_row_of_table(&input, maker->successor.base, NULL, &maker->bound);
+    enum status status = bind_row_of_table(&input, maker->shadow.base, NULL, &maker->bound);
     if (status != STATUS_OK) return status;
     for (uint32_t i = 0; i < maker->conversion.source_count; i++)
         if (maker->conversion.sources[i] >= 0) bind_generated_omit(&maker->bound.generated, i);
@@ -147,8 +147,8 @@ static enum status expressions_open(struct image_maker *maker,
 }
 
 static const struct key_layout *plain_key_of(const struct image_maker *maker, struct arena *arena) {
-    const struct table *successor = maker->successor.base;
-    const struct key_layout *key = successor->index_keys[0];
+    const struct table *shadow = maker->shadow.base;
+    const struct key_layout *key = shadow->index_keys[0];
     uint16_t *columns = arena_array(arena, uint16_t, key->part_count);
     struct key_part *parts = arena_array(arena, struct key_part, key->part_count);
     for (uint32_t i = 0; i < key->part_count; i++) {
@@ -159,21 +159,21 @@ static const struct key_layout *plain_key_of(const struct image_maker *maker, st
         parts[i].column = (uint16_t)i;
     }
     const struct row_layout *layout =
-        row_layout_project(successor->layout, columns, key->part_count, arena);
+        row_layout_project(shadow->layout, columns, key->part_count, arena);
     return key_layout_of_parts(layout, parts, key->part_count, arena);
 }
 
 enum status image_open(const struct image_options *options, struct image_maker **out) {
     struct image_maker *maker = arena_new(options->arena, struct image_maker);
-    const struct table *successor =
-        schema_table_by_id(options->schema, options->table->definition->successor->table_id);
-    if (successor == NULL) return STATUS_CORRUPT;
+    const struct table *shadow =
+        schema_table_by_id(options->schema, options->table->definition->shadow->table_id);
+    if (shadow == NULL) return STATUS_CORRUPT;
     maker->old = options->table;
     maker->is_in_binlog = options->is_in_binlog;
-    maker->successor.base = successor;
-    maker->counter_column = table_auto_increment_column(successor->definition);
-    maker->row_id_column = table_row_id_column(successor->definition);
-    maker->values = arena_array(options->arena, struct value, successor->definition->column_count);
+    maker->shadow.base = shadow;
+    maker->counter_column = table_auto_increment_column(shadow->definition);
+    maker->row_id_column = table_row_id_column(shadow->definition);
+    maker->values = arena_array(options->arena, struct value, shadow->definition->column_count);
     enum status status = conversion_decode(maker, options->arena);
     if (status == STATUS_OK) status = eval_open(maker, options);
     if (status == STATUS_OK) status = expressions_open(maker, options);
@@ -183,9 +183,7 @@ enum status image_open(const struct image_options *options, struct image_maker *
     return STATUS_OK;
 }
 
-const struct table *image_successor(const struct image_maker *maker) {
-    return maker->successor.base;
-}
+const struct table *image_shadow(const struct image_maker *maker) { return maker->shadow.base; }
 
 /* ---- columns ---- */
 
@@ -217,7 +215,7 @@ static enum status column_convert(struct image_maker *maker, struct slice row, u
                                   struct value *out) {
     int32_t source = maker->conversion.sources[column];
     if (source < 0) return row_id_of_key(maker, row, out);
-    const struct column_definition *to = &maker->successor.base->definition->columns[column];
+    const struct column_definition *to = &maker->shadow.base->definition->columns[column];
     const struct column_type *from = &maker->old->definition->columns[source].type;
     bool is_counter = (int32_t)column == maker->counter_column;
     struct value value = row_value(maker->old->layout, row, (uint32_t)source, maker->eval.arena);
@@ -233,7 +231,7 @@ static enum status column_convert(struct image_maker *maker, struct slice row, u
 /* Gives the new columns their defaults. Those without an expression come first, because an
  * expression may read any of them. */
 static enum status columns_default(struct image_maker *maker) {
-    const struct table_definition *definition = maker->successor.base->definition;
+    const struct table_definition *definition = maker->shadow.base->definition;
     const uint32_t count = table_visible_column_count(definition);
     const uint32_t slot = maker->bound.defaults_slot;
     for (int has_expression = 0; has_expression <= 1; has_expression++) {
@@ -254,7 +252,7 @@ static enum status columns_default(struct image_maker *maker) {
 }
 
 static enum status columns_fill(struct image_maker *maker, struct slice row) {
-    const struct table_definition *definition = maker->successor.base->definition;
+    const struct table_definition *definition = maker->shadow.base->definition;
     struct execution *execution = &maker->execution;
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < definition->column_count && status == STATUS_OK; i++) {
@@ -286,16 +284,16 @@ static enum status outcome_of(struct image_maker *maker, enum status status) {
 
 static enum status image_compute(struct image_maker *maker, struct slice row, struct arena *arena,
                                  struct slice *image_out) {
-    const struct table *successor = maker->successor.base;
+    const struct table *shadow = maker->shadow.base;
     struct execution *execution = &maker->execution;
     enum status status = columns_fill(maker, row);
     if (status == STATUS_OK)
-        status = dml_check_row(execution, successor, &maker->bound.checks, maker->values);
+        status = dml_check_row(execution, shadow, &maker->bound.checks, maker->values);
     if (status == STATUS_OK && maker->bound.generated.count > 0)
-        status = dml_arrays_complete(successor, maker->values, maker->eval.arena);
+        status = dml_arrays_complete(shadow, maker->values, maker->eval.arena);
     if (status == STATUS_OK)
-        status = dml_encode(execution, successor->layout, maker->values, arena, image_out);
-    if (status == STATUS_OK) status = dml_check_partition(execution, &maker->successor, *image_out);
+        status = dml_encode(execution, shadow->layout, maker->values, arena, image_out);
+    if (status == STATUS_OK) status = dml_check_partition(execution, &maker->shadow, *image_out);
     return status;
 }
 
@@ -303,7 +301,7 @@ enum status image_make(struct image_maker *maker, struct slice row, struct arena
                        struct slice *image_out) {
     enum status status = image_compute(maker, row, arena, image_out);
     if (status == STATUS_OK && maker->is_in_binlog && image_out->size > BINLOG_ROW_BYTES_SAFE) {
-        const char *refusal = binlog_row_refusal(maker->successor.base->definition, maker->values,
+        const char *refusal = binlog_row_refusal(maker->shadow.base->definition, maker->values,
                                                  image_out->size, maker->eval.waiter);
         if (refusal != NULL)
             status =
@@ -315,7 +313,7 @@ enum status image_make(struct image_maker *maker, struct slice row, struct arena
 /* Encodes a row that has only the columns of the image's primary key. */
 static enum status key_columns_make(struct image_maker *maker, struct slice row,
                                     struct arena *arena, struct slice *columns_out) {
-    const struct key_layout *key = maker->successor.base->index_keys[0];
+    const struct key_layout *key = maker->shadow.base->index_keys[0];
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < key->part_count && status == STATUS_OK; i++)
         status = column_convert(maker, row, key->parts[i].column, &maker->values[i]);
@@ -335,7 +333,7 @@ enum status image_key(struct image_maker *maker, struct slice row, struct arena 
                              ? key_columns_make(maker, row, arena, &made)
                              : outcome_of(maker, image_compute(maker, row, arena, &made));
     if (status != STATUS_OK) return status;
-    key_of_row(layout != NULL ? layout : maker->successor.base->index_keys[0], made, &key);
+    key_of_row(layout != NULL ? layout : maker->shadow.base->index_keys[0], made, &key);
     *key_out = buffer_slice(&key);
     return STATUS_OK;
 }
@@ -345,7 +343,7 @@ enum status image_report_duplicate(struct image_maker *maker, const struct txn_e
     return dml_duplicate_error(&maker->execution, error, maker->copy.shown_table);
 }
 
-/* ---- stale successors ---- */
+/* ---- stale shadow tables ---- */
 
 bool image_is_refusal(const struct txn *txn, enum status status) {
     if (txn_is_over(txn)) return false;
@@ -355,14 +353,14 @@ bool image_is_refusal(const struct txn *txn, enum status status) {
 }
 
 enum status image_mark_stale(struct cluster *cluster, struct waiter *waiter,
-                             const struct table *successor) {
+                             const struct table *shadow) {
     uint64_t next = STALE_ROW_ID;
-    return cluster_row_ids_raise(cluster, waiter, successor, &next);
+    return cluster_row_ids_raise(cluster, waiter, shadow, &next);
 }
 
 enum status image_check_stale(struct cluster *cluster, struct waiter *waiter,
-                              const struct table *successor) {
+                              const struct table *shadow) {
     uint64_t next = 0;
-    enum status status = cluster_row_ids_raise(cluster, waiter, successor, &next);
+    enum status status = cluster_row_ids_raise(cluster, waiter, shadow, &next);
     return status == STATUS_OK && next >= STALE_ROW_ID ? STATUS_OLD_SCHEMA : status;
 }

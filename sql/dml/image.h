@@ -1,4 +1,5 @@
-/* image.h: converts a row of a table into a row of its successor, during an online rebuild (V10).
+/* image.h: converts a row of a table into a row of its shadow table, during an online rebuild
+ * (V10).
  *
  * The result is called the row's image. The ALTER TABLE and all concurrent writers compute images,
  * in any SQL daemon, and must get the same bytes. An image therefore depends only on the row and on
@@ -12,7 +13,7 @@
 
 /* Everything besides the two definitions that an image depends on. */
 struct conversion {
-    /* For each column of the successor, the old column that fills it, or -1. A new hidden row id
+    /* For each column of the shadow table, the old column that fills it, or -1. A new hidden row id
      * is derived from the old primary key. */
     const int32_t *sources;
     uint32_t source_count;
@@ -36,7 +37,7 @@ bool image_key_is_number(const struct key_layout *key);
 /* The state for computing the images of one table's rows. */
 struct image_maker;
 struct image_options {
-    const struct table *table; /* The old table, whose definition has a successor. */
+    const struct table *table; /* The old table, whose definition has a shadow table. */
     const struct schema *schema;
     bool is_in_binlog; /* A row that the binlog could not carry does not fit (S4). */
     /* The caller's context. It supplies the fiber and the callbacks, but no setting. */
@@ -46,7 +47,7 @@ struct image_options {
     struct arena *scratch;           /* Each call empties it. */
 };
 MUST_USE enum status image_open(const struct image_options *options, struct image_maker **out);
-const struct table *image_successor(const struct image_maker *maker);
+const struct table *image_shadow(const struct image_maker *maker);
 
 /* Computes the image of `row` in `arena`. Returns OK or
  *     INVALID          the row does not fit the new definition; the diagnostics have the error
@@ -64,15 +65,15 @@ MUST_USE enum status image_key(struct image_maker *maker, struct slice row, stru
 MUST_USE enum status image_report_duplicate(struct image_maker *maker,
                                             const struct txn_error *error);
 
-/* Returns whether a request has failed only because of the successor, so that the writer's own
+/* Returns whether a request has failed only because of the shadow table, so that the writer's own
  * statement can go on. */
 bool image_is_refusal(const struct txn *txn, enum status status);
-/* A writer marks the successor as stale if it cannot delete an image that may be outdated. The
+/* A writer marks the shadow table as stale if it cannot delete an image that may be outdated. The
  * ALTER then has to start again (MIRROR-3). The mark is durable when the call returns. */
 MUST_USE enum status image_mark_stale(struct cluster *cluster, struct waiter *waiter,
-                                      const struct table *successor);
-/* Returns OLD_SCHEMA if the successor is marked as stale. */
+                                      const struct table *shadow);
+/* Returns OLD_SCHEMA if the shadow table is marked as stale. */
 MUST_USE enum status image_check_stale(struct cluster *cluster, struct waiter *waiter,
-                                       const struct table *successor);
+                                       const struct table *shadow);
 
 #endif

@@ -1,18 +1,19 @@
-/* mirror.c: repeats a statement's writes in the successor of a table that is rebuilt online (V10).
+/* mirror.c: repeats a statement's writes in the shadow table of a table that is rebuilt online
+ * (V10).
  *
  * The writer holds the exclusive locks of its rows. In the same transaction it locks and deletes
- * whatever the successor has under the key of each old row's image. If the successor is write-only,
- * it also inserts the image of each new row. It deletes the row that it has found, and not the one
- * that it has computed, so that the entries of unique indexes match.
+ * whatever the shadow table has under the key of each old row's image. If the shadow table is
+ * write-only, it also inserts the image of each new row. It deletes the row that it has found, and
+ * not the one that it has computed, so that the entries of unique indexes match.
  *
- *   (MIRROR-1) Every row of the successor is the image of a current row. Deleting is therefore
+ *   (MIRROR-1) Every row of the shadow table is the image of a current row. Deleting is therefore
  *       mandatory, but inserting is not. A row that does not fit the new definition gets no image,
  *       and the ALTER finds that out by counting.
- *   (MIRROR-2) A writer never queues for a lock in the successor, so the ALTER adds no deadlock. It
- *       meets a lock there only if the holder is ending, or has a row whose image collides with the
- *       writer's. It tries again for a few milliseconds.
- *   (MIRROR-3) A writer that cannot delete an image marks the successor as stale, and goes on. The
- *       ALTER checks that mark before it trusts the successor.
+ *   (MIRROR-2) A writer never queues for a lock in the shadow table, so the ALTER adds no deadlock.
+ *       It meets a lock there only if the holder is ending, or has a row whose image collides with
+ *       the writer's. It tries again for a few milliseconds.
+ *   (MIRROR-3) A writer that cannot delete an image marks the shadow table as stale, and goes on.
+ *       The ALTER checks that mark before it trusts the shadow table.
  *   (MIRROR-4) The writes are mirrored in pieces, within which no row and no image key occurs
  *       twice. All lookups of a piece can thus precede its writes.
  *   (MIRROR-5) If the ALTER adds a foreign key, a row without a parent does not fit. The writer of
@@ -37,10 +38,10 @@ struct dml_mirror {
     struct image_maker *maker; /* NULL if no image can be computed. */
     struct diagnostics ignored;
     struct arena *piece_arena;
-    bool is_stale; /* This statement has marked the successor, and mirrors nothing any more. */
+    bool is_stale; /* This statement has marked the shadow table, and mirrors nothing any more. */
 };
 
-/* What one write changes in the successor. An empty slice stands for no row. */
+/* What one write changes in the shadow table. An empty slice stands for no row. */
 struct image_change {
     struct slice old_key, found, image;
 };
@@ -103,7 +104,7 @@ static bool piece_admits(struct mirror_piece *piece, const struct row_write *wri
     return is_new || piece->count == 0;
 }
 
-/* Computes the key under which the successor may have an image of the old row. */
+/* Computes the key under which the shadow table may have an image of the old row. */
 static enum status old_key_of(struct dml_mirror *mirror, struct slice row, struct slice *key_out) {
     diagnostics_open(&mirror->ignored, mirror->piece_arena, 0);
     enum status status = image_key(mirror->maker, row, mirror->piece_arena, key_out);
@@ -113,7 +114,7 @@ static enum status old_key_of(struct dml_mirror *mirror, struct slice row, struc
 /* Returns the image of a new row, or an empty slice if it gets none (MIRROR-1). */
 static struct slice image_of(struct dml_mirror *mirror, struct slice row) {
     struct slice image;
-    if (mirror->table->definition->successor->state != INDEX_WRITE_ONLY) return SLICE_EMPTY;
+    if (mirror->table->definition->shadow->state != INDEX_WRITE_ONLY) return SLICE_EMPTY;
     diagnostics_open(&mirror->ignored, mirror->piece_arena, 0);
     enum status status = image_make(mirror->maker, row, mirror->piece_arena, &image);
     return status == STATUS_OK ? image : SLICE_EMPTY;
@@ -149,12 +150,12 @@ static enum status piece_collect(struct mirror_piece *piece, const struct row_wr
 
 /* ---- writing a piece ---- */
 
-/* Locks the keys of the old images, and notes the rows that the successor has there. */
+/* Locks the keys of the old images, and notes the rows that the shadow table has there. */
 static enum status piece_find(struct mirror_piece *piece) {
     struct arena *arena = piece->mirror->piece_arena;
     struct image_change **asked = arena_array(arena, struct image_change *, piece->count);
     struct buffer points = buffer_of(arena);
-    struct scan_spec spec = {.table = image_successor(piece->mirror->maker),
+    struct scan_spec spec = {.table = image_shadow(piece->mirror->maker),
                              .position_kind = POSITION_POINTS,
                              .lock_mode = LOCK_EXCLUSIVE,
                              .wait_policy = WAIT_NOWAIT,
@@ -186,7 +187,7 @@ static enum status piece_try(struct mirror_piece *piece, enum piece_part part) {
     struct arena *arena = piece->mirror->piece_arena;
     const struct arena_mark mark = arena_mark(arena);
     struct row_write *writes = arena_array(arena, struct row_write, piece->count);
-    struct write_spec spec = {.table = image_successor(piece->mirror->maker), .writes = writes};
+    struct write_spec spec = {.table = image_shadow(piece->mirror->maker), .writes = writes};
     txn_begin_attempt(txn);
     enum status status = (part & PIECE_DELETES) != 0 ? piece_find(piece) : STATUS_OK;
     for (uint32_t i = 0; i < piece->count; i++) {
@@ -234,7 +235,7 @@ static enum status piece_await_parents(struct mirror_piece *piece) {
     const struct exec_context *context = piece->mirror->execution->context;
     struct arena *arena = piece->mirror->piece_arena;
     struct row_write *writes = arena_array(arena, struct row_write, piece->count);
-    struct write_spec spec = {.table = image_successor(piece->mirror->maker), .writes = writes};
+    struct write_spec spec = {.table = image_shadow(piece->mirror->maker), .writes = writes};
     uint32_t violated;
     for (uint32_t i = 0; i < piece->count; i++)
         if (piece->changes[i].image.size > 0)
@@ -243,7 +244,7 @@ static enum status piece_await_parents(struct mirror_piece *piece) {
     return dml_parents_lock(context->txn, context->schema, &spec, arena, &violated);
 }
 
-/* Writes the piece. If the successor refuses it, the deletes are repeated alone. The inserts may
+/* Writes the piece. If the shadow table refuses it, the deletes are repeated alone. The inserts may
  * fit after them, as when rows exchange the values of a new unique key. */
 static enum status piece_send(struct mirror_piece *piece) {
     enum status status = piece_try(piece, PIECE_BOTH);
@@ -257,10 +258,10 @@ static enum status piece_send(struct mirror_piece *piece) {
 
 static enum status mark_stale(struct dml_mirror *mirror) {
     const struct exec_context *context = mirror->execution->context;
-    const struct table *successor =
-        schema_table_by_id(context->schema, mirror->table->definition->successor->table_id);
-    if (successor == NULL) return STATUS_OLD_SCHEMA;
-    enum status status = image_mark_stale(context->cluster, context->waiter, successor);
+    const struct table *shadow =
+        schema_table_by_id(context->schema, mirror->table->definition->shadow->table_id);
+    if (shadow == NULL) return STATUS_OLD_SCHEMA;
+    enum status status = image_mark_stale(context->cluster, context->waiter, shadow);
     mirror->is_stale = status == STATUS_OK;
     return status;
 }

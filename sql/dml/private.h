@@ -168,7 +168,7 @@ struct dml_batch {
     const struct table *table;
     uint32_t found_by; /* The index for which the writes are counted, or IO_NO_INDEX. */
     struct dml_foreign_keys *foreign_keys;
-    struct dml_mirror *mirror; /* Set at the first write to a table that has a successor. */
+    struct dml_mirror *mirror; /* Set at the first write to a table that has a shadow table. */
     enum dml_duplicate on_duplicate;
     /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
      * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */
@@ -227,9 +227,9 @@ MUST_USE enum status dml_duplicate_error(struct execution *execution, const stru
 
 /* ---- tables that are being rebuilt online (dml/mirror.c) ---- */
 
-/* Prepares a statement to mirror its writes to `table`, which has a successor. */
+/* Prepares a statement to mirror its writes to `table`, which has a shadow table. */
 struct dml_mirror *dml_mirror_open(struct execution *execution, const struct table *table);
-/* Brings the successor up to date with writes that txn_write has accepted. It ends the caller's
+/* Brings the shadow table up to date with writes that txn_write has accepted. It ends the caller's
  * lock attempt. It adds nothing to the diagnostics, and fails only if the statement was killed or
  * the cluster has failed. */
 MUST_USE enum status dml_mirror_writes(struct dml_mirror *mirror, const struct write_spec *spec);

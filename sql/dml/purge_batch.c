@@ -59,7 +59,7 @@ static enum status delete_rows(struct execution *execution, const struct table *
                                enum purge_kind kind, struct write_list *deletes) {
     const struct exec_context *context = execution->context;
     struct dml_sending sending = {.txn = context->txn, .arena = execution->arena};
-    if (table->definition->successor != NULL) sending.mirror = dml_mirror_open(execution, table);
+    if (table->definition->shadow != NULL) sending.mirror = dml_mirror_open(execution, table);
     const struct write_spec spec = {.table = table,
                                     .writes = deletes->items,
                                     .count = deletes->count,

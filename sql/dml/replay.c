@@ -343,8 +343,7 @@ static enum status replayer_open(struct replayer *replayer, struct execution *ex
     dml_batch_open(&replayer->batch, execution, table);
     replayer->batch.arena = replayer->arena;
     replayer->batch.foreign_keys = dml_foreign_keys_open(execution, table, NULL);
-    replayer->is_strict =
-        replayer->batch.foreign_keys != NULL || table->definition->successor != NULL;
+    replayer->is_strict = replayer->batch.foreign_keys != NULL || table->definition->shadow != NULL;
     bool has_cycle = false;
     enum status status = dml_foreign_keys_find_cycle(replayer->batch.foreign_keys, &has_cycle);
     replayer->count_max = has_cycle ? 1 : dml_batch_rows_max(&replayer->batch);

@@ -151,10 +151,10 @@ static enum status poll_daemons(struct acquisition *acquisition, uint32_t before
  * partitions and index tables, so all of those are compared. */
 static const struct branch_table *branch_in_table(const struct table *table,
                                                   const struct branch_table_list *list) {
-    struct stored_table stored = {0};
-    while (table != NULL && table_next_stored(table->definition, &stored))
+    struct physical_table physical = {0};
+    while (table != NULL && table_next_physical(table->definition, &physical))
         for (uint32_t i = 0; i < list->count; i++)
-            if (list->items[i].table_id == stored.id) return &list->items[i];
+            if (list->items[i].table_id == physical.id) return &list->items[i];
     return NULL;
 }
 

@@ -101,22 +101,22 @@ static void agent_wait(struct agent *agent, const struct registered *registered,
 }
 
 /* Handles a registration reply that says to wait, to log the incarnation, or to serve (AGENT-6). */
-static void agent_on_verdict(struct store *store, const struct registered *registered,
-                             struct effects *out) {
+static void agent_on_action(struct store *store, const struct registered *registered,
+                            struct effects *out) {
     struct agent *agent = &store->agent;
     if (agent->machine.state != AGENT_REGISTERING) return;
     if (store->common.incarnation == 0 && registered->incarnation != 0) {
         store->common.incarnation = registered->incarnation;
         agent->beat_us = store->common.now_us;
     }
-    if (registered->verdict == VERDICT_WAIT) {
+    if (registered->action == NODE_ACTION_WAIT) {
         agent_wait(agent, registered, out);
         return;
     }
     if (!store->common.is_recovered || store->common.incarnation == 0) return;
     agent->wait_reason[0] = '\0';
     store->common.timestamp_floor = MIN(registered->timestamp_floor, TIMESTAMP_MAX / 2);
-    if (registered->verdict == VERDICT_SERVE)
+    if (registered->action == NODE_ACTION_SERVE)
         machine_move(&agent->machine, AGENT_SERVING);
     else if (store->directory.identity_position == 0 &&
              directory_record(store, registered->cluster_id, out))
@@ -126,19 +126,19 @@ static void agent_on_verdict(struct store *store, const struct registered *regis
 static void agent_on_registered(struct store *store, const struct registered *registered,
                                 struct effects *out) {
     if (registered->nonce != store->common.options.registration_nonce) return;
-    switch ((enum node_verdict)registered->verdict) {
-    case VERDICT_SERVE:
-    case VERDICT_RECORD:
-    case VERDICT_WAIT: agent_on_verdict(store, registered, out); return;
-    case VERDICT_REBUILD:
+    switch ((enum node_action)registered->action) {
+    case NODE_ACTION_SERVE:
+    case NODE_ACTION_RECORD:
+    case NODE_ACTION_WAIT: agent_on_action(store, registered, out); return;
+    case NODE_ACTION_REBUILD:
         /* The reply may be a late one, if the daemon has been admitted since. */
         if (store->directory.identity_position == 0)
             agent_stop(store, STOP_REBUILD, registered->reason);
         return;
-    case VERDICT_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
-    case VERDICT_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
-    case VERDICT_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return;
-    case VERDICT_REMOVED: agent_stop(store, STOP_REMOVED, registered->reason); return;
+    case NODE_ACTION_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
+    case NODE_ACTION_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
+    case NODE_ACTION_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return;
+    case NODE_ACTION_REMOVED: agent_stop(store, STOP_REMOVED, registered->reason); return;
     }
 }
 

@@ -8,7 +8,8 @@
  *       part in no shard before that record is synced. Until then it appends no record of its own,
  *       so an old copy stays recognizable however often it is started.
  *   (DIRECTORY-2) Files that name another node, or two different clusters, are refused during
- *       recovery. All other comparisons need the placement, and are in meta/member/verdict.c.
+ *       recovery. All other comparisons need the placement, and are in
+ *       meta/member/directory_check.c.
  */
 #ifndef STORAGE_NODE_DIRECTORY_H
 #define STORAGE_NODE_DIRECTORY_H

@@ -268,7 +268,8 @@ static enum status schema_check_uses(struct shard_table *table) {
 }
 
 /* A drop closes the table even if it has no writer, because one could arrive before the drop's log
- * record is applied. Statements may still mirror their writes in the successor of a failed rebuild.
+ * record is applied. Statements may still mirror their writes in the shadow table of a failed
+ * rebuild.
  */
 static enum status schema_check_drop(struct shard_table *table) {
     table->is_closing = true;

@@ -8,12 +8,12 @@ meta_tests = [
     'member/membership',
     'member/reachability',
     'member/upgrade',
-    'member/verdict',
+    'member/directory_check',
     'placement/binlog',
     'placement/bucket_map',
-    'placement/move_plan',
+    'placement/replica_plan',
     'placement/placement',
-    'placement/shape_plan',
+    'placement/rebalance_plan',
     'state/decision',
 ]
 

@@ -203,9 +203,9 @@ const struct registered *meta_world_present(struct meta_world *world,
     struct message message = {.header = {.kind = MESSAGE_REGISTER, .from_node = request->node},
                               .register_node = *request};
     struct registered *answer = &world->last[MESSAGE_REGISTERED].registered;
-    *answer = (struct registered){.verdict = VERDICT_WAIT};
+    *answer = (struct registered){.action = NODE_ACTION_WAIT};
     meta_world_send(world, &message);
-    if (answer->nonce != request->nonce || answer->verdict != VERDICT_RECORD) return answer;
+    if (answer->nonce != request->nonce || answer->action != NODE_ACTION_RECORD) return answer;
     message.register_node.cluster_id = answer->cluster_id;
     message.register_node.recorded_incarnation = answer->incarnation;
     message.register_node.recorded_nonce = request->nonce;

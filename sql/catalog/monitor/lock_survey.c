@@ -21,15 +21,15 @@
 
 static bool place_find_in(const struct table *table, uint32_t table_id,
                           struct lock_place *place_out) {
-    for (struct stored_table stored = {0};
-         table != NULL && table_next_stored(table->definition, &stored);) {
+    for (struct physical_table physical = {0};
+         table != NULL && table_next_physical(table->definition, &physical);) {
         const struct table_definition *definition = table->definition;
-        if (stored.id != table_id) continue;
+        if (physical.id != table_id) continue;
         *place_out = (struct lock_place){definition->database, definition->name,
-                                         .definition = definition, .stored = stored};
-        if (stored.partition == 0) return true;
-        place_out->partition = definition->partitioning->items[stored.partition - 1].name;
-        place_out->subpartition = definition->partitioning->items[stored.partition - 1].sub_name;
+                                         .definition = definition, .stored = physical};
+        if (physical.partition == 0) return true;
+        place_out->partition = definition->partitioning->items[physical.partition - 1].name;
+        place_out->subpartition = definition->partitioning->items[physical.partition - 1].sub_name;
         return true;
     }
     return false;

@@ -12,7 +12,7 @@
 struct lock_place {
     struct slice database, table, partition, subpartition;
     const struct table_definition *definition; /* NULL if the names are empty. */
-    struct stored_table stored;
+    struct physical_table stored;
     bool shows_keys; /* lock_place_find sets it from lock_keys_are_visible. */
 };
 /* Finds a stored table, which normally belongs to the table base_table_id. Otherwise it searches

@@ -24,7 +24,7 @@ static bool has_changed(const char *database, uint32_t number, uint32_t since_ve
     struct claims claims = claims_of(database, number);
     for (uint32_t i = 0; i < claims.count; i++)
         if ((claims.items[i].flags & CLAIM_EXCLUSIVE) != 0) claims.items[i].flags |= CLAIM_CHECKED;
-    return claims_have_changed(world.controller->changes, &claims, since_version);
+    return claims_have_changed(world.controller->ddl_state, &claims, since_version);
 }
 
 Test(claim, many_changed_names_do_not_outdate_another_database) {
@@ -41,7 +41,7 @@ Test(claim, a_change_is_remembered_when_the_dropped_databases_are_forgotten) {
     meta_world_open(&world, 1, 1, DURABILITY_SYNC);
     change("shop", 0, 5);
     for (uint32_t i = 0; i < 10000; i++) change(arena_printf(&world.kept, "d%u", i), 0, 10);
-    cr_assert_lt(world.controller->changes->database_versions.count, 5000);
+    cr_assert_lt(world.controller->ddl_state->database_versions.count, 5000);
     cr_assert(has_changed("shop", 0, 4));
     meta_world_close(&world);
 }

@@ -396,11 +396,11 @@ Test(hosts, the_old_directory_of_a_number_that_is_used_again_does_not_serve) {
     returning.seen_revision = world.configuration->revision;
     returning.nonce = 7;
     host_remove(&old);
-    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_REMOVED);
+    cr_assert_eq(meta_world_present(&world, &returning)->action, NODE_ACTION_REMOVED);
     cr_assert_eq(host_start(host_add(2, 1, 1)).nodes.storage_first, node);
-    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_WAIT);
+    cr_assert_eq(meta_world_present(&world, &returning)->action, NODE_ACTION_WAIT);
     meta_world_peer(&world, node, PEER_DEAD);
-    cr_assert_eq(meta_world_present(&world, &returning)->verdict, VERDICT_REBUILD);
+    cr_assert_eq(meta_world_present(&world, &returning)->action, NODE_ACTION_REBUILD);
 }
 
 Test(hosts, only_a_single_host_may_change_its_address) {

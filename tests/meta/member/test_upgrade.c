@@ -68,7 +68,7 @@ Test(upgrade, an_old_controller_refuses_a_raised_placement) {
 Test(upgrade, other_collation_weights_are_refused) {
     struct register_node request = meta_world_request(&world, A, 103, 0);
     request.weights_version++;
-    cr_assert_eq(meta_world_present(&world, &request)->verdict, VERDICT_REFUSE);
+    cr_assert_eq(meta_world_present(&world, &request)->action, NODE_ACTION_REFUSE);
     cr_assert(meta_world_has_noted(&world, "collation weights"));
 }
 

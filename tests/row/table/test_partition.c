@@ -109,18 +109,18 @@ Test(partition, each_partition_and_its_unique_keys_have_physical_tables) {
     struct buffer bytes = buffer_of(arena);
     table_encode(table, &bytes);
     cr_assert_eq(table_decode(buffer_slice(&bytes), arena, &read), STATUS_OK);
-    cr_assert_eq(table_stored_count(read), 8);
+    cr_assert_eq(table_physical_count(read), 8);
     static const uint64_t ids[] = {12, 77, 20, 99, 21, 99, 22, 99};
-    struct stored_table stored = {0};
+    struct physical_table physical = {0};
     for (uint32_t i = 0; i < 8; i++) {
-        cr_assert(table_next_stored(read, &stored));
-        cr_assert_eq(stored.id, ids[i]);
-        const struct table_definition *own = table_of_stored(read, &stored, arena);
+        cr_assert(table_next_physical(read, &physical));
+        cr_assert_eq(physical.id, ids[i]);
+        const struct table_definition *own = table_of_physical(read, &physical, arena);
         cr_assert_eq(own->id, ids[i]);
         cr_assert_eq(table_check(own), STATUS_OK);
         cr_assert_null(own->partitioning);
     }
-    cr_assert(!table_next_stored(read, &stored));
+    cr_assert(!table_next_physical(read, &physical));
     fixture_close(&fixture);
 }
 

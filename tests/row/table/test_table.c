@@ -59,7 +59,7 @@ Test(table, the_table_of_a_global_index_is_sharded_without_the_primary_key) {
     indexes[1].is_global = 1;
     table->indexes = indexes;
     table->index_count = ARRAY_COUNT(indexes);
-    cr_assert_eq(table_stored_count(table), 2);
+    cr_assert_eq(table_physical_count(table), 2);
     const uint16_t *base;
     struct table_definition *hidden = table_of_index(table, 1, arena, &base);
     cr_assert_eq(table_check(hidden), STATUS_OK);

@@ -1,9 +1,9 @@
-/* move_report.c: describes the changes of members for `tessera status` and for the log. */
+/* replica_report.c: describes the changes of members for `tessera status` and for the log. */
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/member/membership.h"
-#include "meta/placement/move.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
+#include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 
 /* A copy must have run for this long before its rate predicts anything. */
@@ -16,18 +16,18 @@ static const char *node_text(const struct meta_node *node, struct arena *arena) 
     return arena_printf(arena, "%s on %s", name, arena_text(arena, node->host));
 }
 
-const char *move_duration_text(uint64_t seconds, struct arena *arena) {
+const char *replica_duration_text(uint64_t seconds, struct arena *arena) {
     if (seconds < 120) return arena_printf(arena, "%llu s", (unsigned long long)seconds);
     return arena_printf(arena, "%llu min", (unsigned long long)(seconds + 30) / 60);
 }
 
 /* Measures a copy by the memory that the new replica uses, compared with the old ones. */
-static const char *copy_describe(const struct controller *controller, const struct move *move,
-                                 struct json_builder *json) {
-    static const struct member_move unknown;
-    const struct member_move *known = &unknown;
+static const char *copy_describe(const struct controller *controller,
+                                 const struct replica_move *move, struct json_builder *json) {
+    static const struct member_storage unknown;
+    const struct member_storage *known = &unknown;
     for (uint32_t i = 0; i < controller->member_count; i++)
-        if (controller->members[i].node == move->node) known = &controller->members[i].move;
+        if (controller->members[i].node == move->node) known = &controller->members[i].storage;
     uint64_t total = MAX(move->row_bytes, (uint64_t)1), done = MIN(known->memory_used, total);
     uint64_t percent = MIN(done / (total / 100 + 1), (uint64_t)99);
     uint64_t gained = done - MIN(done, known->copy_first_bytes);
@@ -45,22 +45,22 @@ static const char *copy_describe(const struct controller *controller, const stru
     uint64_t seconds = 1 + (uint64_t)MIN(left_s, 1e9);
     json_add_number(json, "seconds_left", seconds);
     return arena_printf(json->arena, "%s, about %s left", text,
-                        move_duration_text(seconds, json->arena));
+                        replica_duration_text(seconds, json->arena));
 }
 
-static const char *move_text(const struct controller *controller, const struct move *move,
+static const char *move_text(const struct controller *controller, const struct replica_move *move,
                              struct json_builder *json) {
     const struct placement *placement = &controller->state.placement;
     struct arena *arena = json->arena;
     const char *node = node_text(placement_node(placement, move->node), arena);
     switch (move->kind) {
-    case MOVE_NONE: break;
-    case MOVE_ADD: return arena_printf(arena, "%s is joining", node);
-    case MOVE_HAND_OVER:
+    case REPLICA_NONE: break;
+    case REPLICA_ADD: return arena_printf(arena, "%s is joining", node);
+    case REPLICA_HAND_OVER:
         return arena_printf(arena, "%s is handing shard %u over to %s", node, move->shard,
                             node_text(placement_node(placement, move->successor), arena));
-    case MOVE_SYNC:
-    case MOVE_RELEASE:
+    case REPLICA_SYNC:
+    case REPLICA_RELEASE:
     case MOVE_AWAIT_PRIMARY: return arena_printf(arena, "%s is about to leave the group", node);
     case MOVE_AWAIT_COPY:
         return arena_printf(arena, "%s %s", node, copy_describe(controller, move, json));
@@ -81,7 +81,7 @@ static void etcd_step_describe(const struct controller *controller, struct json_
     const struct placement *placement = &controller->state.placement;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (!moves_await_etcd(controller, placement, node)) continue;
+        if (!replica_moves_await_etcd(controller, placement, node)) continue;
         struct json_builder step = json_build_object(steps->arena);
         json_add_text(&step, "step", "await etcd");
         json_add_number(&step, "node", node->node);
@@ -95,11 +95,11 @@ static void etcd_step_describe(const struct controller *controller, struct json_
 }
 
 static void steps_describe(const struct controller *controller, struct json_builder *json) {
-    static const char *const names[] = {[MOVE_NONE] = "none",
-                                        [MOVE_ADD] = "add",
-                                        [MOVE_HAND_OVER] = "hand over",
-                                        [MOVE_SYNC] = "release",
-                                        [MOVE_RELEASE] = "release",
+    static const char *const names[] = {[REPLICA_NONE] = "none",
+                                        [REPLICA_ADD] = "add",
+                                        [REPLICA_HAND_OVER] = "hand over",
+                                        [REPLICA_SYNC] = "release",
+                                        [REPLICA_RELEASE] = "release",
                                         [MOVE_AWAIT_COPY] = "copy",
                                         [MOVE_AWAIT_NODE] = "await node",
                                         [MOVE_AWAIT_PRIMARY] = "release",
@@ -107,19 +107,19 @@ static void steps_describe(const struct controller *controller, struct json_buil
                                         [MOVE_AWAIT_SOURCE] = "await node",
                                         [MOVE_AWAIT_EXCHANGE] = "await exchange"};
     struct json_builder steps = json_build_array(json->arena);
-    for (uint32_t i = 0; i < controller->moves->count; i++) {
-        const struct move *move = &controller->moves->list[i];
-        if (move->kind == MOVE_NONE) continue;
+    for (uint32_t i = 0; i < controller->replica_moves->count; i++) {
+        const struct replica_move *move = &controller->replica_moves->list[i];
+        if (move->kind == REPLICA_NONE) continue;
         struct json_builder step = json_build_object(json->arena);
         json_add_number(&step, "group", i + 1);
         json_add_text(&step, "step", names[move->kind]);
         json_add_number(&step, "node", move->node);
-        if (move->kind == MOVE_HAND_OVER) json_add_number(&step, "shard", move->shard);
+        if (move->kind == REPLICA_HAND_OVER) json_add_number(&step, "shard", move->shard);
         const char *text = move_text(controller, move, &step);
         json_add_text(&step, "text", arena_printf(json->arena, "group %u: %s", i + 1, text));
         json_add(&steps, NULL, &step.value);
     }
-    shape_describe_step(controller, &steps);
+    rebalance_describe_step(controller, &steps);
     etcd_step_describe(controller, &steps);
     json_add(json, "steps", &steps.value);
 }
@@ -139,7 +139,7 @@ static void hosts_describe(const struct placement *placement, enum departure sta
     json_add(json, key, &hosts.value);
 }
 
-void moves_describe(const struct controller *controller, struct json_builder *json) {
+void replica_moves_describe(const struct controller *controller, struct json_builder *json) {
     const struct placement *placement = &controller->state.placement;
     struct json_builder moves = json_build_object(json->arena);
     struct json_builder removed = json_build_array(json->arena);
@@ -153,7 +153,7 @@ void moves_describe(const struct controller *controller, struct json_builder *js
         if (node->departure >= DEPARTURE_EXITING) json_add_number(&removed, NULL, node->node);
     }
     json_add_number(&moves, "replicas", placement->replicas_wanted);
-    json_add_bool(&moves, "is_complete", move_groups_are_complete(placement) && !is_erasing);
+    json_add_bool(&moves, "is_complete", replica_plan_is_complete(placement) && !is_erasing);
     steps_describe(controller, &moves);
     hosts_describe(placement, DEPARTURE_LEAVING, "leaving", &moves);
     hosts_describe(placement, DEPARTURE_EXITING, "exiting", &moves);
@@ -162,15 +162,15 @@ void moves_describe(const struct controller *controller, struct json_builder *js
     json_add(json, "moves", &moves.value);
 }
 
-void moves_log(struct controller *controller, const struct meta_node *before,
-               const struct meta_node *after) {
+void replica_moves_log(struct controller *controller, const struct meta_node *before,
+                       const struct meta_node *after) {
     static const char *const stages[] = {[DEPARTURE_NONE] = "stays in the cluster",
                                          [DEPARTURE_LEAVING] = "is leaving the cluster",
                                          [DEPARTURE_EXITING] = "is told to exit",
                                          [DEPARTURE_REMOVED] = "is removed from the cluster"};
     struct arena *arena = controller->out->arena;
     const char *text = NULL;
-    if (before == NULL || move_group_count(&controller->state.placement) == 0) return;
+    if (before == NULL || placement_group_count(&controller->state.placement) == 0) return;
     if (before->group != after->group)
         text = arena_printf(arena, "%s group %u", after->group != 0 ? "joins" : "has left",
                             after->group != 0 ? after->group : before->group);

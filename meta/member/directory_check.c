@@ -1,25 +1,25 @@
-/* verdict.c: decides whether a storage node may serve from the directory that it has (N4).
+/* directory_check.c: decides whether a storage node may serve from the directory that it has (N4).
  *
  *     the directory                         the node
  *     is another cluster's                  is refused
  *     is ahead of the placement             waits, and the controller stops (R6)
- *     has rows of a group that it has left  erases them while other replicas serve (MOVE-1)
+ *     has rows of a group that it has left  erases them while other replicas serve (REPLICA-MOVE-1)
  *     is a copy of a running node's         is refused
  *     is empty                              waits until it is in no in-sync set, and then joins
  *     is stale or damaged                   waits until other replicas serve, and is then rebuilt
  *     ... and no in-sync replica is intact  is refused, and `tessera recover` can go on (R9)
  *
- *   (VERDICT-1) A verdict on a directory is not stored. The directory stays as it is while the
- *       node waits, so the next controller comes to the same verdict. And an operator who has
+ *   (DIRECTORY-CHECK-1) A verdict on a directory is not stored. The directory stays as it is while
+ *       the node waits, so the next controller comes to the same verdict. And an operator who has
  *       started a node with the wrong files can still put the right ones back.
- *   (VERDICT-2) A new process at another address replaces a live one only after RIVAL_US. Its
- *       connection has displaced that of the old process, which reconnects and registers in that
- *       time if it still runs. A process at the same address is a restart, and does not wait.
- *   (VERDICT-3) Files are set aside only while each of the node's shards has a live primary, and
- *       no in-sync set names the node.
- *   (VERDICT-4) A directory is refused for being ahead of the placement only after a write of the
- *       placement has succeeded. A leader that was deposed unnoticed has an old placement, of
- *       which every healthy directory is ahead.
+ *   (DIRECTORY-CHECK-2) A new process at another address replaces a live one only after RIVAL_US.
+ *       Its connection has displaced that of the old process, which reconnects and registers in
+ *       that time if it still runs. A process at the same address is a restart, and does not wait.
+ *   (DIRECTORY-CHECK-3) Files are set aside only while each of the node's shards has a live
+ *       primary, and no in-sync set names the node.
+ *   (DIRECTORY-CHECK-4) A directory is refused for being ahead of the placement only after a write
+ *       of the placement has succeeded. A leader that was deposed unnoticed has an old placement,
+ *       of which every healthy directory is ahead.
  */
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
@@ -37,13 +37,13 @@
 /* ---- before the node has an incarnation ---- */
 
 static bool refuse(struct pending_request *pending_request, const char *reason) {
-    pending_request->verdict = VERDICT_REFUSE;
+    pending_request->action = NODE_ACTION_REFUSE;
     pending_request->reason = reason;
     return false;
 }
 
 static bool delay(struct pending_request *pending_request, const char *reason) {
-    pending_request->verdict = VERDICT_WAIT;
+    pending_request->action = NODE_ACTION_WAIT;
     pending_request->reason = reason;
     return false;
 }
@@ -70,7 +70,7 @@ static bool placement_refuse(struct controller *controller, struct pending_reque
     return delay(pending_request, NULL);
 }
 
-bool verdict_is_ahead(const struct placement *placement, const struct register_node *request) {
+bool directory_is_ahead(const struct placement *placement, const struct register_node *request) {
     static const struct meta_node unknown;
     const struct meta_node *node = placement_node(placement, request->node);
     if (node == NULL) node = &unknown;
@@ -90,7 +90,7 @@ static bool directory_predates_move(const struct placement *placement,
            placement_store_predates_move(placement, request->recorded_incarnation);
 }
 
-/* Returns whether a new process may replace the node's present one (VERDICT-2). */
+/* Returns whether a new process may replace the node's present one (DIRECTORY-CHECK-2). */
 static bool rival_check(struct controller *controller, const struct meta_node *node,
                         struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -125,8 +125,8 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
     return controller->now_us >= since_us + RIVAL_US || delay(pending_request, NULL);
 }
 
-bool verdict_check(struct controller *controller, struct decision *decision,
-                   struct pending_request *pending_request) {
+bool directory_check(struct controller *controller, struct decision *decision,
+                     struct pending_request *pending_request) {
     const struct placement *placement = &decision->proposed;
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = placement_node(placement, request->node);
@@ -140,13 +140,13 @@ bool verdict_check(struct controller *controller, struct decision *decision,
             pending_request,
             "this directory belongs to another cluster than the controller. "
             "Check --data and --meta, and put back whichever files were exchanged. " EMPTY_REMEDY);
-    if (fault != CONTROLLER_TRUSTS_PLACEMENT && verdict_is_ahead(placement, request)) {
+    if (fault != CONTROLLER_TRUSTS_PLACEMENT && directory_is_ahead(placement, request)) {
         if ((node == NULL || node->revision_max != REVISION_ANY) &&
             !directory_predates_move(placement, request))
             return placement_refuse(controller, pending_request, "older than the one that");
         /* This controller has already compared the placement with the node's true directory, or the
          * numbers come from an old copy of the first controller's own store. */
-        decision_put_leader(decision); /* VERDICT-4 */
+        decision_put_leader(decision); /* DIRECTORY-CHECK-4 */
         return refuse(pending_request,
                       "this directory comes from a copy of the cluster that has run on its own. "
                       "Put back this daemon's own directory. " EMPTY_REMEDY);
@@ -158,14 +158,14 @@ bool verdict_check(struct controller *controller, struct decision *decision,
 
 static uint64_t reported_position(const struct register_node *request, uint16_t shard) {
     struct reader stores = reader_of(request->stores);
-    for (struct member_store store; registration_next_store(&stores, &store);)
+    for (struct log_end store; registration_next_store(&stores, &store);)
         if (store.shard == shard) return store.position;
     return 0;
 }
 
 static bool directory_is_empty(const struct register_node *request) {
     struct reader stores = reader_of(request->stores);
-    for (struct member_store store; registration_next_store(&stores, &store);)
+    for (struct log_end store; registration_next_store(&stores, &store);)
         if (store.position != 0) return false;
     return request->cluster_id == 0 && request->seen_revision == 0;
 }
@@ -185,16 +185,16 @@ static bool directory_is_short(struct controller *controller, const struct place
     return false;
 }
 
-enum directory_state verdict_classify(struct controller *controller,
-                                      const struct placement *placement,
-                                      const struct register_node *request) {
+enum directory_state directory_classify(struct controller *controller,
+                                        const struct placement *placement,
+                                        const struct register_node *request) {
     const struct meta_node *node = placement_node(placement, request->node);
     if (request->is_damaged) return DIRECTORY_DAMAGED;
     if (node != NULL && node->nonce == request->nonce) {
         if (meta_node_is_admitted(node) || request->recorded_incarnation == node->incarnation)
             return DIRECTORY_USABLE;
         /* The evidence may have been an in-sync set that the node has left since. */
-        if (verdict_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
+        if (directory_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
     }
     if (directory_is_empty(request)) return DIRECTORY_EMPTY;
     if (controller->options.fault == CONTROLLER_TRUSTS_DIRECTORY) return DIRECTORY_USABLE;
@@ -203,13 +203,14 @@ enum directory_state verdict_classify(struct controller *controller,
     return directory_is_short(controller, placement, request) ? DIRECTORY_STALE : DIRECTORY_USABLE;
 }
 
-enum directory_state verdict_state_of(struct controller *controller, const struct meta_node *node) {
+enum directory_state directory_state_of(struct controller *controller,
+                                        const struct meta_node *node) {
     const struct member *member = node == NULL ? NULL : member_of(controller, node->node);
     bool is_known = member != NULL && member->directory.nonce == node->nonce;
     return is_known ? member->directory.state : DIRECTORY_UNKNOWN;
 }
 
-const char *verdict_state_text(enum directory_state state) {
+const char *directory_state_text(enum directory_state state) {
     CHECK(state >= DIRECTORY_EMPTY);
     if (state == DIRECTORY_EMPTY) return "is empty";
     return state == DIRECTORY_STALE ? "is an old copy" : "is damaged";
@@ -222,7 +223,7 @@ static bool shard_is_lost(struct controller *controller, const struct configurat
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct meta_node *node =
             placement_node(&controller->state.placement, shard->replicas[i].node);
-        if (verdict_state_of(controller, node) < DIRECTORY_EMPTY) return false;
+        if (directory_state_of(controller, node) < DIRECTORY_EMPTY) return false;
     }
     return true;
 }
@@ -236,19 +237,18 @@ static const char *shard_lost_text(struct controller *controller,
             placement_node(&controller->state.placement, shard->replicas[i].node);
         buffer_printf(&text, "%s the directory of %.*s %s", i == 0 ? ":" : ", and",
                       (int)node->name.size, (const char *)node->name.data,
-                      verdict_state_text(verdict_state_of(controller, node)));
+                      directory_state_text(directory_state_of(controller, node)));
     }
     buffer_printf(&text, ". Put the newest files back if they exist. Otherwise run `tessera down` "
                          "and `tessera recover`, which shows what is left, or restore a backup.");
     return arena_text(text.arena, buffer_slice(&text));
 }
 
-/* Decides about a node whose directory lacks its data (VERDICT-3). */
-static enum node_verdict verdict_without_data(struct controller *controller,
-                                              const struct meta_node *node,
-                                              const char **reason_out) {
+/* Decides about a node whose directory lacks its data (DIRECTORY-CHECK-3). */
+static enum node_action action_without_data(struct controller *controller,
+                                            const struct meta_node *node, const char **reason_out) {
     const struct placement *placement = &controller->state.placement;
-    enum directory_state state = verdict_state_of(controller, node);
+    enum directory_state state = directory_state_of(controller, node);
     uint16_t awaited_shard = 0;
     bool has_replicas = false;
     for (uint32_t i = 0; i < placement->shard_count; i++) {
@@ -257,17 +257,17 @@ static enum node_verdict verdict_without_data(struct controller *controller,
         bool is_in_sync = configuration_replica_find(shard, node->node) != NULL;
         if (is_in_sync && shard_is_lost(controller, shard)) {
             *reason_out = shard_lost_text(controller, shard);
-            return VERDICT_REFUSE;
+            return NODE_ACTION_REFUSE;
         }
         has_replicas = true;
         bool is_served = replica_is_live(placement, shard->primary, shard->primary_incarnation);
         if (awaited_shard == 0 && (is_in_sync || (!is_served && state != DIRECTORY_EMPTY)))
             awaited_shard = shard->shard;
     }
-    if (awaited_shard == 0 && state == DIRECTORY_EMPTY) return VERDICT_RECORD;
+    if (awaited_shard == 0 && state == DIRECTORY_EMPTY) return NODE_ACTION_RECORD;
     const char *next = "The daemon sets its files aside, and copies its rows from other replicas.";
     struct arena *arena = controller->out->arena;
-    bool is_spare = node->group == 0 && move_group_count(placement) > 0;
+    bool is_spare = node->group == 0 && placement_group_count(placement) > 0;
     if (is_spare)
         next = "The daemon is a spare, and sets its files aside.";
     else if (!has_replicas)
@@ -275,19 +275,19 @@ static enum node_verdict verdict_without_data(struct controller *controller,
     if (awaited_shard != 0)
         next = arena_printf(arena, "The daemon is rebuilt once another replica serves shard %u.",
                             awaited_shard);
-    *reason_out = arena_printf(arena, "the directory %s. %s", verdict_state_text(state), next);
-    if (!has_replicas && !is_spare) return VERDICT_REFUSE;
-    return awaited_shard != 0 ? VERDICT_WAIT : VERDICT_REBUILD;
+    *reason_out = arena_printf(arena, "the directory %s. %s", directory_state_text(state), next);
+    if (!has_replicas && !is_spare) return NODE_ACTION_REFUSE;
+    return awaited_shard != 0 ? NODE_ACTION_WAIT : NODE_ACTION_REBUILD;
 }
 
-enum node_verdict verdict_of(struct controller *controller, const struct meta_node *node,
-                             const char **reason_out) {
+enum node_action directory_action_of(struct controller *controller, const struct meta_node *node,
+                                     const char **reason_out) {
     *reason_out = NULL;
     if (meta_node_is_admitted(node))
-        return node->revision_max == REVISION_ANY ? VERDICT_SERVE : VERDICT_RECORD;
-    if (node->left_group != 0) return departure_verdict(controller, node, reason_out);
-    enum directory_state state = verdict_state_of(controller, node);
-    if (state == DIRECTORY_UNKNOWN) return VERDICT_WAIT;
-    if (state == DIRECTORY_USABLE) return VERDICT_RECORD;
-    return verdict_without_data(controller, node, reason_out);
+        return node->revision_max == REVISION_ANY ? NODE_ACTION_SERVE : NODE_ACTION_RECORD;
+    if (node->left_group != 0) return departure_action(controller, node, reason_out);
+    enum directory_state state = directory_state_of(controller, node);
+    if (state == DIRECTORY_UNKNOWN) return NODE_ACTION_WAIT;
+    if (state == DIRECTORY_USABLE) return NODE_ACTION_RECORD;
+    return action_without_data(controller, node, reason_out);
 }

@@ -1,10 +1,10 @@
-/* test_shape_plan.c: tests for the planners of node groups and of buckets.
+/* test_rebalance_plan.c: tests for the planners of node groups and of buckets.
  *
  * The tests play a cluster in which every planned step takes effect at once.
  */
 #include <criterion/criterion.h>
 
-#include "meta/placement/shape_plan.h"
+#include "meta/placement/rebalance_plan.h"
 #include "tests/base/chunks.h"
 
 enum { MEMORY_BYTES = 1000000, SHARD_COUNT_MAX = 2 * NODES_MAX };
@@ -13,20 +13,20 @@ static struct {
     struct chunks chunks;
     struct arena arena;
     struct meta_node nodes[NODES_MAX];
-    struct move_node node_facts[NODES_MAX];
+    struct planner_node node_facts[NODES_MAX];
     struct configuration_shard shards[SHARD_COUNT_MAX];
-    struct move_shard shard_facts[SHARD_COUNT_MAX];
+    struct planner_shard shard_facts[SHARD_COUNT_MAX];
     uint16_t map[BUCKET_COUNT];
     uint8_t host_names[HOSTS_MAX];
     struct placement placement;
-    struct move_facts facts;
+    struct planner_facts facts;
     uint64_t bucket_bytes;
     uint32_t moved_count, copy_count; /* The buckets that have moved, and the members added. */
 } world;
 
 static void world_close(void) { arena_close(&world.arena); }
 
-TestSuite(shape_plan, .fini = world_close);
+TestSuite(rebalance_plan, .fini = world_close);
 
 static struct meta_node *node_of(uint16_t node) {
     CHECK(node_storage_index(node) < NODES_MAX);
@@ -43,12 +43,13 @@ static void host_join(uint8_t host, uint32_t count, uint64_t memory_bytes) {
                                             .incarnation = 1,
                                             .recorded_incarnation = 1,
                                             .host = slice_of(&world.host_names[host], 1)};
-        world.node_facts[i] = (struct move_node){.is_present = true, .memory_bytes = memory_bytes};
+        world.node_facts[i] =
+            (struct planner_node){.is_present = true, .memory_bytes = memory_bytes};
     }
 }
 
 static void shard_add(uint16_t group) {
-    world.shard_facts[world.placement.shard_count] = (struct move_shard){true, true};
+    world.shard_facts[world.placement.shard_count] = (struct planner_shard){true, true};
     world.shards[world.placement.shard_count++] = (struct configuration_shard){
         .shard = ++world.placement.shard_id_max, .group = group, .term = 1};
 }
@@ -89,10 +90,10 @@ static void world_open(uint8_t replicas) {
                                          .nodes = world.nodes,
                                          .shards = world.shards,
                                          .maps = {{1, world.map}}};
-    world.facts = (struct move_facts){.placement = &world.placement,
-                                      .nodes = world.node_facts,
-                                      .shards = world.shard_facts,
-                                      .may_reshape = true};
+    world.facts = (struct planner_facts){.placement = &world.placement,
+                                         .nodes = world.node_facts,
+                                         .shards = world.shard_facts,
+                                         .may_rebalance = true};
     host_join(0, replicas, MEMORY_BYTES);
     for (uint32_t i = 0; i < replicas; i++) world.nodes[i].group = 1;
     for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++) world.map[bucket] = SHARD_SYSTEM;
@@ -100,14 +101,14 @@ static void world_open(uint8_t replicas) {
     world_sync();
 }
 
-static bool moves_apply(const struct move *moves, uint32_t count) {
+static bool replica_moves_apply(const struct replica_move *moves, uint32_t count) {
     bool has_changed = false;
     for (uint32_t i = 0; i < count; i++) {
-        if (moves[i].kind != MOVE_ADD && moves[i].kind != MOVE_RELEASE) continue;
-        node_of(moves[i].node)->group = moves[i].kind == MOVE_ADD ? (uint16_t)(i + 1) : 0;
+        if (moves[i].kind != REPLICA_ADD && moves[i].kind != REPLICA_RELEASE) continue;
+        node_of(moves[i].node)->group = moves[i].kind == REPLICA_ADD ? (uint16_t)(i + 1) : 0;
         node_of(moves[i].node)->is_displaced = false;
         if (moves[i].displaced != 0) node_of(moves[i].displaced)->is_displaced = true;
-        world.copy_count += moves[i].kind == MOVE_ADD;
+        world.copy_count += moves[i].kind == REPLICA_ADD;
         has_changed = true;
     }
     return has_changed;
@@ -115,13 +116,13 @@ static bool moves_apply(const struct move *moves, uint32_t count) {
 
 /* Takes one step of the members or of the groups. Returns false if there is none. */
 static bool world_step(void) {
-    static struct move moves[NODE_GROUPS_MAX];
+    static struct replica_move moves[NODE_GROUPS_MAX];
     world_sync();
-    uint32_t count = move_group_count(&world.placement);
-    move_plan(&world.facts, &world.arena, moves);
-    if (moves_apply(moves, count)) return true;
-    const struct growth_plan plan = shape_plan_growth(&world.facts, &world.arena);
-    if (plan.exchange_count > 0) return moves_apply(plan.exchanges, count);
+    uint32_t count = placement_group_count(&world.placement);
+    replica_plan(&world.facts, &world.arena, moves);
+    if (replica_moves_apply(moves, count)) return true;
+    const struct growth_plan plan = rebalance_plan_growth(&world.facts, &world.arena);
+    if (plan.exchange_count > 0) return replica_moves_apply(plan.exchanges, count);
     for (uint32_t i = 0; i < plan.group_count; i++) {
         for (uint32_t k = 0; k < world.placement.replicas_wanted; k++) {
             node_of(plan.groups[i].members[k])->group = plan.groups[i].group;
@@ -133,8 +134,8 @@ static bool world_step(void) {
 
 /* Moves the buckets, and checks that no shard both gives and takes some. */
 static void buckets_move(void) {
-    const uint8_t *counts = shape_plan_shards(&world.facts, &world.arena);
-    for (uint32_t i = move_group_count(&world.placement); i-- > 0;)
+    const uint8_t *counts = rebalance_plan_shards(&world.facts, &world.arena);
+    for (uint32_t i = placement_group_count(&world.placement); i-- > 0;)
         for (uint32_t k = 0; k < counts[i]; k++) shard_add((uint16_t)(i + 1));
     world_sync();
     const uint16_t *wanted = bucket_plan(&world.facts, &world.arena);
@@ -166,7 +167,7 @@ static void host_set_departure(uint8_t host, enum departure departure) {
 
 static struct shrink_plan shrink_begin(void) {
     world_sync();
-    const struct shrink_plan plan = shape_plan_shrink(&world.facts, &world.arena);
+    const struct shrink_plan plan = rebalance_plan_shrink(&world.facts, &world.arena);
     for (uint32_t i = 0; i < plan.group_count; i++)
         for (uint32_t k = 0; k < world.placement.shard_count; k++)
             world.shards[k].is_draining |= world.shards[k].group == plan.groups[i];
@@ -184,7 +185,7 @@ static void world_shrink(void) {
         placement_remove_shard(&world.placement, world.shards[k].shard);
     }
     members_settle();
-    cr_assert(move_groups_are_complete(&world.placement));
+    cr_assert(replica_plan_is_complete(&world.placement));
 }
 
 static uint32_t host_buckets(uint8_t host) {
@@ -211,7 +212,7 @@ static bool groups_are_spread(void) {
     return true;
 }
 
-Test(shape_plan, one_host_grows_to_five_and_any_two_can_leave) {
+Test(rebalance_plan, one_host_grows_to_five_and_any_two_can_leave) {
     for (uint8_t pair = 0; pair < 25; pair++) {
         const uint8_t leaving[2] = {pair / 5, pair % 5};
         if (leaving[0] == leaving[1]) continue;
@@ -237,7 +238,7 @@ Test(shape_plan, one_host_grows_to_five_and_any_two_can_leave) {
     }
 }
 
-Test(shape_plan, any_number_of_replicas_uses_all_but_the_remainder_of_the_daemons) {
+Test(rebalance_plan, any_number_of_replicas_uses_all_but_the_remainder_of_the_daemons) {
     for (uint8_t replicas = 1; replicas <= REPLICAS_MAX; replicas++) {
         world_open(replicas);
         for (uint8_t host = 1; host < 9; host++) {
@@ -254,7 +255,7 @@ Test(shape_plan, any_number_of_replicas_uses_all_but_the_remainder_of_the_daemon
     }
 }
 
-Test(shape_plan, a_large_host_forms_no_group_that_would_die_with_it) {
+Test(rebalance_plan, a_large_host_forms_no_group_that_would_die_with_it) {
     world_open(2);
     host_join(1, 8, MEMORY_BYTES);
     world_grow();
@@ -262,23 +263,23 @@ Test(shape_plan, a_large_host_forms_no_group_that_would_die_with_it) {
     cr_assert_eq(spare_count(), 6);
 }
 
-Test(shape_plan, a_single_host_forms_groups_by_itself) {
+Test(rebalance_plan, a_single_host_forms_groups_by_itself) {
     world_open(2);
     host_join(0, 3, MEMORY_BYTES);
     world_grow();
     cr_assert(world.placement.shard_count == 4 && spare_count() == 1 && world.copy_count == 0);
 }
 
-Test(shape_plan, no_group_forms_while_a_member_is_down) {
+Test(rebalance_plan, no_group_forms_while_a_member_is_down) {
     world_open(2);
     host_join(0, 2, MEMORY_BYTES);
     world.node_facts[1].is_present = false;
-    cr_assert_eq(shape_plan_growth(&world.facts, &world.arena).group_count, 0);
+    cr_assert_eq(rebalance_plan_growth(&world.facts, &world.arena).group_count, 0);
     world.node_facts[1].is_present = true;
-    cr_assert_eq(shape_plan_growth(&world.facts, &world.arena).group_count, 1);
+    cr_assert_eq(rebalance_plan_growth(&world.facts, &world.arena).group_count, 1);
 }
 
-Test(shape_plan, growing_ends_with_the_shard_ids) {
+Test(rebalance_plan, growing_ends_with_the_shard_ids) {
     world_open(2);
     world.placement.shard_id_max = SHARDS_TOTAL_MAX - 2;
     host_join(0, 6, MEMORY_BYTES);
@@ -286,7 +287,7 @@ Test(shape_plan, growing_ends_with_the_shard_ids) {
     cr_assert(world.placement.shard_id_max == SHARDS_TOTAL_MAX && spare_count() == 4);
 }
 
-Test(shape_plan, a_small_group_gets_only_the_buckets_that_fit) {
+Test(rebalance_plan, a_small_group_gets_only_the_buckets_that_fit) {
     world_open(1);
     world.bucket_bytes = 150;
     host_join(1, 1, MEMORY_BYTES / 10);
@@ -296,7 +297,7 @@ Test(shape_plan, a_small_group_gets_only_the_buckets_that_fit) {
     cr_assert_eq(host_buckets(0), host_buckets(2));
 }
 
-Test(shape_plan, a_shrink_reports_when_the_rows_would_not_fit) {
+Test(rebalance_plan, a_shrink_reports_when_the_rows_would_not_fit) {
     world_open(1);
     host_join(1, 1, MEMORY_BYTES);
     world_grow();
@@ -307,7 +308,7 @@ Test(shape_plan, a_shrink_reports_when_the_rows_would_not_fit) {
     cr_assert(plan.row_bytes == 200 * BUCKET_COUNT && plan.room_bytes == MEMORY_BYTES / 4 * 3);
 }
 
-Test(shape_plan, the_group_of_the_system_shard_is_never_dissolved) {
+Test(rebalance_plan, the_group_of_the_system_shard_is_never_dissolved) {
     world_open(1);
     host_join(1, 1, MEMORY_BYTES);
     world_grow();
@@ -318,20 +319,20 @@ Test(shape_plan, the_group_of_the_system_shard_is_never_dissolved) {
     cr_assert_eq(shrink_begin().shortage.node_count, 1);
 }
 
-Test(shape_plan, a_host_that_stays_revives_its_group) {
+Test(rebalance_plan, a_host_that_stays_revives_its_group) {
     world_open(1);
     host_join(1, 1, MEMORY_BYTES);
     world_grow();
     host_set_departure(1, DEPARTURE_LEAVING);
     cr_assert_eq(shrink_begin().group_count, 1);
-    cr_assert_eq(shape_plan_revival(&world.facts, &world.arena), 0);
+    cr_assert_eq(rebalance_plan_revival(&world.facts, &world.arena), 0);
     host_set_departure(1, DEPARTURE_NONE);
-    cr_assert_eq(shape_plan_revival(&world.facts, &world.arena), 2);
+    cr_assert_eq(rebalance_plan_revival(&world.facts, &world.arena), 2);
     world.shards[1].is_retiring = 1;
-    cr_assert_eq(shape_plan_revival(&world.facts, &world.arena), 0);
+    cr_assert_eq(rebalance_plan_revival(&world.facts, &world.arena), 0);
 }
 
-Test(shape_plan, more_replicas_dissolve_groups) {
+Test(rebalance_plan, more_replicas_dissolve_groups) {
     world_open(2);
     host_join(1, 2, MEMORY_BYTES);
     host_join(2, 2, MEMORY_BYTES);
@@ -342,7 +343,7 @@ Test(shape_plan, more_replicas_dissolve_groups) {
     cr_assert(groups_are_spread());
 }
 
-Test(shape_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_shard) {
+Test(rebalance_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_shard) {
     world_open(2);
     host_join(0, 6, MEMORY_BYTES);
     for (uint8_t host = 1; host < NODES_MAX / 8; host++) host_join(host, 8, MEMORY_BYTES);

@@ -1,33 +1,33 @@
-/* shape.c: forms and dissolves node groups, and keeps the wanted bucket map up to date. shape.h has
- * the invariants. */
-#include "meta/placement/shape.h"
+/* rebalance.c: forms and dissolves node groups, and keeps the wanted bucket map up to date.
+ * rebalance.h has the invariants. */
+#include "meta/placement/rebalance.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/placement/bucket_map.h"
-#include "meta/placement/move.h"
+#include "meta/placement/replica_move.h"
 #include "wire/admin_command.h"
 
 #define QUIET_US  2000000
 #define REPLAN_US 5000000
 
-bool shape_may_change(const struct controller *controller, const struct placement *placement) {
+bool rebalance_may_change(const struct controller *controller, const struct placement *placement) {
     return placement->format_level >= FORMAT_LEVEL_ELASTIC && !placement->is_paused &&
-           !controller->options.is_shape_fixed;
+           !controller->options.never_rebalances;
 }
 
-uint32_t shape_count_loading(const struct placement *placement) {
+uint32_t rebalance_count_loading(const struct placement *placement) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->shard_count; i++)
         count += placement->shards[i].is_loading && !placement->shards[i].is_draining;
     return count;
 }
 
-void shape_want_plan(struct decision *decision) {
+void rebalance_want_plan(struct decision *decision) {
     decision->proposed.is_plan_due = true;
-    decision_put_shape(decision);
+    decision_put_rebalance(decision);
 }
 
-void shape_decide_pause(struct decision *decision, struct pending_request *pending_request) {
+void rebalance_decide_pause(struct decision *decision, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     if (proposed->format_level < FORMAT_LEVEL_ELASTIC) {
         admin_refuse(pending_request, STATUS_UNSUPPORTED,
@@ -36,7 +36,7 @@ void shape_decide_pause(struct decision *decision, struct pending_request *pendi
     }
     proposed->is_paused = pending_request->message->admin.command == ADMIN_PAUSE_REBALANCING;
     proposed->is_plan_due = !proposed->is_paused;
-    decision_put_shape(decision);
+    decision_put_rebalance(decision);
     if (!proposed->is_paused || proposed->is_repair_due) return;
     proposed->wanted = NULL;
     decision_put_wanted(decision);
@@ -75,15 +75,16 @@ static void shard_create(struct decision *decision, uint16_t group) {
 
 static void group_create(struct decision *decision, const struct new_group *group) {
     for (uint32_t i = 0; i < decision->proposed.replicas_wanted; i++)
-        moves_add_member(decision, group->group, &(struct move){.node = group->members[i]});
+        replica_moves_add_member(decision, group->group,
+                                 &(struct replica_move){.node = group->members[i]});
     for (uint32_t i = 0; i < decision->proposed.replicas_wanted; i++)
         shard_create(decision, group->group);
 }
 
 /* Returns whether the spares have stopped changing, and notes whether they could form a group
- * (SHAPE-1). */
-static bool spares_are_quiet(struct controller *controller, const struct move_facts *facts) {
-    struct shape *shape = controller->shape;
+ * (REBALANCE-1). */
+static bool spares_are_quiet(struct controller *controller, const struct planner_facts *facts) {
+    struct rebalance *rebalance = controller->rebalance;
     uint64_t hash = 0;
     uint32_t count = 0, coming_count = 0;
     for (uint32_t i = 0; i < facts->placement->node_count; i++) {
@@ -95,16 +96,17 @@ static bool spares_are_quiet(struct controller *controller, const struct move_fa
         if (is_spare)
             hash = hash * 31 + 2 * (uint64_t)node->incarnation + facts->nodes[i].is_present;
     }
-    if (hash != 0 && hash != shape->spares_hash) shape->quiet_us = controller->now_us + QUIET_US;
-    shape->spares_hash = hash;
-    shape->may_grow = count >= facts->placement->replicas_wanted;
-    return coming_count == 0 && controller->now_us >= shape->quiet_us;
+    if (hash != 0 && hash != rebalance->spares_hash)
+        rebalance->quiet_us = controller->now_us + QUIET_US;
+    rebalance->spares_hash = hash;
+    rebalance->may_grow = count >= facts->placement->replicas_wanted;
+    return coming_count == 0 && controller->now_us >= rebalance->quiet_us;
 }
 
 static bool members_are_changing(const struct controller *controller) {
-    for (uint32_t i = 0; i < controller->moves->count; i++) {
-        enum move_kind kind = controller->moves->list[i].kind;
-        if (kind != MOVE_NONE && kind != MOVE_AWAIT_NODE && kind != MOVE_AWAIT_SOURCE &&
+    for (uint32_t i = 0; i < controller->replica_moves->count; i++) {
+        enum replica_move_kind kind = controller->replica_moves->list[i].kind;
+        if (kind != REPLICA_NONE && kind != MOVE_AWAIT_NODE && kind != MOVE_AWAIT_SOURCE &&
             kind != MOVE_AWAIT_SPARE)
             return true;
     }
@@ -113,14 +115,14 @@ static bool members_are_changing(const struct controller *controller) {
 
 /* Forms groups, or prepares that. It clears shape.may_grow if the spares allow neither. */
 static void groups_grow(struct controller *controller, struct decision *decision,
-                        const struct move_facts *facts) {
-    const struct growth_plan plan = shape_plan_growth(facts, decision->arena);
-    controller->shape->may_grow = plan.exchange_count > 0 || plan.group_count > 0;
-    for (uint32_t i = 0; i < controller->moves->count && plan.exchange_count > 0; i++)
-        if (plan.exchanges[i].kind == MOVE_ADD)
-            moves_add_member(decision, (uint16_t)(i + 1), &plan.exchanges[i]);
+                        const struct planner_facts *facts) {
+    const struct growth_plan plan = rebalance_plan_growth(facts, decision->arena);
+    controller->rebalance->may_grow = plan.exchange_count > 0 || plan.group_count > 0;
+    for (uint32_t i = 0; i < controller->replica_moves->count && plan.exchange_count > 0; i++)
+        if (plan.exchanges[i].kind == REPLICA_ADD)
+            replica_moves_add_member(decision, (uint16_t)(i + 1), &plan.exchanges[i]);
     for (uint32_t i = 0; i < plan.group_count; i++) group_create(decision, &plan.groups[i]);
-    if (plan.group_count > 0) shape_want_plan(decision);
+    if (plan.group_count > 0) rebalance_want_plan(decision);
 }
 
 /* Ends the displacement of a member whose successor has gone. */
@@ -139,7 +141,7 @@ static void displaced_review(struct decision *decision) {
     }
 }
 
-/* ---- dissolving groups (SHAPE-3, SHAPE-4) ---- */
+/* ---- dissolving groups (REBALANCE-3, REBALANCE-4) ---- */
 
 enum group_stage { GROUP_KEPT, GROUP_DRAINING, GROUP_RETIRING };
 
@@ -155,9 +157,9 @@ static void group_set_stage(struct decision *decision, uint16_t group, enum grou
     }
 }
 
-void shape_drain_group(struct decision *decision, uint16_t group) {
+void rebalance_drain_group(struct decision *decision, uint16_t group) {
     group_set_stage(decision, group, GROUP_DRAINING);
-    shape_want_plan(decision);
+    rebalance_want_plan(decision);
 }
 
 static void group_remove(struct decision *decision, uint16_t group) {
@@ -168,7 +170,7 @@ static void group_remove(struct decision *decision, uint16_t group) {
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
         if (node->group != group) continue;
-        node->left_group = group; /* MOVE-1 */
+        node->left_group = group; /* REPLICA-MOVE-1 */
         node->group = 0;
         node->is_displaced = false;
         decision_put_node(decision, node);
@@ -184,7 +186,7 @@ static bool shard_may_go(const struct controller *controller,
 }
 
 /* The progress of the shards of a draining group. */
-struct drain {
+struct group_drain {
     bool is_draining, is_retiring, has_buckets, is_needed;
 };
 
@@ -192,18 +194,19 @@ struct drain {
 static bool groups_retire(const struct controller *controller, struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     const uint16_t *counts = bucket_map_counts(proposed, decision->arena);
-    struct drain *drains = arena_array(decision->arena, struct drain, NODE_GROUPS_MAX + 1);
+    struct group_drain *drains =
+        arena_array(decision->arena, struct group_drain, NODE_GROUPS_MAX + 1);
     bool has_changed = false;
     for (uint32_t i = 0; i < proposed->shard_count; i++) {
         const struct configuration_shard *shard = &proposed->shards[i];
-        struct drain *drain = &drains[MIN(shard->group, NODE_GROUPS_MAX)];
+        struct group_drain *drain = &drains[MIN(shard->group, NODE_GROUPS_MAX)];
         drain->is_draining |= shard->is_draining;
         drain->is_retiring |= shard->is_retiring;
         drain->has_buckets |= counts[shard->shard] > 0;
         drain->is_needed |= !shard_may_go(controller, shard);
     }
     for (uint16_t group = 1; group <= NODE_GROUPS_MAX && !proposed->is_repair_due; group++) {
-        const struct drain *drain = &drains[group];
+        const struct group_drain *drain = &drains[group];
         if (!drain->is_draining || drain->has_buckets) continue;
         if (drain->is_retiring && drain->is_needed) continue;
         if (drain->is_retiring)
@@ -215,15 +218,15 @@ static bool groups_retire(const struct controller *controller, struct decision *
     return has_changed;
 }
 
-static bool group_revive(struct decision *decision, const struct move_facts *facts) {
-    uint16_t group = shape_plan_revival(facts, decision->arena);
+static bool group_revive(struct decision *decision, const struct planner_facts *facts) {
+    uint16_t group = rebalance_plan_revival(facts, decision->arena);
     if (group == 0) return false;
     group_set_stage(decision, group, GROUP_KEPT);
-    shape_want_plan(decision);
+    rebalance_want_plan(decision);
     return true;
 }
 
-/* ---- the wanted map (SHAPE-2) ---- */
+/* ---- the wanted map (REBALANCE-2) ---- */
 
 static bool placement_has_draining(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++)
@@ -231,28 +234,28 @@ static bool placement_has_draining(const struct placement *placement) {
     return false;
 }
 
-static void buckets_plan(struct decision *decision, const struct move_facts *facts) {
+static void buckets_plan(struct decision *decision, const struct planner_facts *facts) {
     struct placement *proposed = &decision->proposed;
     /* No later plan would give such a group its shards. A draining group cannot wait for that. */
-    if (!placement_has_draining(proposed) && shape_plan_defers_shards(facts, decision->arena))
+    if (!placement_has_draining(proposed) && rebalance_plan_defers_shards(facts, decision->arena))
         return;
-    const uint8_t *counts = shape_plan_shards(facts, decision->arena);
-    uint32_t group_count = move_group_count(proposed);
+    const uint8_t *counts = rebalance_plan_shards(facts, decision->arena);
+    uint32_t group_count = placement_group_count(proposed);
     for (uint32_t i = 0; i < group_count; i++)
         for (uint32_t k = 0; k < counts[i]; k++) shard_create(decision, (uint16_t)(i + 1));
-    if (shape_count_loading(proposed) > 0) return;
+    if (rebalance_count_loading(proposed) > 0) return;
     proposed->wanted = bucket_plan(facts, decision->arena);
     proposed->is_plan_due = false;
     decision_put_wanted(decision);
-    decision_put_shape(decision);
+    decision_put_rebalance(decision);
 }
 
 /* Plans with the present size of the rows, which gives a full group fewer buckets. */
 static void buckets_replan(struct controller *controller, struct decision *decision,
-                           const struct move_facts *facts) {
+                           const struct planner_facts *facts) {
     struct placement *proposed = &decision->proposed;
-    if (controller->now_us < controller->shape->replan_us || proposed->wanted == NULL) return;
-    controller->shape->replan_us = controller->now_us + REPLAN_US;
+    if (controller->now_us < controller->rebalance->replan_us || proposed->wanted == NULL) return;
+    controller->rebalance->replan_us = controller->now_us + REPLAN_US;
     const uint16_t *wanted = bucket_plan(facts, decision->arena);
     if (memcmp(wanted, proposed->wanted, BUCKET_COUNT * sizeof *wanted) == 0) return;
     proposed->wanted = wanted;
@@ -260,20 +263,20 @@ static void buckets_replan(struct controller *controller, struct decision *decis
 }
 
 /* The facts are stale once the list of shards has changed, so each decision takes one step. */
-void shape_decide(struct controller *controller, struct decision *decision,
-                  const struct move_facts *facts) {
+void rebalance_decide(struct controller *controller, struct decision *decision,
+                      const struct planner_facts *facts) {
     const struct placement *proposed = &decision->proposed;
     bool is_quiet = spares_are_quiet(controller, facts) && !members_are_changing(controller);
     if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
     displaced_review(decision);
     bool has_draining = placement_has_draining(proposed);
-    bool knows_sizes = shape_plan_knows_sizes(facts);
+    bool knows_sizes = rebalance_plan_knows_sizes(facts);
     if (has_draining && knows_sizes && group_revive(decision, facts)) return;
     if (has_draining && groups_retire(controller, decision)) return;
-    if (!facts->may_reshape || !knows_sizes || proposed->is_repair_due) return;
-    if (is_quiet && controller->shape->may_grow) groups_grow(controller, decision, facts);
+    if (!facts->may_rebalance || !knows_sizes || proposed->is_repair_due) return;
+    if (is_quiet && controller->rebalance->may_grow) groups_grow(controller, decision, facts);
     /* The members that are changing may be waiting for those of a draining group. */
-    bool is_last_change = has_draining || (is_quiet && !controller->shape->may_grow);
+    bool is_last_change = has_draining || (is_quiet && !controller->rebalance->may_grow);
     if (proposed->is_plan_due && is_last_change)
         buckets_plan(decision, facts);
     else if (!proposed->is_plan_due && bucket_orders_lack_memory(controller))
@@ -282,8 +285,8 @@ void shape_decide(struct controller *controller, struct decision *decision,
 
 bool controller_is_balanced(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    bool may_change = placement->is_plan_due || controller->shape->may_grow;
-    if (may_change && shape_may_change(controller, placement)) return false;
+    bool may_change = placement->is_plan_due || controller->rebalance->may_grow;
+    if (may_change && rebalance_may_change(controller, placement)) return false;
     return !placement->is_repair_due && !placement_has_draining(placement) &&
-           shape_count_loading(placement) == 0 && bucket_orders_count_left(placement) == 0;
+           rebalance_count_loading(placement) == 0 && bucket_orders_count_left(placement) == 0;
 }

@@ -1,29 +1,29 @@
-/* stored.c: creates, alters and drops the physical tables of a table definition.
+/* physical_table.c: creates, alters and drops the physical tables of a table definition.
  *
  * The shards store one physical table for each partition, and one index table for each UNIQUE or
- * GLOBAL index of each partition (row/table/table_stored.c).
+ * GLOBAL index of each partition (row/table/table_physical.c).
  *
- *   (STORED-1) Each physical table has its own id, which is never reused. An id that a new
+ *   (PHYSICAL-TABLE-1) Each physical table has its own id, which is never reused. An id that a new
  *       definition lacks is dropped, and an id that is new is created. So adding or dropping a
  *       partition does not touch the rows of the others.
- *   (STORED-2) New physical tables are created before existing ones are altered. A shard that runs
- *       out of memory for a new table has then altered nothing.
- *   (STORED-3) A change that only adds or drops partitions leaves the definitions of the other
- *       partitions in the shards unchanged. This works because a shard accepts requests with a
- *       later schema version than its own.
- *   (STORED-4) The shards get a definition before it is published, and a rollback needs the values
- *       of the columns that it drops. So they get it marked as provisional, and the decision that
- *       publishes it schedules the SCHEMA_RECLAIM that removes the mark (V8).
- *   (STORED-5) A backup defers that SCHEMA_RECLAIM (B1). The table's later definitions are then
- *       provisional too, and each of them schedules it again when it is published.
+ *   (PHYSICAL-TABLE-2) New physical tables are created before existing ones are altered. A shard
+ *       that runs out of memory for a new table has then altered nothing.
+ *   (PHYSICAL-TABLE-3) A change that only adds or drops partitions leaves the definitions of the
+ *       other partitions in the shards unchanged. This works because a shard accepts requests with
+ *       a later schema version than its own.
+ *   (PHYSICAL-TABLE-4) The shards get a definition before it is published, and a rollback needs the
+ *       values of the columns that it drops. So they get it marked as provisional, and the decision
+ *       that publishes it schedules the SCHEMA_RECLAIM that removes the mark (V8).
+ *   (PHYSICAL-TABLE-5) A backup defers that SCHEMA_RECLAIM (B1). The table's later definitions are
+ *       then provisional too, and each of them schedules it again when it is published.
  */
 #include <stdlib.h>
 
-#include "meta/state/stored.h"
+#include "meta/state/physical_table.h"
 #include "row/text/collation.h"
 
 /* The most bytes of definitions that a shard may hold for one table. */
-#define STORED_BYTES_MAX (256 * MIB)
+#define PHYSICAL_BYTES_MAX (256 * MIB)
 
 /* ---- assigning ids ---- */
 
@@ -62,8 +62,8 @@ static void partition_assign_ids(struct decision *decision,
     partition->index_table_ids = index_tables;
 }
 
-struct partition_definition *stored_own_partitions(struct table_definition *definition,
-                                                   struct arena *arena) {
+struct partition_definition *physical_own_partitions(struct table_definition *definition,
+                                                     struct arena *arena) {
     struct partitioning *partitioning = arena_new(arena, struct partitioning);
     *partitioning = *definition->partitioning;
     struct partition_definition *items =
@@ -74,18 +74,18 @@ struct partition_definition *stored_own_partitions(struct table_definition *defi
     return items;
 }
 
-void stored_assign_ids(struct decision *decision, struct table_definition *definition,
-                       const struct table_definition *before) {
+void physical_assign_ids(struct decision *decision, struct table_definition *definition,
+                         const struct table_definition *before) {
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = stored_own_partitions(definition, decision->arena);
+    struct partition_definition *items = physical_own_partitions(definition, decision->arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++)
         partition_assign_ids(decision, definition, before, &items[i]);
 }
 
-void stored_follow(struct table_definition *definition, const struct table_definition *target,
-                   const struct table_definition *now, struct arena *arena) {
+void physical_follow(struct table_definition *definition, const struct table_definition *target,
+                     const struct table_definition *now, struct arena *arena) {
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = stored_own_partitions(definition, arena);
+    struct partition_definition *items = physical_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) {
         const struct partition_definition *same = partition_by_id(now, items[i].table_id);
         uint64_t *index_tables = arena_array(arena, uint64_t, definition->index_count);
@@ -99,7 +99,7 @@ void stored_follow(struct table_definition *definition, const struct table_defin
     }
 }
 
-void stored_clear_ids(struct table_definition *definition, struct arena *arena) {
+void physical_clear_ids(struct table_definition *definition, struct arena *arena) {
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, definition->index_count);
     for (uint32_t i = 0; i < definition->index_count; i++) {
@@ -110,7 +110,7 @@ void stored_clear_ids(struct table_definition *definition, struct arena *arena) 
     definition->indexes = indexes;
     definition->slots = NULL; /* The new physical tables have no rows of earlier definitions. */
     if (definition->partitioning == NULL) return;
-    struct partition_definition *items = stored_own_partitions(definition, arena);
+    struct partition_definition *items = physical_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) items[i].table_id = 0;
 }
 
@@ -121,29 +121,30 @@ static int id_order(const void *a, const void *b) {
     return (left > right) - (left < right);
 }
 
-struct stored_ids stored_ids_of(const struct table_definition *definition, struct arena *arena) {
-    struct stored_ids all = {0};
-    struct stored_table stored = {0};
+struct physical_ids physical_ids_of(const struct table_definition *definition,
+                                    struct arena *arena) {
+    struct physical_ids all = {0};
+    struct physical_table physical = {0};
     if (definition == NULL) return all;
-    all.ids = arena_array(arena, uint64_t, table_stored_count(definition));
-    while (table_next_stored(definition, &stored)) all.ids[all.count++] = stored.id;
+    all.ids = arena_array(arena, uint64_t, table_physical_count(definition));
+    while (table_next_physical(definition, &physical)) all.ids[all.count++] = physical.id;
     qsort(all.ids, all.count, sizeof *all.ids, id_order);
     return all;
 }
 
-bool stored_ids_have(const struct stored_ids *all, uint64_t id) {
+bool physical_ids_have(const struct physical_ids *all, uint64_t id) {
     return all->count > 0 && bsearch(&id, all->ids, all->count, sizeof id, id_order) != NULL;
 }
 
 static struct slice bytes_of_rows(const struct table_definition *definition, struct arena *arena) {
-    const struct stored_table rows = {0};
-    struct table_definition *own = table_of_stored(definition, &rows, arena);
+    const struct physical_table rows = {0};
+    struct table_definition *own = table_of_physical(definition, &rows, arena);
     own->schema_version = own->creation_version = 0;
     return definition_bytes_of(own, arena);
 }
 
-bool stored_are_kept(const struct table_definition *before, const struct table_definition *after,
-                     struct arena *arena) {
+bool physical_are_kept(const struct table_definition *before, const struct table_definition *after,
+                       struct arena *arena) {
     return after->partitioning != NULL &&
            slice_equal(bytes_of_rows(before, arena), bytes_of_rows(after, arena));
 }
@@ -175,8 +176,8 @@ static bool levels_are_alike(const struct table_definition *before, const struct
     return ((old->flags ^ new->flags) & PARTITIONING_LINEAR) == 0;
 }
 
-bool stored_may_change(const struct table_definition *before,
-                       const struct table_definition *after) {
+bool physical_may_change(const struct table_definition *before,
+                         const struct table_definition *after) {
     const struct partitioning *old = before->partitioning, *new = after->partitioning;
     if (old == NULL || new == NULL) return old == new;
     if (has_new_index_table(after)) return false;
@@ -193,8 +194,8 @@ bool stored_may_change(const struct table_definition *before,
 
 /* ---- creating and dropping physical tables ---- */
 
-struct table_definition stored_for_shards(const struct table_definition *definition,
-                                          struct arena *arena) {
+struct table_definition physical_for_shards(const struct table_definition *definition,
+                                            struct arena *arena) {
     struct table_definition shown = *definition;
     struct index_definition *indexes =
         arena_array(arena, struct index_definition, definition->index_count);
@@ -209,12 +210,12 @@ struct table_definition stored_for_shards(const struct table_definition *definit
 /* Every partition and every unique index repeats columns of the definition, so a small request can
  * expand to gigabytes. Partitions differ only in their names and ids, so the size of one is
  * multiplied by their number. */
-uint64_t stored_bytes(const struct table_definition *definition, struct arena *arena) {
+uint64_t physical_bytes(const struct table_definition *definition, struct arena *arena) {
     uint64_t count = definition->partitioning == NULL ? 1 : definition->partitioning->count;
     struct table_definition own = *definition;
     own.partitioning = NULL;
     uint64_t bytes = definition_bytes_of(&own, arena).size;
-    for (uint32_t i = 1; i < own.index_count && bytes * count <= STORED_BYTES_MAX; i++) {
+    for (uint32_t i = 1; i < own.index_count && bytes * count <= PHYSICAL_BYTES_MAX; i++) {
         const uint16_t *columns;
         if (!index_has_table(&own.indexes[i])) continue;
         bytes += definition_bytes_of(table_of_index(&own, i, arena, &columns), arena).size;
@@ -222,16 +223,16 @@ uint64_t stored_bytes(const struct table_definition *definition, struct arena *a
     return bytes * count;
 }
 
-bool stored_fit(const struct table_definition *definition, struct arena *arena) {
-    return stored_bytes(definition, arena) <= STORED_BYTES_MAX;
+bool physical_fit(const struct table_definition *definition, struct arena *arena) {
+    return physical_bytes(definition, arena) <= PHYSICAL_BYTES_MAX;
 }
 
-bool stored_begins_row_version(const struct table_definition *before,
-                               const struct table_definition *after) {
+bool physical_begins_row_version(const struct table_definition *before,
+                                 const struct table_definition *after) {
     return before != NULL && after != NULL && table_row_version(after) > table_row_version(before);
 }
 
-const struct meta_drop *stored_reclaim_find(const struct meta_state *state, uint64_t table_id) {
+const struct meta_drop *physical_reclaim_find(const struct meta_state *state, uint64_t table_id) {
     const struct meta_drop *drop = map_find(&state->dictionary.drops, table_id);
     return drop != NULL && drop->is_of_columns ? drop : NULL;
 }
@@ -239,34 +240,35 @@ const struct meta_drop *stored_reclaim_find(const struct meta_state *state, uint
 /* Schedules the drop of the physical tables that `before` has and `after` lacks. One drop record
  * covers a table or partition together with the internal tables of its unique indexes. Such an
  * internal table gets its own record if it is dropped alone. A table that only loses columns gets a
- * record that frees their space (STORED-4). */
-void stored_drop(struct decision *decision, const struct table_definition *before,
-                 const struct table_definition *after) {
+ * record that frees their space (PHYSICAL-TABLE-4). */
+void physical_drop(struct decision *decision, const struct table_definition *before,
+                   const struct table_definition *after) {
     uint32_t index_tables[TABLE_INDEX_COUNT_MAX], count = 0;
     /* The dropped table or partition to which the ids in `index_tables` belong. */
     uint32_t rows_id = 0;
-    const struct stored_ids kept = stored_ids_of(after, decision->arena);
-    bool loses_columns = stored_begins_row_version(before, after);
-    struct stored_table stored = {0};
-    while (table_next_stored(before, &stored)) {
-        bool is_gone = !stored_ids_have(&kept, stored.id);
-        if (stored.index == 0) {
+    const struct physical_ids kept = physical_ids_of(after, decision->arena);
+    bool loses_columns = physical_begins_row_version(before, after);
+    struct physical_table physical = {0};
+    while (table_next_physical(before, &physical)) {
+        bool is_gone = !physical_ids_have(&kept, physical.id);
+        if (physical.index == 0) {
             if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
-            bool is_due = loses_columns || stored_reclaim_find(decision->state, stored.id) != NULL;
-            if (!is_gone && is_due) decision_put_reclaim(decision, (uint32_t)stored.id);
-            rows_id = is_gone ? (uint32_t)stored.id : 0;
+            bool is_due =
+                loses_columns || physical_reclaim_find(decision->state, physical.id) != NULL;
+            if (!is_gone && is_due) decision_put_reclaim(decision, (uint32_t)physical.id);
+            rows_id = is_gone ? (uint32_t)physical.id : 0;
             count = 0;
         } else if (is_gone && rows_id != 0) {
-            index_tables[count++] = (uint32_t)stored.id;
+            index_tables[count++] = (uint32_t)physical.id;
         } else if (is_gone) {
-            decision_put_drop(decision, (uint32_t)stored.id, NULL, 0);
+            decision_put_drop(decision, (uint32_t)physical.id, NULL, 0);
         }
     }
     if (rows_id != 0) decision_put_drop(decision, rows_id, index_tables, count);
 }
 
-bool stored_drops_partition(const struct table_definition *before,
-                            const struct table_definition *after) {
+bool physical_drops_partition(const struct table_definition *before,
+                              const struct table_definition *after) {
     const struct partitioning *partitioning = before->partitioning;
     for (uint32_t i = 0; partitioning != NULL && i < partitioning->count; i++)
         if (partition_by_id(after, partitioning->items[i].table_id) == NULL) return true;

@@ -1,10 +1,10 @@
-/* shape_report.c: describes rebalancing for `tessera status` and for the log. */
+/* rebalance_report.c: describes rebalancing for `tessera status` and for the log. */
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/core/mediator.h"
 #include "meta/placement/bucket_map.h"
-#include "meta/placement/move.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
+#include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 
 /* ---- the moves of buckets ---- */
@@ -71,7 +71,7 @@ static const char *progress_text(const struct controller *controller, struct are
     if (rate > 0) buffer_printf(&text, ", at %.1f MiB/s", (double)rate / (double)MIB);
     if (rate > 0 && progress.obstacle == NULL)
         buffer_printf(&text, ", about %s left",
-                      move_duration_text(1 + progress.bytes / rate, arena));
+                      replica_duration_text(1 + progress.bytes / rate, arena));
     if (progress.obstacle != NULL) buffer_printf(&text, "; %s", progress.obstacle);
     return arena_text(arena, buffer_slice(&text));
 }
@@ -87,7 +87,7 @@ static const struct configuration_shard *draining_first(const struct placement *
 static const char *step_text(const struct controller *controller, struct arena *arena) {
     const struct placement *placement = &controller->state.placement;
     const struct configuration_shard *draining = draining_first(placement);
-    uint32_t loading_count = shape_count_loading(placement);
+    uint32_t loading_count = rebalance_count_loading(placement);
     if (placement->is_repair_due) return "checking that every bucket has one owner";
     if (loading_count > 0 && controller_shard_load_fails(controller))
         return "a new shard has no memory for the table definitions. Restart its storage daemons "
@@ -102,8 +102,8 @@ static const char *step_text(const struct controller *controller, struct arena *
     if (draining != NULL && placement->is_paused)
         return arena_printf(arena, "group %u keeps its buckets until `tessera scale --resume`",
                             draining->group);
-    return controller->shape->may_grow ? "the spare storage daemons may form node groups next"
-                                       : "checking whether any buckets have to move";
+    return controller->rebalance->may_grow ? "the spare storage daemons may form node groups next"
+                                           : "checking whether any buckets have to move";
 }
 
 /* Returns why spares that would suffice for a group do not form one, or NULL. */
@@ -117,13 +117,14 @@ static const char *idle_text(const struct controller *controller) {
     }
     if (placement->is_paused)
         return "Rebalancing is paused. Run `tessera scale --resume` to go on.";
-    if (spare_count < placement->replicas_wanted || move_group_count(placement) == 0) return NULL;
+    if (spare_count < placement->replicas_wanted || placement_group_count(placement) == 0)
+        return NULL;
     if (placement->format_level < FORMAT_LEVEL_ELASTIC)
         return "The spare storage daemons get a share of the rows after `tessera upgrade "
                "--finish`.";
-    if (!shape_may_change(controller, placement) || !controller_is_balanced(controller))
+    if (!rebalance_may_change(controller, placement) || !controller_is_balanced(controller))
         return NULL;
-    if (!move_groups_are_complete(placement))
+    if (!replica_plan_is_complete(placement))
         return "The spare storage daemons get a share of the rows when all replicas are in sync.";
     if (placement->shard_id_max + placement->replicas_wanted > SHARDS_TOTAL_MAX)
         return "The cluster has used up its shard numbers, and forms no more node groups. To grow, "
@@ -132,7 +133,7 @@ static const char *idle_text(const struct controller *controller) {
            "or a zone. Add storage daemons elsewhere.";
 }
 
-void shape_describe_step(const struct controller *controller, struct json_builder *steps) {
+void rebalance_describe_step(const struct controller *controller, struct json_builder *steps) {
     if (controller_is_balanced(controller)) return;
     struct json_builder step = json_build_object(steps->arena);
     json_add_text(&step, "step", "rebalance");
@@ -142,7 +143,7 @@ void shape_describe_step(const struct controller *controller, struct json_builde
     json_add(steps, NULL, &step.value);
 }
 
-void shape_describe(const struct controller *controller, struct json_builder *json) {
+void rebalance_describe(const struct controller *controller, struct json_builder *json) {
     const struct bucket_orders *orders = controller->bucket_orders;
     const struct progress progress = progress_of(controller, json->arena);
     const char *note = idle_text(controller);
@@ -176,8 +177,8 @@ static const char *stage_name(const struct configuration_shard *shard) {
     return shard->is_loading ? "loading" : "serving";
 }
 
-void shape_describe_shard(const struct controller *controller,
-                          const struct configuration_shard *shard, struct json_builder *json) {
+void rebalance_describe_shard(const struct controller *controller,
+                              const struct configuration_shard *shard, struct json_builder *json) {
     const struct shard_report *report = bucket_map_report(controller, shard->shard);
     if (report != NULL) json_add_number(json, "bytes", report->ownership.bytes_owned);
     json_add_number(json, "group", shard->group);
@@ -190,7 +191,7 @@ static void log_line(struct controller *controller, const char *text) {
     event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, text);
 }
 
-void shape_log(struct controller *controller, const struct placement *after) {
+void rebalance_log(struct controller *controller, const struct placement *after) {
     const struct placement *before = &controller->state.placement;
     struct arena *arena = controller->out->arena;
     for (uint32_t i = 0; i < before->shard_count; i++) {

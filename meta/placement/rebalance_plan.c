@@ -1,8 +1,8 @@
-/* shape_plan.c: plans new node groups, and chooses those to dissolve. shape_plan.h has the
+/* rebalance_plan.c: plans new node groups, and chooses those to dissolve. rebalance_plan.h has the
  * invariants. */
 #include "meta/placement/planner_private.h"
 
-bool shape_plan_knows_sizes(const struct move_facts *facts) {
+bool rebalance_plan_knows_sizes(const struct planner_facts *facts) {
     for (uint32_t i = 0; i < facts->placement->node_count; i++) {
         const struct meta_node *node = &facts->placement->nodes[i];
         if (node->role == ROLE_STORAGE && node->is_live && facts->nodes[i].memory_bytes == 0)
@@ -11,7 +11,7 @@ bool shape_plan_knows_sizes(const struct move_facts *facts) {
     return true;
 }
 
-/* ---- growing (SHAPE-PLAN-1) ---- */
+/* ---- growing (REBALANCE-PLAN-1) ---- */
 
 struct pool_spare {
     const struct meta_node *node;
@@ -23,7 +23,8 @@ struct spare_pool {
     uint32_t count;
 };
 
-static struct spare_pool spare_pool_gather(const struct planner *planner, struct arena *arena) {
+static struct spare_pool spare_pool_gather(const struct group_planner *planner,
+                                           struct arena *arena) {
     const struct placement *placement = planner->placement;
     struct spare_pool pool = {arena_array(arena, struct pool_spare, placement->node_count), 0};
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -69,9 +70,9 @@ static const struct meta_node *spare_pool_take(struct spare_pool *pool, const st
 
 /* Plans exchanges that bring the crowding of a future group down to `allowed`. Returns false, and
  * plans none, if that is impossible. */
-static bool candidate_spread(struct planner *planner, struct group *candidate, uint32_t allowed,
-                             struct growth_plan *plan) {
-    struct exchange exchanges[REPLICAS_MAX] = {0};
+static bool candidate_spread(struct group_planner *planner, struct group *candidate,
+                             uint32_t allowed, struct growth_plan *plan) {
+    struct spare_swap exchanges[REPLICAS_MAX] = {0};
     const struct meta_node *spares[REPLICAS_MAX];
     for (uint32_t i = candidate->member_count; i-- > 0 && group_crowding(candidate) > allowed;) {
         spares[i] = candidate->members[i].node;
@@ -83,15 +84,15 @@ static bool candidate_spread(struct planner *planner, struct group *candidate, u
     if (group_crowding(candidate) > allowed) return false;
     for (uint32_t i = 0; i < candidate->member_count; i++) {
         if (exchanges[i].donor == NULL) continue;
-        plan->exchanges[exchanges[i].donor - planner->groups] = (struct move){
-            .kind = MOVE_ADD, .node = spares[i]->node, .displaced = exchanges[i].member->node};
+        plan->exchanges[exchanges[i].donor - planner->groups] = (struct replica_move){
+            .kind = REPLICA_ADD, .node = spares[i]->node, .displaced = exchanges[i].member->node};
         plan->exchange_count++;
     }
     return true;
 }
 
 /* Appends the group to the plan, under the lowest unused number. */
-static void growth_add(const struct planner *planner, const struct group *candidate,
+static void growth_add(const struct group_planner *planner, const struct group *candidate,
                        struct growth_plan *plan) {
     uint32_t index = plan->group_count == 0 ? 0 : plan->groups[plan->group_count - 1].group;
     while (index < planner->group_count && planner->groups[index].shard_count > 0) index++;
@@ -101,8 +102,8 @@ static void growth_add(const struct planner *planner, const struct group *candid
         added->members[i] = candidate->members[i].node->node;
 }
 
-struct growth_plan shape_plan_growth(const struct move_facts *facts, struct arena *arena) {
-    struct planner planner = planner_open(facts, arena);
+struct growth_plan rebalance_plan_growth(const struct planner_facts *facts, struct arena *arena) {
+    struct group_planner planner = planner_open(facts, arena);
     struct growth_plan plan = {0};
     uint32_t wanted = facts->placement->replicas_wanted, allowed = 0;
     for (uint32_t i = 0; i < planner.group_count; i++) {
@@ -113,7 +114,7 @@ struct growth_plan shape_plan_growth(const struct move_facts *facts, struct aren
     struct spare_pool pool = spare_pool_gather(&planner, arena);
     uint32_t count_max =
         MIN(pool.count, (uint32_t)SHARDS_TOTAL_MAX - facts->placement->shard_id_max) / wanted;
-    plan.exchanges = arena_array(arena, struct move, planner.group_count);
+    plan.exchanges = arena_array(arena, struct replica_move, planner.group_count);
     plan.groups = arena_array(arena, struct new_group, count_max);
     while (plan.group_count < count_max) {
         struct group candidate = {0};
@@ -128,8 +129,8 @@ struct growth_plan shape_plan_growth(const struct move_facts *facts, struct aren
     return plan;
 }
 
-uint8_t *shape_plan_shards(const struct move_facts *facts, struct arena *arena) {
-    const struct planner planner = planner_open(facts, arena);
+uint8_t *rebalance_plan_shards(const struct planner_facts *facts, struct arena *arena) {
+    const struct group_planner planner = planner_open(facts, arena);
     uint8_t *counts = arena_array(arena, uint8_t, planner.group_count);
     uint32_t id_count = (uint32_t)SHARDS_TOTAL_MAX - facts->placement->shard_id_max;
     if (planner_count_kept(&planner) == 1) return counts;
@@ -143,8 +144,8 @@ uint8_t *shape_plan_shards(const struct move_facts *facts, struct arena *arena) 
     return counts;
 }
 
-bool shape_plan_defers_shards(const struct move_facts *facts, struct arena *arena) {
-    const struct planner planner = planner_open(facts, arena);
+bool rebalance_plan_defers_shards(const struct planner_facts *facts, struct arena *arena) {
+    const struct group_planner planner = planner_open(facts, arena);
     if (planner_count_kept(&planner) == 1) return false;
     for (uint32_t i = 0; i < planner.group_count; i++) {
         const struct group *group = &planner.groups[i];
@@ -155,11 +156,11 @@ bool shape_plan_defers_shards(const struct move_facts *facts, struct arena *aren
     return false;
 }
 
-/* ---- shrinking (SHAPE-PLAN-2) ---- */
+/* ---- shrinking (REBALANCE-PLAN-2) ---- */
 
 /* Returns the group whose end spares the most copying, or NULL if only that of the system shard is
  * left. Each member that a kept group lacks costs a copy of all its rows. */
-static struct group *group_choose_dissolved(const struct planner *planner) {
+static struct group *group_choose_dissolved(const struct group_planner *planner) {
     struct group *best = NULL;
     for (uint32_t i = 0; i < planner->group_count; i++) {
         struct group *group = &planner->groups[i];
@@ -171,7 +172,7 @@ static struct group *group_choose_dissolved(const struct planner *planner) {
 }
 
 /* Returns the least memory of a node that may fill a vacancy in a kept group. */
-static uint64_t newcomer_bytes_least(const struct planner *planner) {
+static uint64_t newcomer_bytes_least(const struct group_planner *planner) {
     uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         const struct meta_node *node = &planner->placement->nodes[i];
@@ -183,7 +184,7 @@ static uint64_t newcomer_bytes_least(const struct planner *planner) {
     return least;
 }
 
-static void shrink_measure(const struct planner *planner, struct shrink_plan *plan) {
+static void shrink_measure(const struct group_planner *planner, struct shrink_plan *plan) {
     uint64_t newcomer_bytes = newcomer_bytes_least(planner);
     uint32_t kept_count = planner_count_kept(planner);
     for (uint32_t i = 0; i < planner->group_count; i++) {
@@ -194,12 +195,12 @@ static void shrink_measure(const struct planner *planner, struct shrink_plan *pl
     }
 }
 
-struct shrink_plan shape_plan_shrink(const struct move_facts *facts, struct arena *arena) {
-    struct planner planner = planner_open(facts, arena);
+struct shrink_plan rebalance_plan_shrink(const struct planner_facts *facts, struct arena *arena) {
+    struct group_planner planner = planner_open(facts, arena);
     struct shrink_plan plan = {.groups = arena_array(arena, uint16_t, planner.group_count),
                                .shortage = planner_find_shortage(&planner)};
     uint32_t wanted = facts->placement->replicas_wanted;
-    uint32_t lacking = facts->may_reshape ? plan.shortage.node_count : 0;
+    uint32_t lacking = facts->may_rebalance ? plan.shortage.node_count : 0;
     while (lacking > 0) {
         struct group *group = group_choose_dissolved(&planner);
         if (group == NULL) break;
@@ -215,8 +216,8 @@ struct shrink_plan shape_plan_shrink(const struct move_facts *facts, struct aren
     return plan;
 }
 
-uint16_t shape_plan_revival(const struct move_facts *facts, struct arena *arena) {
-    struct planner planner = planner_open(facts, arena);
+uint16_t rebalance_plan_revival(const struct planner_facts *facts, struct arena *arena) {
+    struct group_planner planner = planner_open(facts, arena);
     struct group *best = NULL;
     for (uint32_t i = 0; i < planner.group_count; i++) {
         struct group *group = &planner.groups[i];

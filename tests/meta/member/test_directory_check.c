@@ -1,4 +1,5 @@
-/* test_verdict.c: tests for the controller's verdicts on the directories of storage nodes. */
+/* test_directory_check.c: tests for the controller's verdicts on the directories of storage
+ * nodes. */
 #include <criterion/criterion.h>
 
 #include "meta/core/context.h"
@@ -24,11 +25,11 @@ static void open_pair(enum durability durability) {
 
 static void close_world(void) { meta_world_close(&world); }
 
-TestSuite(verdict, .fini = close_world);
+TestSuite(directory_check, .fini = close_world);
 
-static enum node_verdict present(struct register_node request) {
+static enum node_action present(struct register_node request) {
     meta_world_peer(&world, request.node, PEER_OPEN);
-    return (enum node_verdict)meta_world_present(&world, &request)->verdict;
+    return (enum node_action)meta_world_present(&world, &request)->action;
 }
 
 static struct register_node empty_directory(uint16_t node, uint64_t nonce) {
@@ -63,51 +64,51 @@ static struct register_node outlive_copy_of_a(void) {
     return copy;
 }
 
-Test(verdict, an_old_copy_waits_however_often_it_starts_and_is_then_rebuilt) {
+Test(directory_check, an_old_copy_waits_however_often_it_starts_and_is_then_rebuilt) {
     open_pair(DURABILITY_SYNC);
     struct register_node copy = outlive_copy_of_a();
     for (int starts = 0; starts < 3; starts++, copy.nonce++) {
         meta_world_restart(&world);
-        cr_assert_eq(present(copy), VERDICT_WAIT);
+        cr_assert_eq(present(copy), NODE_ACTION_WAIT);
         meta_world_live(&world, 5000000, A, 0);
         cr_assert_not(leads(A));
     }
     meta_world_register(&world, B, 202, 9);
     cr_assert(leads(B));
-    cr_assert_eq(present(copy), VERDICT_REBUILD);
-    cr_assert_eq(present(empty_directory(A, 401)), VERDICT_SERVE);
+    cr_assert_eq(present(copy), NODE_ACTION_REBUILD);
+    cr_assert_eq(present(empty_directory(A, 401)), NODE_ACTION_SERVE);
 }
 
-Test(verdict, the_true_directory_is_accepted_after_a_wrong_one) {
+Test(directory_check, the_true_directory_is_accepted_after_a_wrong_one) {
     open_pair(DURABILITY_SYNC);
     const struct register_node copy = outlive_copy_of_a();
     meta_world_restart(&world);
-    cr_assert_eq(present(copy), VERDICT_WAIT);
-    cr_assert_eq(present(empty_directory(A, 302)), VERDICT_WAIT);
+    cr_assert_eq(present(copy), NODE_ACTION_WAIT);
+    cr_assert_eq(present(empty_directory(A, 302)), NODE_ACTION_WAIT);
     meta_world_register(&world, A, 303, 9);
     meta_world_live(&world, 3000000, A, 0);
     cr_assert(leads(A));
 }
 
-Test(verdict, a_copy_from_the_last_incarnation_is_known_by_its_short_log) {
+Test(directory_check, a_copy_from_the_last_incarnation_is_known_by_its_short_log) {
     open_pair(DURABILITY_SYNC);
     report_floor(B, 9);
     meta_world_restart(&world);
-    cr_assert_eq(present(meta_world_request(&world, A, 201, 8)), VERDICT_WAIT);
-    cr_assert_eq(present(meta_world_request(&world, A, 202, 9)), VERDICT_SERVE);
+    cr_assert_eq(present(meta_world_request(&world, A, 201, 8)), NODE_ACTION_WAIT);
+    cr_assert_eq(present(meta_world_request(&world, A, 202, 9)), NODE_ACTION_SERVE);
 }
 
-Test(verdict, in_replicated_mode_a_log_may_be_shorter_than_that_of_another_replica) {
+Test(directory_check, in_replicated_mode_a_log_may_be_shorter_than_that_of_another_replica) {
     open_pair(DURABILITY_REPLICATED);
     report_floor(A, 7);
     report_floor(B, 9);
     meta_world_live(&world, 1100000, A, B);
     meta_world_restart(&world);
-    cr_assert_eq(present(meta_world_request(&world, A, 201, 6)), VERDICT_WAIT);
-    cr_assert_eq(present(meta_world_request(&world, A, 202, 7)), VERDICT_SERVE);
+    cr_assert_eq(present(meta_world_request(&world, A, 201, 6)), NODE_ACTION_WAIT);
+    cr_assert_eq(present(meta_world_request(&world, A, 202, 7)), NODE_ACTION_SERVE);
 }
 
-Test(verdict, floors_are_no_change_of_the_configuration) {
+Test(directory_check, floors_are_no_change_of_the_configuration) {
     open_pair(DURABILITY_SYNC);
     uint32_t sent = world.sent_count[MESSAGE_CONFIGURATION];
     report_floor(A, 7);
@@ -115,56 +116,56 @@ Test(verdict, floors_are_no_change_of_the_configuration) {
     cr_assert_eq(world.sent_count[MESSAGE_CONFIGURATION], sent);
 }
 
-Test(verdict, replicated_mode_does_not_wait_for_a_replica_whose_disk_is_lost) {
+Test(directory_check, replicated_mode_does_not_wait_for_a_replica_whose_disk_is_lost) {
     open_pair(DURABILITY_REPLICATED);
     meta_world_restart(&world);
     meta_world_register(&world, B, 202, 9);
     cr_assert_not(leads(B));
-    cr_assert_eq(present(empty_directory(A, 201)), VERDICT_SERVE);
+    cr_assert_eq(present(empty_directory(A, 201)), NODE_ACTION_SERVE);
     cr_assert(leads(B));
 }
 
-Test(verdict, damaged_files_are_kept_if_no_replica_is_intact) {
+Test(directory_check, damaged_files_are_kept_if_no_replica_is_intact) {
     open_pair(DURABILITY_SYNC);
     meta_world_restart(&world);
     struct register_node damaged = meta_world_request(&world, A, 201, 0);
     damaged.is_damaged = 1;
-    cr_assert_eq(present(damaged), VERDICT_WAIT);
-    cr_assert_eq(present(empty_directory(B, 202)), VERDICT_REFUSE);
-    cr_assert_eq(present(damaged), VERDICT_REFUSE);
+    cr_assert_eq(present(damaged), NODE_ACTION_WAIT);
+    cr_assert_eq(present(empty_directory(B, 202)), NODE_ACTION_REFUSE);
+    cr_assert_eq(present(damaged), NODE_ACTION_REFUSE);
     cr_assert(meta_world_has_noted(&world, "n11 is damaged, and the directory of n12 is empty"));
 }
 
-Test(verdict, a_foreign_directory_does_not_displace_the_running_node) {
+Test(directory_check, a_foreign_directory_does_not_displace_the_running_node) {
     open_pair(DURABILITY_SYNC);
     struct register_node foreign = meta_world_request(&world, A, 201, 5);
     foreign.cluster_id++;
-    cr_assert_eq(present(foreign), VERDICT_REFUSE);
+    cr_assert_eq(present(foreign), NODE_ACTION_REFUSE);
     cr_assert(leads(A));
     cr_assert_null(world.stopped);
 }
 
-Test(verdict, a_directory_from_a_copy_of_the_cluster_is_refused) {
+Test(directory_check, a_directory_from_a_copy_of_the_cluster_is_refused) {
     open_pair(DURABILITY_SYNC);
     struct register_node forked = meta_world_request(&world, A, 201, 5);
     forked.recorded_nonce++;
     uint64_t change_count = world.store.change_count;
-    cr_assert_eq(present(forked), VERDICT_REFUSE);
-    cr_assert_gt(world.store.change_count, change_count); /* VERDICT-4 */
+    cr_assert_eq(present(forked), NODE_ACTION_REFUSE);
+    cr_assert_gt(world.store.change_count, change_count); /* DIRECTORY-CHECK-4 */
     cr_assert_null(world.stopped);
 }
 
-Test(verdict, a_clone_is_refused_while_the_original_runs) {
+Test(directory_check, a_clone_is_refused_while_the_original_runs) {
     open_pair(DURABILITY_SYNC);
     struct register_node clone = meta_world_request(&world, A, 201, 5);
     clone.address = SLICE_LITERAL("elsewhere");
-    cr_assert_eq(present(clone), VERDICT_WAIT);
+    cr_assert_eq(present(clone), NODE_ACTION_WAIT);
     meta_world_register(&world, A, 101, 5);
-    cr_assert_eq(present(clone), VERDICT_REFUSE);
+    cr_assert_eq(present(clone), NODE_ACTION_REFUSE);
     cr_assert(leads(A));
 }
 
-Test(verdict, a_node_can_move_and_its_old_process_is_then_refused) {
+Test(directory_check, a_node_can_move_and_its_old_process_is_then_refused) {
     open_pair(DURABILITY_SYNC);
     struct message old = {.header = {.kind = MESSAGE_REGISTER,
                                      .from_node = A,
@@ -172,36 +173,36 @@ Test(verdict, a_node_can_move_and_its_old_process_is_then_refused) {
                           .register_node = meta_world_request(&world, A, 101, 5)};
     struct register_node moved = meta_world_request(&world, A, 201, 5);
     moved.address = SLICE_LITERAL("elsewhere");
-    cr_assert_eq(present(moved), VERDICT_WAIT);
+    cr_assert_eq(present(moved), NODE_ACTION_WAIT);
     meta_world_live(&world, 1000000, A, B);
-    cr_assert_eq(present(moved), VERDICT_SERVE);
+    cr_assert_eq(present(moved), NODE_ACTION_SERVE);
     uint32_t incarnation = meta_world_incarnation(&world, A);
     meta_world_send(&world, &old);
-    cr_assert_eq(world.last[MESSAGE_REGISTERED].registered.verdict, VERDICT_REFUSE);
+    cr_assert_eq(world.last[MESSAGE_REGISTERED].registered.action, NODE_ACTION_REFUSE);
     cr_assert_eq(meta_world_incarnation(&world, A), incarnation);
 }
 
-Test(verdict, an_old_placement_is_refused_however_far_its_revision_has_grown) {
+Test(directory_check, an_old_placement_is_refused_however_far_its_revision_has_grown) {
     open_pair(DURABILITY_SYNC);
     struct register_node request = meta_world_request(&world, A, 201, 5);
     request.seen_revision = world.configuration->revision + 1;
     for (int starts = 0; starts < 5; starts++) meta_world_restart(&world);
-    cr_assert_eq(present(request), VERDICT_WAIT);
+    cr_assert_eq(present(request), NODE_ACTION_WAIT);
     cr_assert_not_null(strstr(world.stopped, "meta.sqlite is older"));
 }
 
-Test(verdict, a_directory_from_before_the_move_to_etcd_stops_no_controller) {
+Test(directory_check, a_directory_from_before_the_move_to_etcd_stops_no_controller) {
     open_pair(DURABILITY_SYNC);
     struct register_node request = meta_world_request(&world, A, 201, 5);
     request.recorded_incarnation += 20;
     meta_world_restart(&world);
     world.controller->state.placement.is_shared = true;
-    world.controller->state.placement.incarnation_last = PLACEMENT_MOVED_FLOOR;
-    cr_assert_eq(present(request), VERDICT_REFUSE);
+    world.controller->state.placement.incarnation_last = PLACEMENT_MIGRATED_FLOOR;
+    cr_assert_eq(present(request), NODE_ACTION_REFUSE);
     cr_assert_null(world.stopped);
 }
 
-Test(verdict, a_controller_that_has_moved_hands_out_no_old_address) {
+Test(directory_check, a_controller_that_has_moved_hands_out_no_old_address) {
     open_pair(DURABILITY_SYNC);
     world.options.node_address = SLICE_LITERAL("elsewhere");
     meta_world_restart(&world);

@@ -1,28 +1,28 @@
-/* move_command.c: checks the commands `tessera replicas`, `leave` and `scale`, and records them in
- * the placement as its wanted state. A refused command changes nothing. */
+/* replica_command.c: checks the commands `tessera replicas`, `leave` and `scale`, and records them
+ * in the placement as its wanted state. A refused command changes nothing. */
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/member/hosts.h"
 #include "meta/member/membership.h"
-#include "meta/placement/move.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
+#include "meta/placement/replica_move.h"
 
 #define SLICE_ARGUMENTS(text) (int)(text).size, (const char *)(text).data
 
 static bool cluster_is_formed(const struct decision *decision,
                               struct pending_request *pending_request) {
-    if (move_group_count(&decision->proposed) > 0) return true;
+    if (placement_group_count(&decision->proposed) > 0) return true;
     admin_refuse(pending_request, STATUS_UNAVAILABLE,
                  "the cluster has not formed yet. Start all its storage daemons first.");
     return false;
 }
 
 static void shortage_refuse(const struct controller *controller, const struct placement *proposed,
-                            const struct move_shortage *shortage,
+                            const struct node_shortage *shortage,
                             struct pending_request *pending_request, const char *remedy) {
     uint32_t needed = shortage->needed_count;
     const char *pause = "";
-    if (needed > proposed->replicas_wanted && !shape_may_change(controller, proposed))
+    if (needed > proposed->replicas_wanted && !rebalance_may_change(controller, proposed))
         pause = proposed->format_level < FORMAT_LEVEL_ELASTIC
                     ? " After `tessera upgrade --finish`, the rows could move to fewer daemons."
                     : " After `tessera scale --resume`, the rows could move to fewer daemons.";
@@ -47,13 +47,13 @@ static void shortage_refuse(const struct controller *controller, const struct pl
  */
 static bool nodes_suffice(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request, const char *remedy) {
-    const struct move_facts facts = moves_gather(controller, decision);
-    if (!shape_plan_knows_sizes(&facts)) {
+    const struct planner_facts facts = replica_moves_gather(controller, decision);
+    if (!rebalance_plan_knows_sizes(&facts)) {
         /* The tool asks again, by when the node has reported its memory or is declared dead. */
         admin_refuse(pending_request, STATUS_BUSY, "a storage daemon is just starting");
         return false;
     }
-    const struct shrink_plan plan = shape_plan_shrink(&facts, decision->arena);
+    const struct shrink_plan plan = rebalance_plan_shrink(&facts, decision->arena);
     if (plan.shortage.node_count > 0) {
         shortage_refuse(controller, &decision->proposed, &plan.shortage, pending_request, remedy);
         return false;
@@ -68,12 +68,12 @@ static bool nodes_suffice(struct controller *controller, struct decision *decisi
             remedy);
         return false;
     }
-    for (uint32_t i = 0; i < plan.group_count; i++) shape_drain_group(decision, plan.groups[i]);
+    for (uint32_t i = 0; i < plan.group_count; i++) rebalance_drain_group(decision, plan.groups[i]);
     return true;
 }
 
-void moves_decide_replicas(struct controller *controller, struct decision *decision,
-                           struct pending_request *pending_request) {
+void replica_moves_decide_replicas(struct controller *controller, struct decision *decision,
+                                   struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     uint64_t wanted = pending_request->message->admin.number;
     uint8_t before = proposed->replicas_wanted;
@@ -89,8 +89,9 @@ void moves_decide_replicas(struct controller *controller, struct decision *decis
         return;
     }
     decision->is_placement_changed = true;
-    /* The new members need shards of which they can be the primaries (SHAPE-PLAN-4). */
-    if (wanted > before && shape_may_change(controller, proposed)) shape_want_plan(decision);
+    /* The new members need shards of which they can be the primaries (REBALANCE-PLAN-4). */
+    if (wanted > before && rebalance_may_change(controller, proposed))
+        rebalance_want_plan(decision);
 }
 
 /* ---- leaving ---- */
@@ -236,15 +237,15 @@ static void leavers_decide(struct controller *controller, struct decision *decis
 
 /* Dissolves further groups if storage nodes are lacking, and the rows fit into the others. */
 static void shortage_review(struct controller *controller, struct decision *decision) {
-    const struct move_facts facts = moves_gather(controller, decision);
-    if (!shape_plan_knows_sizes(&facts)) return;
-    const struct shrink_plan plan = shape_plan_shrink(&facts, decision->arena);
+    const struct planner_facts facts = replica_moves_gather(controller, decision);
+    if (!rebalance_plan_knows_sizes(&facts)) return;
+    const struct shrink_plan plan = rebalance_plan_shrink(&facts, decision->arena);
     if (plan.shortage.node_count > 0 || plan.row_bytes > plan.room_bytes) return;
-    for (uint32_t i = 0; i < plan.group_count; i++) shape_drain_group(decision, plan.groups[i]);
+    for (uint32_t i = 0; i < plan.group_count; i++) rebalance_drain_group(decision, plan.groups[i]);
 }
 
-void moves_decide_leave(struct controller *controller, struct decision *decision,
-                        struct pending_request *pending_request) {
+void replica_moves_decide_leave(struct controller *controller, struct decision *decision,
+                                struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     struct slice host = host_name_of(proposed, pending_request->message->admin.name);
     if (!host_is_unambiguous(proposed, pending_request)) return;
@@ -274,7 +275,7 @@ void moves_decide_leave(struct controller *controller, struct decision *decision
                        pending_request);
 }
 
-void moves_decide_stay(struct decision *decision, struct pending_request *pending_request) {
+void replica_moves_decide_stay(struct decision *decision, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     struct slice host = host_name_of(proposed, pending_request->message->admin.name);
     if (!host_is_unambiguous(proposed, pending_request)) return;
@@ -322,8 +323,8 @@ static bool *nodes_read(struct decision *decision, struct pending_request *pendi
     return is_listed;
 }
 
-void moves_decide_leave_nodes(struct controller *controller, struct decision *decision,
-                              struct pending_request *pending_request) {
+void replica_moves_decide_leave_nodes(struct controller *controller, struct decision *decision,
+                                      struct pending_request *pending_request) {
     const struct placement *proposed = &decision->proposed;
     bool *is_marked = nodes_read(decision, pending_request);
     if (is_marked == NULL || !cluster_is_formed(decision, pending_request)) return;
@@ -343,7 +344,8 @@ void moves_decide_leave_nodes(struct controller *controller, struct decision *de
     leavers_decide(controller, decision, &leavers, pending_request);
 }
 
-void moves_decide_stay_nodes(struct decision *decision, struct pending_request *pending_request) {
+void replica_moves_decide_stay_nodes(struct decision *decision,
+                                     struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     const bool *is_listed = nodes_read(decision, pending_request);
     for (uint32_t i = 0; i < proposed->node_count && is_listed != NULL; i++) {
@@ -364,8 +366,8 @@ void moves_decide_stay_nodes(struct decision *decision, struct pending_request *
 
 /* ---- forcing ---- */
 
-void moves_decide_force(struct controller *controller, const struct decision *decision,
-                        const struct pending_request *pending_request) {
+void replica_moves_decide_force(struct controller *controller, const struct decision *decision,
+                                const struct pending_request *pending_request) {
     const struct placement *proposed = &decision->proposed;
     struct slice given = pending_request->message->admin.name;
     struct slice host = host_name_of(proposed, given);
@@ -378,6 +380,6 @@ void moves_decide_force(struct controller *controller, const struct decision *de
                             : meta_node_is_departing(node) && slice_equal(node->host, host);
         if (number != 0) is_meant = meta_node_is_departing(node) && node->node == number;
         struct member *member = is_meant ? member_of(controller, node->node) : NULL;
-        if (member != NULL) member->move.is_forced = true;
+        if (member != NULL) member->storage.is_forced = true;
     }
 }

@@ -1,4 +1,4 @@
-/* move_plan.c: chooses the next change of each node group. move_plan.h has the invariants. */
+/* replica_plan.c: chooses the next change of each node group. replica_plan.h has the invariants. */
 #include "base/grow.h"
 #include "meta/placement/planner_private.h"
 
@@ -8,7 +8,7 @@ static bool replica_is_current(const struct meta_node *node,
            node->incarnation == replica->incarnation;
 }
 
-bool move_groups_are_complete(const struct placement *placement) {
+bool replica_plan_is_complete(const struct placement *placement) {
     uint8_t member_counts[NODE_GROUPS_MAX + 1] = {0};
     for (uint32_t i = 0; i < placement->node_count; i++)
         member_counts[MIN(placement->nodes[i].group, NODE_GROUPS_MAX)]++;
@@ -27,13 +27,13 @@ bool move_groups_are_complete(const struct placement *placement) {
 
 /* ---- the present state ---- */
 
-const struct configuration_shard *group_shard(const struct planner *planner,
+const struct configuration_shard *group_shard(const struct group_planner *planner,
                                               const struct group *group, uint32_t index) {
     return &planner->placement->shards[group->shard_places[index]];
 }
 
 /* A displaced member stays if its successor has to go after all. */
-static void group_survey_displaced(const struct planner *planner, struct group *group) {
+static void group_summarize_displaced(const struct group_planner *planner, struct group *group) {
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct group_member *member = &group->members[i];
         if (!member->node->is_displaced || member->must_go) continue;
@@ -42,7 +42,7 @@ static void group_survey_displaced(const struct planner *planner, struct group *
     }
 }
 
-static void group_survey(const struct planner *planner, struct group *group) {
+static void group_summarize(const struct group_planner *planner, struct group *group) {
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct group_member *member = &group->members[i];
         for (uint32_t k = 0; k < group->shard_count; k++) {
@@ -62,14 +62,14 @@ static void group_survey(const struct planner *planner, struct group *group) {
         struct group_member *member = &group->members[i];
         uint64_t bytes = member->facts->memory_bytes;
         bool is_outgrown = member->listed_count == 0 && bytes != 0 &&
-                           bytes < MIN(group->row_bytes, group->memory_bytes); /* MOVE-PLAN-4 */
+                           bytes < MIN(group->row_bytes, group->memory_bytes); /* REPLICA-PLAN-4 */
         member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
         group->staying_count += !member->must_go;
     }
-    group_survey_displaced(planner, group);
+    group_summarize_displaced(planner, group);
 }
 
-static void groups_list_shards(struct planner *planner, struct arena *arena) {
+static void groups_list_shards(struct group_planner *planner, struct arena *arena) {
     const struct placement *placement = planner->placement;
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         uint32_t index = placement->shards[i].group - 1u;
@@ -83,10 +83,10 @@ static void groups_list_shards(struct planner *planner, struct arena *arena) {
     }
 }
 
-struct planner planner_open(const struct move_facts *facts, struct arena *arena) {
+struct group_planner planner_open(const struct planner_facts *facts, struct arena *arena) {
     const struct placement *placement = facts->placement;
-    struct planner planner = {
-        .facts = facts, .placement = placement, .group_count = move_group_count(placement)};
+    struct group_planner planner = {
+        .facts = facts, .placement = placement, .group_count = placement_group_count(placement)};
     planner.groups = arena_array(arena, struct group, planner.group_count);
     planner.is_taken = arena_array(arena, bool, placement->node_count);
     groups_list_shards(&planner, arena);
@@ -102,7 +102,8 @@ struct planner planner_open(const struct move_facts *facts, struct arena *arena)
             group->members[group->member_count++] =
                 (struct group_member){.node = &placement->nodes[i], .facts = &facts->nodes[i]};
     }
-    for (uint32_t i = 0; i < planner.group_count; i++) group_survey(&planner, &planner.groups[i]);
+    for (uint32_t i = 0; i < planner.group_count; i++)
+        group_summarize(&planner, &planner.groups[i]);
     return planner;
 }
 
@@ -152,40 +153,41 @@ static bool spare_spreads(const struct group *group, const struct meta_node *spa
     return false;
 }
 
-bool member_is_whole(const struct group *group, const struct group_member *member) {
+bool member_is_healthy(const struct group *group, const struct group_member *member) {
     return member->in_sync_count == group->shard_count && member->facts->is_present;
 }
 
-bool group_is_settled(const struct planner *planner, const struct group *group) {
+bool group_is_settled(const struct group_planner *planner, const struct group *group) {
     uint32_t wanted = planner->placement->replicas_wanted;
     if (!group_is_kept(group) || group->member_count != wanted) return false;
     for (uint32_t i = 0; i < group->member_count; i++)
-        if (group->members[i].must_go || !member_is_whole(group, &group->members[i])) return false;
+        if (group->members[i].must_go || !member_is_healthy(group, &group->members[i]))
+            return false;
     return true;
 }
 
-/* ---- adding a member (MOVE-PLAN-1) ---- */
+/* ---- adding a member (REPLICA-PLAN-1) ---- */
 
 bool node_is_spare(const struct meta_node *node) {
     return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
            node->departure == DEPARTURE_NONE;
 }
 
-bool spare_is_usable(const struct planner *planner, uint32_t place) {
+bool spare_is_usable(const struct group_planner *planner, uint32_t place) {
     const struct meta_node *node = &planner->placement->nodes[place];
-    const struct move_node *facts = &planner->facts->nodes[place];
+    const struct planner_node *facts = &planner->facts->nodes[place];
     return node_is_spare(node) && !planner->is_taken[place] && meta_node_is_admitted(node) &&
            node->left_group == 0 && facts->is_present && facts->memory_bytes != 0;
 }
 
-/* Returns the least memory that a new member must have (MOVE-PLAN-4). */
+/* Returns the least memory that a new member must have (REPLICA-PLAN-4). */
 static uint64_t group_needs_bytes(const struct group *group) {
     return MIN(group->memory_bytes, group->row_bytes / 3 * 4);
 }
 
 /* Returns how badly a spare suits the group. Among the least crowded hosts, the one
  * with the most spares is best, and then the one that is of least use to other groups. */
-static uint64_t spare_cost(const struct planner *planner, const struct group *group,
+static uint64_t spare_cost(const struct group_planner *planner, const struct group *group,
                            const struct meta_node *spare) {
     uint64_t spare_count = 0, member_count = 0;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
@@ -201,8 +203,8 @@ static uint64_t spare_cost(const struct planner *planner, const struct group *gr
 enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD };
 
 /* Plans to add the best spare that serves the purpose. Returns false if there is none. */
-static bool group_plan_add(struct planner *planner, const struct group *group,
-                           enum add_purpose purpose, struct move *move) {
+static bool group_plan_add(struct group_planner *planner, const struct group *group,
+                           enum add_purpose purpose, struct replica_move *move) {
     const struct placement *placement = planner->placement;
     uint32_t best = 0;
     uint64_t best_cost = UINT64_MAX;
@@ -219,17 +221,17 @@ static bool group_plan_add(struct planner *planner, const struct group *group,
     }
     if (best_cost == UINT64_MAX) return false;
     planner->is_taken[best] = true;
-    move->kind = MOVE_ADD;
+    move->kind = REPLICA_ADD;
     move->node = placement->nodes[best].node;
     return true;
 }
 
-/* ---- exchanging a spare for a member that is better placed (MOVE-PLAN-5) ---- */
+/* ---- exchanging a spare for a member that is better placed (REPLICA-PLAN-5) ---- */
 
-struct exchange planner_find_exchange(const struct planner *planner, const struct group *needy,
-                                      const struct meta_node *spare) {
-    const struct move_node *facts = &planner->facts->nodes[spare - planner->placement->nodes];
-    struct exchange best = {0};
+struct spare_swap planner_find_exchange(const struct group_planner *planner,
+                                        const struct group *needy, const struct meta_node *spare) {
+    const struct planner_node *facts = &planner->facts->nodes[spare - planner->placement->nodes];
+    struct spare_swap best = {0};
     uint32_t best_crowding = node_crowding(needy, spare);
     for (uint32_t i = planner->group_count; i-- > 0 && best_crowding > 0;) {
         struct group *donor = &planner->groups[i];
@@ -242,7 +244,7 @@ struct exchange planner_find_exchange(const struct planner *planner, const struc
             uint32_t harm = node_crowding(donor, spare) - nodes_closeness(member->node, spare);
             if (crowding >= best_crowding || harm > node_crowding(donor, member->node)) continue;
             if (member->facts->memory_bytes < group_needs_bytes(needy)) continue;
-            best = (struct exchange){donor, member->node};
+            best = (struct spare_swap){donor, member->node};
             best_crowding = crowding;
         }
     }
@@ -250,7 +252,7 @@ struct exchange planner_find_exchange(const struct planner *planner, const struc
 }
 
 /* Takes a node that is about to become a spare, and would crowd the group less than `crowding`. */
-static bool group_await_better(struct planner *planner, const struct group *group,
+static bool group_await_better(struct group_planner *planner, const struct group *group,
                                uint32_t crowding) {
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         const struct meta_node *node = &planner->placement->nodes[i];
@@ -264,18 +266,18 @@ static bool group_await_better(struct planner *planner, const struct group *grou
 }
 
 /* Replaces the plan to add a spare that would crowd the group, if a better one can be had. */
-static void group_plan_exchange(struct planner *planner, const struct group *group,
-                                struct move *moves) {
-    struct move *move = &moves[group - planner->groups];
+static void group_plan_exchange(struct group_planner *planner, const struct group *group,
+                                struct replica_move *moves) {
+    struct replica_move *move = &moves[group - planner->groups];
     const struct meta_node *spare = placement_node(planner->placement, move->node);
     uint32_t crowding = node_crowding(group, spare);
     if (crowding == 0) return;
     if (!group_await_better(planner, group, crowding)) {
-        const struct exchange exchange = planner_find_exchange(planner, group, spare);
+        const struct spare_swap exchange = planner_find_exchange(planner, group, spare);
         if (exchange.donor == NULL) return;
         exchange.donor->is_donor = true;
-        struct move *added = &moves[exchange.donor - planner->groups];
-        added->kind = MOVE_ADD;
+        struct replica_move *added = &moves[exchange.donor - planner->groups];
+        added->kind = REPLICA_ADD;
         added->node = spare->node;
         added->displaced = exchange.member->node;
     }
@@ -283,7 +285,7 @@ static void group_plan_exchange(struct planner *planner, const struct group *gro
     move->node = 0;
 }
 
-/* ---- releasing a member (MOVE-PLAN-2, MOVE-PLAN-3) ---- */
+/* ---- releasing a member (REPLICA-PLAN-2, REPLICA-PLAN-3) ---- */
 
 /* Returns how much the group should prefer to do without the member. */
 static uint32_t member_dispensability(const struct group *group,
@@ -304,13 +306,14 @@ static const struct group_member *group_surplus(const struct group *group) {
     return surplus;
 }
 
-static bool group_can_spare(const struct planner *planner, const struct group *group,
+static bool group_can_spare(const struct group_planner *planner, const struct group *group,
                             const struct group_member *surplus) {
-    uint32_t whole_count = 0;
+    uint32_t healthy_count = 0;
     for (uint32_t i = 0; i < group->member_count; i++)
-        whole_count += &group->members[i] != surplus && member_is_whole(group, &group->members[i]);
-    if (planner->facts->fault == CONTROLLER_REMOVES_FIRST && whole_count > 0) return true;
-    return whole_count >= planner->placement->replicas_wanted;
+        healthy_count +=
+            &group->members[i] != surplus && member_is_healthy(group, &group->members[i]);
+    if (planner->facts->fault == CONTROLLER_REMOVES_FIRST && healthy_count > 0) return true;
+    return healthy_count >= planner->placement->replicas_wanted;
 }
 
 /* Returns the in-sync member that should take over a shard of `surplus`. */
@@ -320,7 +323,7 @@ static uint16_t group_successor(const struct group *group, const struct group_me
     for (uint32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
         uint32_t cost = (uint32_t)member->must_go << 16 | member->primary_count;
-        if (member == surplus || !member_is_whole(group, member) || cost >= best_cost) continue;
+        if (member == surplus || !member_is_healthy(group, member) || cost >= best_cost) continue;
         best = member->node->node;
         best_cost = cost;
     }
@@ -328,16 +331,16 @@ static uint16_t group_successor(const struct group *group, const struct group_me
 }
 
 /* Plans the next step by which a member that the group can spare leaves it. */
-static void group_plan_release(const struct planner *planner, const struct group *group,
-                               const struct group_member *surplus, struct move *move) {
+static void group_plan_release(const struct group_planner *planner, const struct group *group,
+                               const struct group_member *surplus, struct replica_move *move) {
     move->node = surplus->node->node;
-    move->kind = surplus->facts->has_just_led ? MOVE_AWAIT_PRIMARY : MOVE_RELEASE;
+    move->kind = surplus->facts->has_just_led ? MOVE_AWAIT_PRIMARY : REPLICA_RELEASE;
     bool needs_sync = false;
     for (uint32_t i = 0; i < group->shard_count; i++) {
         const struct configuration_shard *shard = group_shard(planner, group, i);
-        const struct move_shard *facts = &planner->facts->shards[group->shard_places[i]];
+        const struct planner_shard *facts = &planner->facts->shards[group->shard_places[i]];
         if (shard->primary == move->node && facts->is_served) {
-            move->kind = MOVE_HAND_OVER;
+            move->kind = REPLICA_HAND_OVER;
             move->shard = shard->shard;
             move->successor = group_successor(group, surplus);
             return;
@@ -350,25 +353,26 @@ static void group_plan_release(const struct planner *planner, const struct group
         move->shard = shard->shard;
     }
     if (planner->facts->fault == CONTROLLER_SKIPS_SWITCH) return;
-    if (needs_sync && surplus->primary_count == 0) move->kind = MOVE_SYNC;
+    if (needs_sync && surplus->primary_count == 0) move->kind = REPLICA_SYNC;
 }
 
 /* ---- the plan ---- */
 
 /* Names the staying member that the group is waiting for, if there is one. */
-static void group_plan_wait(const struct group *group, struct move *move) {
+static void group_plan_wait(const struct group *group, struct replica_move *move) {
     for (uint32_t i = 0; i < group->member_count && move->kind != MOVE_AWAIT_COPY; i++) {
         const struct group_member *member = &group->members[i];
-        if (member->must_go || member_is_whole(group, member)) continue;
+        if (member->must_go || member_is_healthy(group, member)) continue;
         move->kind = member->facts->is_present ? MOVE_AWAIT_COPY : MOVE_AWAIT_NODE;
         move->node = member->node->node;
     }
 }
 
-static void group_plan(struct planner *planner, const struct group *group, struct move *move) {
+static void group_plan(struct group_planner *planner, const struct group *group,
+                       struct replica_move *move) {
     uint32_t wanted = planner->placement->replicas_wanted;
     bool is_short = group->staying_count < wanted;
-    *move = (struct move){.row_bytes = group->row_bytes};
+    *move = (struct replica_move){.row_bytes = group->row_bytes};
     if (!group_is_kept(group)) return;
     if (is_short && group_plan_add(planner, group, ADD_TO_FILL, move)) return;
     if (group->member_count > wanted) {
@@ -387,12 +391,12 @@ static void group_plan(struct planner *planner, const struct group *group, struc
 }
 
 /* Adds spares to the groups that have no other step, in descending order of their crowding. */
-static void plan_spreading(struct planner *planner, struct move *moves) {
+static void plan_spreading(struct group_planner *planner, struct replica_move *moves) {
     for (uint32_t level = UINT32_MAX, next; level > 0; level = next) {
         next = 0;
         for (uint32_t i = 0; i < planner->group_count; i++) {
             const struct group *group = &planner->groups[i];
-            bool is_idle = moves[i].kind == MOVE_NONE && group_is_kept(group);
+            bool is_idle = moves[i].kind == REPLICA_NONE && group_is_kept(group);
             uint32_t crowding = is_idle ? group_crowding(group) : 0;
             if (crowding == level) (void)group_plan_add(planner, group, ADD_TO_SPREAD, &moves[i]);
             if (crowding < level) next = MAX(next, crowding);
@@ -400,15 +404,16 @@ static void plan_spreading(struct planner *planner, struct move *moves) {
     }
 }
 
-void move_plan(const struct move_facts *facts, struct arena *arena, struct move *moves_out) {
-    struct planner planner = planner_open(facts, arena);
+void replica_plan(const struct planner_facts *facts, struct arena *arena,
+                  struct replica_move *moves_out) {
+    struct group_planner planner = planner_open(facts, arena);
     bool is_any_added = false;
     for (uint32_t i = 0; i < planner.group_count; i++) {
         group_plan(&planner, &planner.groups[i], &moves_out[i]);
-        is_any_added |= moves_out[i].kind == MOVE_ADD;
+        is_any_added |= moves_out[i].kind == REPLICA_ADD;
     }
-    for (uint32_t i = 0; i < planner.group_count && facts->may_reshape; i++)
-        if (moves_out[i].kind == MOVE_ADD && !planner.groups[i].is_donor)
+    for (uint32_t i = 0; i < planner.group_count && facts->may_rebalance; i++)
+        if (moves_out[i].kind == REPLICA_ADD && !planner.groups[i].is_donor)
             group_plan_exchange(&planner, &planner.groups[i], moves_out);
     /* Groups that lack members get the spares first, and then the most crowded groups. */
     if (!is_any_added) plan_spreading(&planner, moves_out);
@@ -417,9 +422,9 @@ void move_plan(const struct move_facts *facts, struct arena *arena, struct move 
 /* ---- whether the wanted state can be reached ---- */
 
 /* Takes the smallest spare that has enough memory for the group. */
-static bool shortage_take(struct planner *planner, const struct group *group,
-                          struct move_shortage *shortage) {
-    const struct move_node *facts = planner->facts->nodes;
+static bool shortage_take(struct group_planner *planner, const struct group *group,
+                          struct node_shortage *shortage) {
+    const struct planner_node *facts = planner->facts->nodes;
     uint32_t best = UINT32_MAX, small = UINT32_MAX;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         if (!node_is_spare(&planner->placement->nodes[i]) || planner->is_taken[i]) continue;
@@ -451,8 +456,8 @@ static uint32_t group_count_surplus(const struct group *group, uint32_t wanted) 
     return group_is_kept(group) ? count - MIN(count, wanted) : count;
 }
 
-struct move_shortage planner_find_shortage(struct planner *planner) {
-    struct move_shortage shortage = {0};
+struct node_shortage planner_find_shortage(struct group_planner *planner) {
+    struct node_shortage shortage = {0};
     uint32_t wanted = planner->placement->replicas_wanted, surplus_count = 0;
     memset(planner->is_taken, 0, planner->placement->node_count * sizeof *planner->is_taken);
     for (uint32_t i = 0; i < planner->group_count; i++) {
@@ -473,7 +478,7 @@ struct move_shortage planner_find_shortage(struct planner *planner) {
     return shortage;
 }
 
-struct move_shortage move_find_shortage(const struct move_facts *facts, struct arena *arena) {
-    struct planner planner = planner_open(facts, arena);
+struct node_shortage replica_plan_shortage(const struct planner_facts *facts, struct arena *arena) {
+    struct group_planner planner = planner_open(facts, arena);
     return planner_find_shortage(&planner);
 }

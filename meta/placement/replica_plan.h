@@ -1,32 +1,32 @@
-/* meta/placement/move_plan.h: the planner that compares the wanted members of each node group with
- * the present ones, and names the next step (E1).
+/* meta/placement/replica_plan.h: the planner that compares the wanted members of each node group
+ * with the present ones, and names the next step (E1).
  *
  *     spare --ADD--> member, copies --> in sync ... HAND_OVER, SYNC --RELEASE--> erases --> spare
  *
  * The planner is a pure function. It remembers nothing, so a new controller continues any change,
  * and so does one whose operator has changed their mind.
  *
- *   (MOVE-PLAN-1) A group gains a member if fewer than the wanted number will stay, or if two
+ *   (REPLICA-PLAN-1) A group gains a member if fewer than the wanted number will stay, or if two
  *       members share a zone or a host and a spare would share less. Zones count first (E8).
- *   (MOVE-PLAN-2) A member is released only if every shard has the wanted number of live in-sync
+ *   (REPLICA-PLAN-2) A member is released only if every shard has the wanted number of live in-sync
  *       replicas without it. The one exception is a member that must go, is in no in-sync set, and
  *       takes the last place in the group.
- *   (MOVE-PLAN-3) A member is released only if it is no primary, and each primary has finished its
- *       failover. Before the last backup goes, the shard switches to `sync` mode (R7).
- *   (MOVE-PLAN-4) A spare is used only if it has as much memory as a member, or if the rows fill at
- *       most three quarters of its memory. A learner that the rows have outgrown must go.
- *   (MOVE-PLAN-5) A spare that would crowd the group that needs it joins another group instead, if
- *       it does no harm there and displaces a member that suits the first group better. Without a
- *       further spare, the crowding could never be repaired afterwards.
- *   (MOVE-PLAN-6) The members of a group that is being dissolved do not change (shape.h).
+ *   (REPLICA-PLAN-3) A member is released only if it is no primary, and each primary has finished
+ *       its failover. Before the last backup goes, the shard switches to `sync` mode (R7).
+ *   (REPLICA-PLAN-4) A spare is used only if it has as much memory as a member, or if the rows fill
+ *       at most three quarters of its memory. A learner that the rows have outgrown must go.
+ *   (REPLICA-PLAN-5) A spare that would crowd the group that needs it joins another group instead,
+ *       if it does no harm there and displaces a member that suits the first group better. Without
+ *       a further spare, the crowding could never be repaired afterwards.
+ *   (REPLICA-PLAN-6) The members of a group that is being dissolved do not change (rebalance.h).
  */
-#ifndef META_PLACEMENT_MOVE_PLAN_H
-#define META_PLACEMENT_MOVE_PLAN_H
+#ifndef META_PLACEMENT_REPLICA_PLAN_H
+#define META_PLACEMENT_REPLICA_PLAN_H
 
 #include "meta/state/state.h"
 
 /* These facts describe a storage node. The sizes are 0 until the node has reported them. */
-struct move_node {
+struct planner_node {
     bool is_present;   /* It is live, connected, not suspected, and all hosts reach it. */
     bool has_just_led; /* It may still be handing requests back after a hand-over (E2). */
     /* It is displaced, or has left its group and is expected back with an empty directory. */
@@ -35,25 +35,25 @@ struct move_node {
 };
 
 /* These facts come from the reports of the primary of a shard. */
-struct move_shard {
+struct planner_shard {
     bool is_served; /* It serves in the present term. */
     bool is_synced; /* It knows the present version, and has synced all confirmed records. */
 };
 
-struct move_facts {
+struct planner_facts {
     const struct placement *placement;
-    const struct move_node *nodes;   /* One for each node of the placement. */
-    const struct move_shard *shards; /* One for each shard of the placement. */
+    const struct planner_node *nodes;   /* One for each node of the placement. */
+    const struct planner_shard *shards; /* One for each shard of the placement. */
     enum controller_fault fault;
-    bool may_reshape; /* The format level allows rebalancing, and it is not paused. */
+    bool may_rebalance; /* The format level allows rebalancing, and it is not paused. */
 };
 
-enum move_kind {
-    MOVE_NONE,
-    MOVE_ADD,            /* The spare `node` joins the group. */
-    MOVE_HAND_OVER,      /* The member `node` passes `shard` to `successor`. */
-    MOVE_SYNC,           /* The group's shards switch to `sync` mode, so that `node` can go. */
-    MOVE_RELEASE,        /* The member `node` leaves the group and its in-sync sets. */
+enum replica_move_kind {
+    REPLICA_NONE,
+    REPLICA_ADD,         /* The spare `node` joins the group. */
+    REPLICA_HAND_OVER,   /* The member `node` passes `shard` to `successor`. */
+    REPLICA_SYNC,        /* The group's shards switch to `sync` mode, so that `node` can go. */
+    REPLICA_RELEASE,     /* The member `node` leaves the group and its in-sync sets. */
     MOVE_AWAIT_COPY,     /* The member `node` is not in sync yet. */
     MOVE_AWAIT_NODE,     /* The member `node` is down or cannot be reached. */
     MOVE_AWAIT_PRIMARY,  /* `shard` is not ready for the member `node` to go. */
@@ -62,26 +62,27 @@ enum move_kind {
     MOVE_AWAIT_EXCHANGE, /* The group needs a member, which another group is about to release. */
 };
 
-struct move {
-    enum move_kind kind;
+struct replica_move {
+    enum replica_move_kind kind;
     uint16_t node, shard, successor;
-    uint16_t displaced; /* With MOVE_ADD, the member that has to go in return, or 0. */
+    uint16_t displaced; /* With REPLICA_ADD, the member that has to go in return, or 0. */
     uint64_t row_bytes; /* The memory that the group's rows take, or 0 if that is unknown. */
 };
 
 /* Returns whether each group has just the wanted number of members, and all are in sync. */
-bool move_groups_are_complete(const struct placement *placement);
+bool replica_plan_is_complete(const struct placement *placement);
 /* Stores the next step of group g in moves_out[g - 1]. `arena` is for temporary memory. */
-void move_plan(const struct move_facts *facts, struct arena *arena, struct move *moves_out);
+void replica_plan(const struct planner_facts *facts, struct arena *arena,
+                  struct replica_move *moves_out);
 
 /* Why the wanted state of a placement cannot be reached. */
-struct move_shortage {
+struct node_shortage {
     uint32_t node_count;   /* The storage nodes that are lacking, or 0 if none is. */
     uint32_t needed_count; /* The storage nodes that all groups need together. */
     uint16_t small_node;   /* A spare that would help if it had more memory, or 0. */
     uint64_t small_bytes;  /* The memory that it needs. */
 };
 /* Counts the members that the groups need, and that neither spares nor surplus members can give. */
-struct move_shortage move_find_shortage(const struct move_facts *facts, struct arena *arena);
+struct node_shortage replica_plan_shortage(const struct planner_facts *facts, struct arena *arena);
 
 #endif

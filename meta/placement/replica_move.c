@@ -1,6 +1,6 @@
-/* move.c: carries out the planner's steps, and takes leaving hosts through their stages. move.h has
- * the invariants. */
-#include "meta/placement/move.h"
+/* replica_move.c: carries out the planner's steps, and takes leaving hosts through their stages.
+ * replica_move.h has the invariants. */
+#include "meta/placement/replica_move.h"
 #include "meta/core/context.h"
 #include "meta/leader/abdication.h"
 #include "meta/member/departure.h"
@@ -8,7 +8,7 @@
 #include "meta/member/membership.h"
 #include "meta/placement/bucket_map.h"
 #include "meta/placement/placement.h"
-#include "meta/placement/shape.h"
+#include "meta/placement/rebalance.h"
 
 #define TICK_US 100000
 /* How long a former primary stays in its group, to hand waiting requests back (E2). */
@@ -19,17 +19,18 @@
 /* ---- facts ---- */
 
 static void node_tell(struct controller *controller, const struct meta_node *node,
-                      enum node_verdict verdict) {
-    const char *reason = verdict == VERDICT_ERASE ? ERASE_REASON : departure_reason(node);
+                      enum node_action action) {
+    const char *reason = action == NODE_ACTION_ERASE ? ERASE_REASON : departure_reason(node);
     controller_message(controller, MESSAGE_REGISTERED, node->node)->registered =
         (struct registered){.status = STATUS_DENIED,
                             .nonce = node->nonce,
                             .node = node->node,
-                            .verdict = (uint8_t)verdict,
+                            .action = (uint8_t)action,
                             .reason = slice_of_text(reason)};
 }
 
-static void led_read(struct controller *controller, struct member_move *known, struct slice bytes) {
+static void led_read(struct controller *controller, struct member_storage *known,
+                     struct slice bytes) {
     known->led_count = 0;
     if (bytes.size == 0) return;
     if (known->led == NULL)
@@ -45,15 +46,15 @@ static void led_read(struct controller *controller, struct member_move *known, s
     }
 }
 
-void moves_on_beat(struct controller *controller, const struct message *message) {
+void replica_moves_on_beat(struct controller *controller, const struct message *message) {
     const struct beat *beat = &message->beat;
     const struct meta_node *node =
         placement_node(&controller->state.placement, message->header.from_node);
     struct member *member = member_of(controller, message->header.from_node);
     if (node == NULL || member == NULL || beat->memory_bytes == 0) return;
-    if (node->departure == DEPARTURE_REMOVED) node_tell(controller, node, VERDICT_REMOVED);
+    if (node->departure == DEPARTURE_REMOVED) node_tell(controller, node, NODE_ACTION_REMOVED);
     if (node->incarnation != message->header.from_incarnation) return;
-    struct member_move *known = &member->move;
+    struct member_storage *known = &member->storage;
     if (known->incarnation != node->incarnation || beat->memory_used < known->copy_first_bytes)
         known->copy_since_us = known->copy_first_bytes = 0;
     known->incarnation = node->incarnation;
@@ -67,43 +68,46 @@ static bool node_is_gone(struct controller *controller, const struct meta_node *
     return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
 }
 
-static struct move_node node_facts(struct controller *controller, const struct placement *placement,
-                                   const struct meta_node *node) {
-    struct move_node facts = {.is_becoming_spare = (node->is_displaced || node->left_group != 0) &&
-                                                   node->departure == DEPARTURE_NONE &&
-                                                   !node_is_gone(controller, node)};
+static struct planner_node node_facts(struct controller *controller,
+                                      const struct placement *placement,
+                                      const struct meta_node *node) {
+    struct planner_node facts = {
+        .is_becoming_spare = (node->is_displaced || node->left_group != 0) &&
+                             node->departure == DEPARTURE_NONE && !node_is_gone(controller, node)};
     const struct member *member = member_of(controller, node->node);
     if (member == NULL || !node->is_live) return facts;
     facts.is_present = member->is_registered && member->closed_since_us == UINT64_MAX &&
                        member->suspect_since_us == UINT64_MAX &&
                        reachability_isolation(controller, placement, SHARD_SYSTEM, node->node) == 0;
-    if (member->move.incarnation != node->incarnation) return facts;
+    if (member->storage.incarnation != node->incarnation) return facts;
     facts.has_just_led =
-        member->move.led_us != 0 && controller->now_us < member->move.led_us + LINGER_US;
-    facts.memory_bytes = member->move.memory_bytes;
-    facts.memory_used = member->move.memory_used;
+        member->storage.led_us != 0 && controller->now_us < member->storage.led_us + LINGER_US;
+    facts.memory_bytes = member->storage.memory_bytes;
+    facts.memory_used = member->storage.memory_used;
     return facts;
 }
 
-static struct move_shard shard_facts(struct controller *controller,
-                                     const struct placement *placement,
-                                     const struct configuration_shard *shard) {
+static struct planner_shard shard_facts(struct controller *controller,
+                                        const struct placement *placement,
+                                        const struct configuration_shard *shard) {
     if (!replica_is_live(placement, shard->primary, shard->primary_incarnation))
-        return (struct move_shard){0};
+        return (struct planner_shard){0};
     const struct member *member = member_of(controller, shard->primary);
-    for (uint32_t i = 0; member != NULL && i < member->move.led_count; i++) {
-        const struct led_shard *led = &member->move.led[i];
+    for (uint32_t i = 0; member != NULL && i < member->storage.led_count; i++) {
+        const struct led_shard *led = &member->storage.led[i];
         if (led->shard == shard->shard && led->term == shard->term)
-            return (struct move_shard){true, led->version == shard->version && led->is_synced};
+            return (struct planner_shard){true, led->version == shard->version && led->is_synced};
     }
-    return (struct move_shard){0};
+    return (struct planner_shard){0};
 }
 
-struct move_facts moves_gather(struct controller *controller, struct decision *decision) {
+struct planner_facts replica_moves_gather(struct controller *controller,
+                                          struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
-    struct move_node *nodes = arena_array(decision->arena, struct move_node, proposed->node_count);
-    struct move_shard *shards =
-        arena_array(decision->arena, struct move_shard, proposed->shard_count);
+    struct planner_node *nodes =
+        arena_array(decision->arena, struct planner_node, proposed->node_count);
+    struct planner_shard *shards =
+        arena_array(decision->arena, struct planner_shard, proposed->shard_count);
     for (uint32_t i = 0; i < proposed->node_count; i++)
         if (proposed->nodes[i].role == ROLE_STORAGE)
             nodes[i] = node_facts(controller, proposed, &proposed->nodes[i]);
@@ -112,8 +116,8 @@ struct move_facts moves_gather(struct controller *controller, struct decision *d
     for (uint32_t i = 0;
          i < proposed->node_count && controller->options.fault == CONTROLLER_IGNORES_ZONES; i++)
         proposed->nodes[i].zone = SLICE_EMPTY;
-    return (struct move_facts){proposed, nodes, shards, controller->options.fault,
-                               shape_may_change(controller, proposed)};
+    return (struct planner_facts){proposed, nodes, shards, controller->options.fault,
+                                  rebalance_may_change(controller, proposed)};
 }
 
 /* ---- the steps of a group ---- */
@@ -124,7 +128,7 @@ static void group_release(const struct controller *controller, struct decision *
         struct configuration_shard *shard = &decision->proposed.shards[i];
         const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
         if (replica == NULL) continue;
-        CHECK(shard->primary != node->node); /* MOVE-PLAN-3 */
+        CHECK(shard->primary != node->node); /* REPLICA-PLAN-3 */
         shard->replicas[replica - shard->replicas] = shard->replicas[shard->replica_count - 1];
         shard->replica_count--;
         shard->version++;
@@ -136,7 +140,8 @@ static void group_release(const struct controller *controller, struct decision *
     decision_put_node(decision, node);
 }
 
-void moves_add_member(struct decision *decision, uint16_t group, const struct move *move) {
+void replica_moves_add_member(struct decision *decision, uint16_t group,
+                              const struct replica_move *move) {
     struct meta_node *node = proposed_node(decision, move->node);
     node->group = group;
     decision_put_node(decision, node);
@@ -159,14 +164,14 @@ static void group_switch_to_sync(struct decision *decision, uint16_t group) {
 /* A new member lacks the row versions of older snapshots. If the planner's successor does not take
  * over, the other staying replicas therefore get turns too. */
 static void group_hand_over(struct controller *controller, struct decision *decision,
-                            const struct move *move) {
+                            const struct replica_move *move) {
     struct configuration_shard *shard = proposed_shard(decision, move->shard);
     const struct configuration_replica *successor =
         configuration_replica_find(shard, move->successor);
-    if (successor == NULL || controller->now_us < controller->moves->tick_us) return;
-    struct move_request *request = &controller->moves->requests[shard->group - 1];
+    if (successor == NULL || controller->now_us < controller->replica_moves->tick_us) return;
+    struct hand_over_attempts *request = &controller->replica_moves->requests[shard->group - 1];
     if (request->shard != shard->shard || request->term != shard->term)
-        *request = (struct move_request){.shard = shard->shard, .term = shard->term};
+        *request = (struct hand_over_attempts){.shard = shard->shard, .term = shard->term};
     uint32_t place = (uint32_t)(successor - shard->replicas) + request->count++;
     const struct configuration_replica *other = &shard->replicas[place % shard->replica_count];
     const struct meta_node *node = proposed_node(decision, other->node);
@@ -177,21 +182,21 @@ static void group_hand_over(struct controller *controller, struct decision *deci
 
 static void copy_note(struct controller *controller, uint16_t node) {
     struct member *member = member_of(controller, node);
-    if (member == NULL || member->move.copy_since_us != 0) return;
-    member->move.copy_since_us = controller->now_us;
-    member->move.copy_first_bytes = member->move.memory_used;
+    if (member == NULL || member->storage.copy_since_us != 0) return;
+    member->storage.copy_since_us = controller->now_us;
+    member->storage.copy_first_bytes = member->storage.memory_used;
 }
 
 static void group_step(struct controller *controller, struct decision *decision, uint16_t group,
-                       const struct move *move) {
+                       const struct replica_move *move) {
     struct meta_node *node = proposed_node(decision, move->node);
     switch (move->kind) {
-    case MOVE_ADD: moves_add_member(decision, group, move); return;
-    case MOVE_HAND_OVER: group_hand_over(controller, decision, move); return;
-    case MOVE_SYNC: group_switch_to_sync(decision, group); return;
-    case MOVE_RELEASE: group_release(controller, decision, node); return;
+    case REPLICA_ADD: replica_moves_add_member(decision, group, move); return;
+    case REPLICA_HAND_OVER: group_hand_over(controller, decision, move); return;
+    case REPLICA_SYNC: group_switch_to_sync(decision, group); return;
+    case REPLICA_RELEASE: group_release(controller, decision, node); return;
     case MOVE_AWAIT_COPY: copy_note(controller, move->node); return;
-    case MOVE_NONE:
+    case REPLICA_NONE:
     case MOVE_AWAIT_NODE:
     case MOVE_AWAIT_PRIMARY:
     case MOVE_AWAIT_SOURCE:
@@ -200,7 +205,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     }
 }
 
-/* ---- leaving hosts (MOVE-3) ---- */
+/* ---- leaving hosts (REPLICA-MOVE-3) ---- */
 
 void controller_set_failing_members(struct controller *controller, uint32_t mask) {
     controller->failing_members = mask;
@@ -213,8 +218,8 @@ static bool node_has_working_member(const struct controller *controller,
            (controller->failing_members >> node->node & 1) == 0;
 }
 
-bool moves_await_etcd(const struct controller *controller, const struct placement *placement,
-                      const struct meta_node *node) {
+bool replica_moves_await_etcd(const struct controller *controller,
+                              const struct placement *placement, const struct meta_node *node) {
     if (!placement->is_shared || controller->options.has_external_store ||
         node->departure != DEPARTURE_LEAVING || !node_has_working_member(controller, node))
         return false;
@@ -232,7 +237,8 @@ static enum departure node_next_stage(struct controller *controller,
     bool is_gone = node_is_gone(controller, node);
     if (binlog_member_find(&placement->binlog, node->node) != NULL) /* META-BINLOG-2 */
         return DEPARTURE_LEAVING;
-    if (node->group != 0 || moves_await_etcd(controller, placement, node)) return DEPARTURE_LEAVING;
+    if (node->group != 0 || replica_moves_await_etcd(controller, placement, node))
+        return DEPARTURE_LEAVING;
     if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
         return DEPARTURE_LEAVING;
     bool may_skip = is_gone || controller->options.fault == CONTROLLER_LOCKS_OUT_EARLY;
@@ -274,10 +280,10 @@ static void host_advance(struct controller *controller, struct decision *decisio
     if (next == DEPARTURE_REMOVED) hosts_mark_removed(controller, decision, host);
 }
 
-/* Lets an exiting SQL daemon wait for its open transactions a little longer (MOVE-5). */
+/* Lets an exiting SQL daemon wait for its open transactions a little longer (REPLICA-MOVE-5). */
 static void sql_node_grant_time(struct controller *controller, uint16_t node) {
     const struct member *member = member_of(controller, node);
-    if (member != NULL && !member->move.is_forced)
+    if (member != NULL && !member->storage.is_forced)
         controller_message(controller, MESSAGE_RESTART, node)->restart.only_prepares = 1;
 }
 
@@ -292,13 +298,13 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
         if (node->departure >= DEPARTURE_EXITING && node->node == controller->options.node) {
             must_exit = true;
         } else if (node->departure >= DEPARTURE_EXITING) {
-            node_tell(controller, node, VERDICT_REMOVED);
+            node_tell(controller, node, NODE_ACTION_REMOVED);
             if (node->role == ROLE_SQL) sql_node_grant_time(controller, node->node);
             are_others_told = false;
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
                    departure_unserved_shard(placement, node->left_group) == 0) {
-            node_tell(controller, node, VERDICT_ERASE);
-            if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* MOVE-2 */
+            node_tell(controller, node, NODE_ACTION_ERASE);
+            if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* REPLICA-MOVE-2 */
             struct meta_node *trusted = proposed_node(decision, node->node);
             trusted->left_group = 0;
             decision_put_node(decision, trusted);
@@ -316,32 +322,33 @@ static bool placement_may_change(const struct placement *placement) {
         if (meta_node_is_departing(node) || node->is_displaced) return true;
         if (node->role == ROLE_STORAGE && node->group == 0 && node->is_live) return true;
     }
-    return placement->is_plan_due || !move_groups_are_complete(placement) ||
-           shape_count_loading(placement) > 0;
+    return placement->is_plan_due || !replica_plan_is_complete(placement) ||
+           rebalance_count_loading(placement) > 0;
 }
 
 /* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
-static void moves_review_force(struct controller *controller, const struct placement *placement) {
-    for (uint32_t i = 0; i < controller->moves->count; i++)
-        if (controller->moves->list[i].kind != MOVE_NONE) return;
+static void replica_moves_review_force(struct controller *controller,
+                                       const struct placement *placement) {
+    for (uint32_t i = 0; i < controller->replica_moves->count; i++)
+        if (controller->replica_moves->list[i].kind != REPLICA_NONE) return;
     for (uint32_t i = 0; i < controller->member_count; i++) {
         struct member *member = &controller->members[i];
-        if (!member->move.is_forced) continue;
+        if (!member->storage.is_forced) continue;
         const struct meta_node *node = placement_node(placement, member->node);
-        member->move.is_forced = node != NULL && meta_node_is_departing(node);
+        member->storage.is_forced = node != NULL && meta_node_is_departing(node);
     }
 }
 
-void moves_decide(struct controller *controller, struct decision *decision) {
-    struct moves *moves = controller->moves;
+void replica_moves_decide(struct controller *controller, struct decision *decision) {
+    struct replica_moves *moves = controller->replica_moves;
     struct placement *proposed = &decision->proposed;
-    uint32_t group_count = move_group_count(proposed);
+    uint32_t group_count = placement_group_count(proposed);
     moves->count = 0;
     moves->is_busy =
-        group_count > 0 && (controller->shape->may_grow || placement_may_change(proposed) ||
+        group_count > 0 && (controller->rebalance->may_grow || placement_may_change(proposed) ||
                             bucket_orders_lack_memory(controller));
     if (!moves->is_busy) {
-        moves_review_force(controller, proposed);
+        replica_moves_review_force(controller, proposed);
         return;
     }
     for (uint32_t i = 0; i < proposed->node_count; i++) {
@@ -352,25 +359,25 @@ void moves_decide(struct controller *controller, struct decision *decision) {
         else
             host_advance(controller, decision, node->host);
     }
-    const struct move_facts facts = moves_gather(controller, decision);
-    move_plan(&facts, decision->arena, moves->list);
+    const struct planner_facts facts = replica_moves_gather(controller, decision);
+    replica_plan(&facts, decision->arena, moves->list);
     moves->count = group_count;
-    moves_review_force(controller, proposed);
+    replica_moves_review_force(controller, proposed);
     for (uint32_t i = 0; i < group_count; i++)
         group_step(controller, decision, (uint16_t)(i + 1), &moves->list[i]);
-    shape_decide(controller, decision, &facts);
+    rebalance_decide(controller, decision, &facts);
     if (controller->now_us < moves->tick_us) return;
     moves->tick_us = controller->now_us + TICK_US;
     nodes_tell(controller, decision);
 }
 
-uint64_t moves_deadline(const struct controller *controller) {
-    return controller->moves->is_busy ? controller->moves->tick_us : UINT64_MAX;
+uint64_t replica_moves_deadline(const struct controller *controller) {
+    return controller->replica_moves->is_busy ? controller->replica_moves->tick_us : UINT64_MAX;
 }
 
-bool moves_avoid(const struct controller *controller, const struct meta_node *node) {
+bool replica_moves_avoid(const struct controller *controller, const struct meta_node *node) {
     if (node->departure != DEPARTURE_NONE) return true;
-    if (node->group == 0 || node->group > controller->moves->count) return false;
-    const struct move *move = &controller->moves->list[node->group - 1];
+    if (node->group == 0 || node->group > controller->replica_moves->count) return false;
+    const struct replica_move *move = &controller->replica_moves->list[node->group - 1];
     return move->node == node->node && move->kind != MOVE_AWAIT_COPY;
 }

@@ -1,4 +1,4 @@
-/* table_stored.c: the physical tables that the shards store for one table definition.
+/* table_physical.c: the physical tables that the shards store for one table definition.
  *
  *   definition --> the table | its index tables | partition 1 | its index tables | partition 2 ..
  *
@@ -8,16 +8,17 @@
  */
 #include "row/table/table.h"
 
-static uint64_t stored_id(const struct table_definition *table, const struct stored_table *stored) {
-    if (stored->partition == 0)
-        return stored->index == 0 ? table->id : table->indexes[stored->index].index_table_id;
+static uint64_t stored_id(const struct table_definition *table,
+                          const struct physical_table *physical) {
+    if (physical->partition == 0)
+        return physical->index == 0 ? table->id : table->indexes[physical->index].index_table_id;
     const struct partition_definition *partition =
-        &table->partitioning->items[stored->partition - 1];
-    if (stored->index == 0) return partition->table_id;
-    return partition->index_table_ids == NULL ? 0 : partition->index_table_ids[stored->index];
+        &table->partitioning->items[physical->partition - 1];
+    if (physical->index == 0) return partition->table_id;
+    return partition->index_table_ids == NULL ? 0 : partition->index_table_ids[physical->index];
 }
 
-bool table_next_stored(const struct table_definition *table, struct stored_table *stored_io) {
+bool table_next_physical(const struct table_definition *table, struct physical_table *stored_io) {
     uint32_t partition_count = table->partitioning == NULL ? 0 : table->partitioning->count;
     if (stored_io->ordinal++ > 0) {
         do stored_io->index++;
@@ -33,7 +34,7 @@ bool table_next_stored(const struct table_definition *table, struct stored_table
     return true;
 }
 
-uint32_t table_stored_count(const struct table_definition *table) {
+uint32_t table_physical_count(const struct table_definition *table) {
     uint32_t of_one = 1;
     for (uint32_t i = 1; i < table->index_count; i++) of_one += index_has_table(&table->indexes[i]);
     return of_one * (1 + (table->partitioning == NULL ? 0u : table->partitioning->count));
@@ -61,18 +62,19 @@ static struct table_definition *table_of_partition(const struct table_definition
     return own;
 }
 
-struct table_definition *table_of_stored(const struct table_definition *table,
-                                         const struct stored_table *stored, struct arena *arena) {
+struct table_definition *table_of_physical(const struct table_definition *table,
+                                           const struct physical_table *physical,
+                                           struct arena *arena) {
     struct table_definition *own;
     const uint16_t *columns;
-    if (stored->partition > 0) {
-        own = table_of_partition(table, stored->partition - 1, arena);
+    if (physical->partition > 0) {
+        own = table_of_partition(table, physical->partition - 1, arena);
     } else {
         own = arena_new(arena, struct table_definition);
         *own = *table;
     }
     own->partitioning = NULL;
-    return stored->index == 0 ? own : table_of_index(own, stored->index, arena, &columns);
+    return physical->index == 0 ? own : table_of_index(own, physical->index, arena, &columns);
 }
 
 /* ---- comparing the storage formats of two tables ---- */

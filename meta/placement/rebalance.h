@@ -1,0 +1,68 @@
+/* meta/placement/rebalance.h: grows and shrinks the cluster, by forming and dissolving node groups
+ * (E3).
+ *
+ *     spares --> a group with loading shards --> they take buckets
+ *     too few storage nodes --> draining --> retiring --> removed, and the members are erased
+ *                                  '--> kept after all, if the nodes suffice again
+ *
+ *     rebalance_plan.c     plans which groups exist, and bucket_plan.c where the buckets go
+ *     rebalance.c          carries those plans out
+ *     shard_load.c     gives new shards the table definitions
+ *     rebalance_report.c   describes the progress
+ *
+ *   (REBALANCE-1) Groups are formed only while no member changes or is down, and after the set of
+ *       spares has been the same for a while. Spreading and repairs thus get the spares first (E1),
+ *       and daemons that start together cause one change of size.
+ *   (REBALANCE-2) Each change of the groups makes a plan due. The wanted map is planned once, when
+ *       all new shards are loaded, and stays as it is until the next change. Only a target that
+ *       runs out of memory has it planned again, because the rows have then outgrown the plan.
+ *   (REBALANCE-3) Only a command dissolves a group, because only then can a shrink that does not
+ *       fit be refused. A failure never does.
+ *   (REBALANCE-4) The shards of a group are marked as retiring when the map gives them nothing, and
+ *       are removed together once each has reported that it can retire. A primary reports that only
+ *       after it has seen the mark and takes no more buckets, so a late order loses no rows.
+ */
+#ifndef META_PLACEMENT_REBALANCE_H
+#define META_PLACEMENT_REBALANCE_H
+
+#include "meta/placement/rebalance_plan.h"
+
+struct controller;
+struct pending_request;
+
+struct rebalance {
+    uint64_t spares_hash; /* Identifies the spares and their states. */
+    uint64_t quiet_us;    /* From then on, they count as settled (REBALANCE-1). */
+    uint64_t replan_us;   /* From then on, a full target may change the wanted map (REBALANCE-2). */
+    bool may_grow;        /* Spares may yet form a group. */
+};
+
+/* ---- rebalance.c ---- */
+
+/* Returns whether the format level allows rebalancing, and the operator has not paused it. */
+bool rebalance_may_change(const struct controller *controller, const struct placement *placement);
+/* Adds the next change of the groups or of the wanted map. Call it after the planner of members. */
+void rebalance_decide(struct controller *controller, struct decision *decision,
+                      const struct planner_facts *facts);
+/* Begins to dissolve a group. */
+void rebalance_drain_group(struct decision *decision, uint16_t group);
+/* Makes a plan due (REBALANCE-2). */
+void rebalance_want_plan(struct decision *decision);
+/* Decides ADMIN_PAUSE_REBALANCING and ADMIN_RESUME_REBALANCING. */
+void rebalance_decide_pause(struct decision *decision, struct pending_request *pending_request);
+/* Counts the loading shards, except for those that are draining. */
+uint32_t rebalance_count_loading(const struct placement *placement);
+
+/* ---- rebalance_report.c ---- */
+
+/* Adds the member "rebalancing" to the controller's status. */
+void rebalance_describe(const struct controller *controller, struct json_builder *json);
+/* Appends the present step, if there is one, to the list of the changes under way. */
+void rebalance_describe_step(const struct controller *controller, struct json_builder *steps);
+/* Adds the group, the stage and the size of a shard to its status. */
+void rebalance_describe_shard(const struct controller *controller,
+                              const struct configuration_shard *shard, struct json_builder *json);
+/* Logs how the placement `after` differs from the present one. */
+void rebalance_log(struct controller *controller, const struct placement *after);
+
+#endif

@@ -1,0 +1,66 @@
+/* meta/placement/rebalance_plan.h: the planners that decide which node groups exist, and where the
+ * buckets go.
+ *
+ * Like the planner of members (replica_plan.h), these are pure functions of the placement and of
+ * facts about the nodes. Each member of a group holds all its rows, so N storage nodes make N /
+ * replicas groups, and the remainder stay spares.
+ *
+ *   (REBALANCE-PLAN-1) A new group is no more crowded than the worst existing one, so that growing
+ *       never lowers the tolerance for the loss of a host or a zone. If the spares are too close to
+ *       each other, some of them first take the places of members of other groups (REPLICA-PLAN-5).
+ *   (REBALANCE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never
+ *       that of the system shard. The rows must then fit into three quarters of the remaining
+ *       memory.
+ *   (REBALANCE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
+ *       memory allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and its
+ *       group the share of one member less (N6). A shard either gives or takes buckets, so no
+ *       bucket moves twice.
+ *   (REBALANCE-PLAN-4) When a cluster with several groups changes its shape, each group gets at
+ *       least as many shards as members, so that every member can be a primary.
+ */
+#ifndef META_PLACEMENT_REBALANCE_PLAN_H
+#define META_PLACEMENT_REBALANCE_PLAN_H
+
+#include "meta/placement/replica_plan.h"
+
+#define SYSTEM_APART_NODES 16
+
+/* Returns whether every live storage node has reported its memory, which all planners need. */
+bool rebalance_plan_knows_sizes(const struct planner_facts *facts);
+
+/* A plan has either exchanges or new groups. The groups follow when the exchanges are complete. */
+struct growth_plan {
+    struct replica_move
+        *exchanges; /* For each existing group number, REPLICA_ADD or REPLICA_NONE. */
+    uint32_t exchange_count;
+    struct new_group {
+        uint16_t group;
+        uint16_t members[REPLICAS_MAX];
+    } * groups;
+    uint32_t group_count;
+};
+/* Plans new groups from the spares. The plan is empty unless all existing groups are complete. */
+struct growth_plan rebalance_plan_growth(const struct planner_facts *facts, struct arena *arena);
+
+struct shrink_plan {
+    uint16_t *groups; /* The groups to dissolve, besides those that are already draining. */
+    uint32_t group_count;
+    struct node_shortage shortage; /* The shortage that remains without them. */
+    /* The size of one copy of all rows, and the room for it in the remaining groups. Both are 0 if
+     * the plan has no groups. */
+    uint64_t row_bytes, room_bytes;
+};
+/* Plans which groups to dissolve, so that the staying storage nodes suffice for the others. */
+struct shrink_plan rebalance_plan_shrink(const struct planner_facts *facts, struct arena *arena);
+/* Returns a draining group for which there are enough storage nodes after all, or 0. */
+uint16_t rebalance_plan_revival(const struct planner_facts *facts, struct arena *arena);
+/* Returns, for each group number from 1 on, how many shards it should gain (REBALANCE-PLAN-4). */
+uint8_t *rebalance_plan_shards(const struct planner_facts *facts, struct arena *arena);
+/* Returns whether a group lacks shards that it can gain only after its members are in sync. */
+bool rebalance_plan_defers_shards(const struct planner_facts *facts, struct arena *arena);
+
+/* Returns the wanted bucket map, which differs from the present one as little as REBALANCE-PLAN-3
+ * allows (bucket_plan.c). */
+uint16_t *bucket_plan(const struct planner_facts *facts, struct arena *arena);
+
+#endif
