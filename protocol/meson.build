@@ -1,4 +1,5 @@
 protocol_sources = files(
+    'buffer/buffer.c',
     'http/http.c',
     'http/http_head.c',
     'http/rest.c',

@@ -23,7 +23,7 @@
 #include "base/machine.h"
 #include "base/meter.h"
 #include "base/text.h"
-#include "protocol/mysql/packet.h"
+#include "protocol/buffer/buffer.h"
 
 #define REASON_BYTES_MAX 80
 

@@ -37,13 +37,13 @@ static enum status unpack(struct protocol *protocol, struct slice packed, size_t
     struct compress_job job = {
         .method = compression_method(protocol),
         .in = packed,
-        .out = input_room(&protocol->input, size),
+        .out = input_room(&protocol->input.bytes, size),
         .out_size = size,
     };
     size_t unpacked = 0;
     enum status status = compressor_unpack(protocol->options.compressor, &job, &unpacked);
     if (status != STATUS_OK || unpacked != size) return STATUS_CORRUPT;
-    input_added(&protocol->input, size);
+    input_added(&protocol->input.bytes, size);
     return STATUS_OK;
 }
 
@@ -60,8 +60,8 @@ enum status compression_take(struct protocol *protocol) {
     if (unpacked_size != 0) {
         status = unpack(protocol, bytes, unpacked_size);
     } else if (size > 0) {
-        memcpy(input_room(&protocol->input, size), bytes.data, size);
-        input_added(&protocol->input, size);
+        memcpy(input_room(&protocol->input.bytes, size), bytes.data, size);
+        input_added(&protocol->input.bytes, size);
     }
     protocol->compression_sequence = (uint8_t)(header[3] + 1);
     from->start += COMPRESSION_HEADER_BYTES + size;

@@ -16,7 +16,7 @@
  *       packet is consumed until the driver has answered it. A client may therefore pipeline
  *       commands, which wait in the input.
  *   (PROTOCOL-CONNECTION-2) The packet of the running command or login stays pinned in the input
- *       (PACKET-1), because the decoded fields point into it.
+ *       (BUFFER-1), because the decoded fields point into it.
  *   (PROTOCOL-CONNECTION-3) Until a client has logged in, a packet has at most 16 KiB and its
  *       buffered input at most 20 KiB. Two input buffers, the exchange and the output then stay
  *       below PRELOGIN_BYTES_MAX.
@@ -66,7 +66,7 @@ struct protocol *protocol_open(struct chunk_source *source,
         .options = *options,
     };
     machine_open(&protocol->machine, states, GREETING);
-    input_open(&protocol->input, source);
+    input_open(&protocol->input.bytes, source);
     input_open(&protocol->compressed, source);
     output_open(&protocol->output, source);
     output_open(&protocol->compressed_out, source);
@@ -77,7 +77,7 @@ struct protocol *protocol_open(struct chunk_source *source,
 
 void protocol_close(struct protocol *protocol) {
     login_close(protocol);
-    input_close(&protocol->input);
+    input_close(&protocol->input.bytes);
     input_close(&protocol->compressed);
     output_close(&protocol->output);
     output_close(&protocol->compressed_out);
@@ -119,7 +119,7 @@ static bool is_unauthenticated(const struct protocol *protocol) {
 void protocol_receive(struct protocol *protocol, struct slice bytes) {
     if (protocol->machine.state == CLOSED || bytes.size == 0) return;
     bool uses_compression = protocol->compression != COMPRESSION_NONE;
-    struct input *input = uses_compression ? &protocol->compressed : &protocol->input;
+    struct input *input = uses_compression ? &protocol->compressed : &protocol->input.bytes;
     if (is_unauthenticated(protocol) && input_size(input) + bytes.size > LOGIN_BUFFER_BYTES_MAX) {
         /* Input is tightly limited until the client has logged in (PROTOCOL-CONNECTION-3). */
         connection_fail(protocol, ER_NET_PACKET_TOO_LARGE, SLICE_EMPTY);
@@ -130,7 +130,7 @@ void protocol_receive(struct protocol *protocol, struct slice bytes) {
 }
 
 static size_t received_size(const struct protocol *protocol) {
-    return input_size(&protocol->input) + input_size(&protocol->compressed);
+    return input_size(&protocol->input.bytes) + input_size(&protocol->compressed);
 }
 
 bool protocol_wants_bytes(const struct protocol *protocol) {
@@ -196,12 +196,12 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
 }
 
 bool protocol_has_input(const struct protocol *protocol) {
-    return input_size(&protocol->input) > 0;
+    return input_size(&protocol->input.bytes) > 0;
 }
 
 bool protocol_peek(const struct protocol *protocol, size_t *offset_io,
                    struct client_command *command_out) {
-    const struct input *input = &protocol->input;
+    const struct input *input = &protocol->input.bytes;
     if (protocol->machine.state != EXECUTING ||
         input_size(input) < *offset_io + PACKET_HEADER_BYTES)
         return false;
@@ -232,7 +232,7 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
         return;
     }
     /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2). */
-    input_pin(&protocol->input);
+    input_pin(&protocol->input.bytes);
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -241,7 +241,7 @@ static void on_greeting_packet(struct protocol *protocol, struct slice payload) 
  * because it needs the old numbers. */
 static void connection_idle(struct protocol *protocol) {
     if (protocol->compression != COMPRESSION_NONE) compression_output(protocol);
-    input_release(&protocol->input);
+    input_release(&protocol->input.bytes);
     protocol->sequence = protocol->compression_sequence = 0;
     output_shrink(&protocol->output);
     output_shrink(&protocol->compressed_out);
@@ -254,7 +254,7 @@ static void on_change_user(struct protocol *protocol, struct slice payload) {
         return;
     }
     /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2). */
-    input_pin(&protocol->input);
+    input_pin(&protocol->input.bytes);
     machine_move(&protocol->machine, LOGIN);
     login_begin(protocol);
 }
@@ -275,7 +275,7 @@ static void on_command_packet(struct protocol *protocol, struct slice payload) {
     } else {
         /* The packet must not move, because decoded fields point into it (PROTOCOL-CONNECTION-2).
          */
-        input_pin(&protocol->input);
+        input_pin(&protocol->input.bytes);
         machine_move(&protocol->machine, EXECUTING);
         protocol->due = PROTOCOL_COMMAND;
     }
@@ -323,7 +323,7 @@ static void effect_fill(struct protocol *protocol, struct protocol_effect *effec
     /* All buffered bytes go to the TLS library, so that an attacker cannot inject a clear-text
      * command (PROTOCOL-CONNECTION-4). */
     case PROTOCOL_START_TLS: {
-        struct input *input = &protocol->input;
+        struct input *input = &protocol->input.bytes;
         effect->tls_bytes = slice_of(input->data + input->start, input_size(input));
         input->start = input->end;
         return;
@@ -383,9 +383,9 @@ static void compression_begin(struct protocol *protocol) {
     CHECK(input_size(&protocol->compressed) == 0);
     struct input empty_input = protocol->compressed;
     struct output empty_output = protocol->compressed_out;
-    protocol->compressed = protocol->input;
+    protocol->compressed = protocol->input.bytes;
     protocol->compressed_out = protocol->output;
-    protocol->input = empty_input;
+    protocol->input.bytes = empty_input;
     protocol->output = empty_output;
     protocol->compression = (uint8_t)handshake_compression(protocol);
 }
@@ -413,7 +413,7 @@ void protocol_refuse(struct protocol *protocol, enum mysql_error error, struct s
 void protocol_command_done(struct protocol *protocol) {
     if (protocol->machine.state == CLOSED) return;
     CHECK(protocol->machine.state == EXECUTING);
-    CHECK(protocol->output.packet_at == PACKET_NONE);
+    CHECK(protocol->output.unfinished_at == OUTPUT_ALL_FINISHED);
     machine_move(&protocol->machine, READY);
     connection_idle(protocol);
 }

@@ -1,5 +1,4 @@
-/* protocol/mysql/connection.h: the state of one connection, shared by the files of protocol/ only.
- * protocol/README.md lists those files. */
+/* protocol/mysql/connection.h: the state of one connection, private to this module. */
 #ifndef PROTOCOL_MYSQL_CONNECTION_H
 #define PROTOCOL_MYSQL_CONNECTION_H
 
@@ -43,6 +42,13 @@ struct exchange {
     uint8_t secret[SECRET_BYTES_MAX];
 };
 
+/* The progress within the result row that is being written. */
+struct reply_position {
+    size_t column_index;
+    size_t value_at;   /* The bytes of that column's long value that have been written so far. */
+    bool has_null_map; /* The unfinished packet contains the NULL bitmap of a binary row. */
+};
+
 struct protocol {
     struct machine machine; /* connection.c defines the states. */
     struct chunk_source *source;
@@ -62,10 +68,11 @@ struct protocol {
     struct exchange *exchange;           /* NULL unless a login is in progress. */
     struct client_command command;       /* Valid when `due` is PROTOCOL_COMMAND. */
     struct slice infile;                 /* Valid when `due` is PROTOCOL_INFILE_DATA. */
-    struct input input;                  /* Received packets, after decompression. */
+    struct packet_input input;           /* Received packets, after decompression. */
     struct input compressed;             /* Received packets that are still compressed. */
     struct output output;                /* Packets to send, before compression. */
     struct output compressed_out;        /* Packets to send, after compression. */
+    struct reply_position row;
 };
 
 static inline bool protocol_has(const struct protocol *protocol, uint32_t capability) {

@@ -219,7 +219,7 @@ void reply_event_begin(struct protocol *protocol) {
 bool reply_event_bytes(struct protocol *protocol, struct slice bytes) {
     struct output *output = &protocol->output;
     output_bytes(output, bytes);
-    if (output->size - output->packet_at - PACKET_HEADER_BYTES < PACKET_PIECE_BYTES_MAX)
+    if (output->size - output->unfinished_at - PACKET_HEADER_BYTES < PACKET_PIECE_BYTES_MAX)
         return false;
     packet_cut(output, &protocol->sequence);
     return true;

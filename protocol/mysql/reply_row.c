@@ -17,6 +17,7 @@
 #include "row/json/json_tags.h"
 #include "row/type/temporal.h"
 
+#define NULL_MAP_AT                 (PACKET_HEADER_BYTES + 1)
 #define NULL_MAP_SIZE(column_count) (((size_t)(column_count) + 9) / 8)
 #define BINARY_TIME_BYTES_MAX       ((size_t)13)
 #define SHORT_ROOM_BYTES            (1 + VALUE_TEXT_BYTES_MAX)
@@ -135,18 +136,19 @@ static void text_value(struct output *output, const struct column_type *type,
 
 /* ---- Binary ---- */
 
-static void binary_begin(struct output *output, uint32_t column_count) {
+static void binary_begin(struct protocol *protocol, uint32_t column_count) {
+    struct output *output = &protocol->output;
     packet_begin(output);
     output_u8(output, 0x00);
-    output->null_map_at = output->size;
-    output->column_index = 0;
+    protocol->row.has_null_map = true;
+    protocol->row.column_index = 0;
     size_t size = NULL_MAP_SIZE(column_count);
     memset(output_room(output, size), 0, size);
     output->size += size;
 }
 
 void reply_binary_begin(struct protocol *protocol, uint32_t column_count) {
-    binary_begin(&protocol->output, column_count);
+    binary_begin(protocol, column_count);
 }
 
 static void binary_integer(struct output *output, const struct value *value, size_t width) {
@@ -259,26 +261,27 @@ static void binary_present(struct output *output, const struct column_type *type
     UNREACHABLE();
 }
 
-static void binary_null(struct output *output, size_t column) {
+static void binary_null(struct protocol *protocol, size_t column) {
+    struct output *output = &protocol->output;
     size_t bit = column + 2;
     /* In a long row the NULL bitmap may have been sent already. row_cut has then set this column's
      * bit before sending it. */
-    if (output->null_map_at != PACKET_NONE)
-        output->data[output->null_map_at + bit / 8] |= (uint8_t)(1 << (bit % 8));
+    if (protocol->row.has_null_map)
+        output->data[output->unfinished_at + NULL_MAP_AT + bit / 8] |= (uint8_t)(1 << (bit % 8));
 }
 
-static void binary_value(struct output *output, const struct column_type *type,
+static void binary_value(struct protocol *protocol, const struct column_type *type,
                          const struct value *value) {
-    size_t column = output->column_index++;
+    size_t column = protocol->row.column_index++;
     if (value_is_null(value))
-        binary_null(output, column);
+        binary_null(protocol, column);
     else
-        binary_present(output, type, value);
+        binary_present(&protocol->output, type, value);
 }
 
 void reply_binary_value(struct protocol *protocol, const struct column_type *type,
                         const struct value *value) {
-    binary_value(&protocol->output, type, value);
+    binary_value(protocol, type, value);
 }
 
 /* ---- Short values ----
@@ -319,9 +322,10 @@ static inline uint8_t *short_binary(uint8_t *to, const struct column_type *type,
 
 /* Writes the leading short values of the list, and returns their number. The position stays in a
  * register meanwhile, whereas each byte written through `output` could change its fields. */
-static uint32_t short_values(struct output *output, enum row_format format,
+static uint32_t short_values(struct protocol *protocol, enum row_format format,
                              const struct column_type *types, const struct value *values,
                              uint32_t count) {
+    struct output *output = &protocol->output;
     uint8_t *to = output_room(output, SHORT_ROOM_BYTES);
     const uint8_t *const last = output->data + output->capacity - SHORT_ROOM_BYTES;
     uint32_t at = 0;
@@ -332,7 +336,7 @@ static uint32_t short_values(struct output *output, enum row_format format,
         to = end;
     }
     output_wrote(output, to);
-    output->column_index += at;
+    protocol->row.column_index += at;
     return at;
 }
 
@@ -344,21 +348,22 @@ static enum status row_cut(struct protocol *protocol, const struct value *values
                            uint32_t count) {
     struct output *output = &protocol->output;
     for (uint32_t i = at; i < count; i++)
-        if (value_is_null(&values[i])) binary_null(output, i);
-    output->null_map_at = PACKET_NONE;
-    output->column_index = at;
+        if (value_is_null(&values[i])) binary_null(protocol, i);
+    protocol->row.has_null_map = false;
+    protocol->row.column_index = at;
     packet_cut(output, &protocol->sequence);
     return STATUS_BUSY;
 }
 
-static uint32_t row_begin(struct output *output, enum row_format format, uint32_t count) {
-    if (output->packet_at != PACKET_NONE) return (uint32_t)output->column_index;
-    output->value_at = 0;
+static uint32_t row_begin(struct protocol *protocol, enum row_format format, uint32_t count) {
+    struct output *output = &protocol->output;
+    if (output->unfinished_at != OUTPUT_ALL_FINISHED) return (uint32_t)protocol->row.column_index;
+    protocol->row.value_at = 0;
     if (format == ROW_BINARY) {
-        binary_begin(output, count);
+        binary_begin(protocol, count);
     } else {
         packet_begin(output);
-        output->null_map_at = PACKET_NONE;
+        protocol->row.has_null_map = false;
     }
     return 0;
 }
@@ -371,37 +376,38 @@ static bool is_long(const struct column_type *type, const struct value *value) {
 
 /* Writes as much of a long value as fits into the current packet, in either format. Returns false
  * if more remains. */
-static bool long_value(struct output *output, const struct value *value) {
+static bool long_value(struct protocol *protocol, const struct value *value) {
+    struct output *output = &protocol->output;
     struct slice text = value_slice(value);
     if (value->kind == VALUE_JSON) text = json_tags_split(text).text;
-    if (output->value_at == 0)
+    if (protocol->row.value_at == 0)
         output_wrote(output, lenenc_write(output_room(output, LENENC_BYTES_MAX), text.size));
-    size_t used = output->size - output->packet_at - PACKET_HEADER_BYTES;
+    size_t used = output->size - output->unfinished_at - PACKET_HEADER_BYTES;
     size_t room = used < PACKET_PIECE_BYTES_MAX ? PACKET_PIECE_BYTES_MAX - used : 1;
-    size_t size = MIN(room, text.size - output->value_at);
-    memcpy(output_room(output, size), text.data + output->value_at, size);
+    size_t size = MIN(room, text.size - protocol->row.value_at);
+    memcpy(output_room(output, size), text.data + protocol->row.value_at, size);
     output->size += size;
-    output->value_at += size;
-    if (output->value_at < text.size) return false;
-    output->value_at = 0;
-    output->column_index++;
+    protocol->row.value_at += size;
+    if (protocol->row.value_at < text.size) return false;
+    protocol->row.value_at = 0;
+    protocol->row.column_index++;
     return true;
 }
 
 enum status reply_row(struct protocol *protocol, enum row_format format,
                       const struct column_type *types, const struct value *values, uint32_t count) {
     struct output *output = &protocol->output;
-    for (uint32_t i = row_begin(output, format, count); i < count; i++) {
-        i += short_values(output, format, types + i, values + i, count - i);
+    for (uint32_t i = row_begin(protocol, format, count); i < count; i++) {
+        i += short_values(protocol, format, types + i, values + i, count - i);
         if (i == count) break;
-        if (output->size - output->packet_at > PACKET_PIECE_BYTES_MAX + PACKET_HEADER_BYTES)
+        if (output->size - output->unfinished_at > PACKET_PIECE_BYTES_MAX + PACKET_HEADER_BYTES)
             return row_cut(protocol, values, i, count);
         if (is_long(&types[i], &values[i])) {
-            if (!long_value(output, &values[i])) return row_cut(protocol, values, i, count);
+            if (!long_value(protocol, &values[i])) return row_cut(protocol, values, i, count);
         } else if (format == ROW_TEXT) {
             text_value(output, &types[i], &values[i]);
         } else {
-            binary_value(output, &types[i], &values[i]);
+            binary_value(protocol, &types[i], &values[i]);
         }
     }
     packet_end(output, &protocol->sequence);

@@ -21,9 +21,10 @@
 #include <stdio.h>
 
 #include "base/grow.h"
+#include "base/limits.h"
 #include "base/meter.h"
 #include "base/text.h"
-#include "protocol/mysql/packet.h"
+#include "protocol/buffer/buffer.h"
 
 #define BATCH_COMMANDS_MAX 1024
 #define WORDS_MAX          (1024 * 1024)
