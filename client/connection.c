@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #include "client/private.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 #define PAUSE_MS_MIN    20
 #define PAUSE_MS_MAX    1000

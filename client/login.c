@@ -17,7 +17,7 @@
 #include <openssl/rsa.h>
 
 #include "protocol/mysql/lenenc.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 #define NATIVE_PLUGIN   "mysql_native_password"
 #define SHA2_PLUGIN     "caching_sha2_password"

@@ -7,7 +7,7 @@
  * the stream does not.
  */
 #include "client/codec.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 #define HEADER_BYTES    ((size_t)4)
 #define PIECE_BYTES_MAX ((size_t)0xffffff)

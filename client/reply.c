@@ -9,7 +9,7 @@
  */
 #include "client/codec.h"
 #include "protocol/mysql/lenenc.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 #define BINARY_CHARSET 63
 /* A text row can begin with MARK_END too, but it is then at least this long. */

@@ -10,7 +10,7 @@
  * the largest size that they fill, and leave the rest to the next statement.
  */
 #include "client/private.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 /* This keeps a statement for several operations far below any usual max_allowed_packet. */
 #define GROUP_BYTES_MAX ((size_t)512 * 1024)

@@ -4,8 +4,8 @@
 
 #include "base/machine.h"
 #include "protocol/mysql/packet.h"
+#include "protocol/mysql/protocol.h"
 #include "protocol/mysql/scramble.h"
-#include "protocol/protocol.h"
 
 enum compression { COMPRESSION_NONE, COMPRESSION_ZLIB, COMPRESSION_ZSTD };
 

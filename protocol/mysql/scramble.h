@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/codec/digest.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 #define SCRAMBLE_NATIVE_BYTES ((size_t)DIGEST_SHA1_BYTES)
 /* The size of a caching_sha2_password response. */

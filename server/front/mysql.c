@@ -1,4 +1,5 @@
-/* mysql.c: the dialect of MySQL clients, which carries out the effects of protocol/protocol.h.
+/* mysql.c: the dialect of MySQL clients, which carries out the effects of
+ * protocol/mysql/protocol.h.
  *
  * credential.c answers the effects of a login, and command.c runs the commands.
  *

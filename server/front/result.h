@@ -2,7 +2,7 @@
 #ifndef SERVER_FRONT_RESULT_H
 #define SERVER_FRONT_RESULT_H
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "sql/sql.h"
 
 struct connection;

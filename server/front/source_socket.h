@@ -3,7 +3,7 @@
 #define SERVER_FRONT_SOURCE_SOCKET_H
 
 #include "io/io.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "sql/sql.h"
 
 /* It must not move while the link is open. */

@@ -9,7 +9,7 @@
 
 #include "client/transport.h"
 #include "protocol/mysql/lenenc.h"
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "row/mysql_error.h"
 
 enum { STATEMENTS_MAX = 256, PARAMETERS_MAX = 256, BUFFER_BYTES = 1 << 20 };

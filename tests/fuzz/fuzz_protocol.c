@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "row/text/collation.h"
 #include "tests/base/chunks.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 struct sql_server {
     struct sql_counters counters;

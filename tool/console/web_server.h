@@ -2,7 +2,7 @@
 #ifndef TOOL_CONSOLE_WEB_SERVER_H
 #define TOOL_CONSOLE_WEB_SERVER_H
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "server/process/deployment.h"
 
 struct web_server;

@@ -209,7 +209,7 @@ def source_between(path, start, end):
 
 def command_codes():
     """Returns the commands that a client can send, whose code is one byte."""
-    enum = source_between("protocol/protocol.h", "COMMAND_QUIT = ", "};")
+    enum = source_between("protocol/mysql/protocol.h", "COMMAND_QUIT = ", "};")
     return {name: int(code) for name, code in re.findall(r"COMMAND_(\w+) = (\d+)", enum) if int(code) < 256}
 
 

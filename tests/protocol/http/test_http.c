@@ -1,7 +1,7 @@
 /* test_http.c: tests the framing of HTTP requests, and the limits on a client's bytes. */
 #include <criterion/criterion.h>
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 #include "tests/base/chunks.h"
 
 struct world {

@@ -12,8 +12,8 @@
 
 #include "base/codec/compress.h"
 #include "base/codec/digest.h"
+#include "protocol/mysql/protocol.h"
 #include "protocol/mysql/scramble.h"
-#include "protocol/protocol.h"
 #include "tests/base/chunks.h"
 
 /* A growable byte buffer. */

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "protocol/protocol.h"
+#include "protocol/mysql/protocol.h"
 
 static void *take(struct chunk_source *source, size_t size) {
     (void)source;

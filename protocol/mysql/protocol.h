@@ -1,5 +1,5 @@
-/* protocol/protocol.h: the server side of the MySQL client protocol, as a state machine without
- * I/O. This is the public interface of protocol/.
+/* protocol/mysql/protocol.h: the server side of the MySQL client protocol, as a state machine
+ * without I/O. This is the public interface of protocol/.
  *
  * Each connection has one struct protocol. Its driver, server/front/connection.c, passes in the
  * received bytes, and calls protocol_next until that returns PROTOCOL_NOTHING. Any other result is
@@ -17,8 +17,8 @@
  * effect are valid until the effect is answered, and those of a command until
  * protocol_command_done.
  */
-#ifndef PROTOCOL_PROTOCOL_H
-#define PROTOCOL_PROTOCOL_H
+#ifndef PROTOCOL_MYSQL_PROTOCOL_H
+#define PROTOCOL_MYSQL_PROTOCOL_H
 
 #include "base/arena.h"
 #include "base/bytes.h"
