@@ -5,7 +5,7 @@
  * not authenticated is never buffered. Pipelined requests are answered one after the other.
  *
  * All memory comes from the chunk source given to http_open. The slices of a head and a body are
- * valid until http_end_response. Code outside protocol/ includes this file through protocol.h.
+ * valid until http_end_response.
  */
 #ifndef PROTOCOL_HTTP_HTTP_H
 #define PROTOCOL_HTTP_HTTP_H

@@ -6,7 +6,7 @@
  *                                "body": ..}]}
  *
  * Both become a list of reads. The caller runs them, stores each result in its read, and prints the
- * response. Code outside protocol/ includes this file through protocol.h.
+ * response.
  */
 #ifndef PROTOCOL_HTTP_REST_H
 #define PROTOCOL_HTTP_REST_H

@@ -1,5 +1,5 @@
 /* protocol/mysql/protocol.h: the server side of the MySQL client protocol, as a state machine
- * without I/O. This is the public interface of protocol/.
+ * without I/O.
  *
  * Each connection has one struct protocol. Its driver, server/front/connection.c, passes in the
  * received bytes, and calls protocol_next until that returns PROTOCOL_NOTHING. Any other result is
@@ -25,10 +25,6 @@
 #include "base/codec/compress.h"
 #include "base/limits.h"
 #include "base/status.h"
-#include "protocol/http/http.h"
-#include "protocol/http/rest.h"
-#include "protocol/mysql/replica_client.h"
-#include "protocol/redis/resp.h"
 #include "row/mysql_error.h"
 #include "row/type/type.h"
 #include "row/type/value.h"

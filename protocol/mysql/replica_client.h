@@ -3,7 +3,7 @@
  *
  * The client logs in, checks the source, requests its binlog by GTID, and then cuts the input into
  * events. It does no I/O. Its caller gives it the received bytes, sends its output, and does what
- * replica_client_step asks for. Other directories get this header through protocol.h.
+ * replica_client_step asks for.
  */
 #ifndef PROTOCOL_MYSQL_REPLICA_CLIENT_H
 #define PROTOCOL_MYSQL_REPLICA_CLIENT_H

@@ -5,6 +5,7 @@
 #ifndef SERVER_FRONT_HTTP_ROUTE_H
 #define SERVER_FRONT_HTTP_ROUTE_H
 
+#include "protocol/http/http.h"
 #include "server/front/connection.h"
 
 struct http_call {

@@ -5,7 +5,6 @@
 #include "base/codec/compress.h"
 #include "base/map.h"
 #include "base/slice_map.h"
-#include "protocol/mysql/protocol.h"
 #include "server/front/admission.h"
 #include "server/front/client_tls.h"
 #include "server/front/front.h"

@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "protocol/redis/resp.h"
 #include "server/front/login.h"
 
 /* The work that opening a session counts as, so that a pipeline of logins yields (WAIT-7). */

@@ -7,6 +7,7 @@
  */
 #include "server/front/rest_reads.h"
 
+#include "protocol/http/rest.h"
 #include "row/text/collation.h"
 
 /* What the reads of one shape have in common. */

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "protocol/mysql/replica_client.h"
+
 /* The numbers of MySQL's client library for these failures. */
 enum {
     CR_CONN_HOST_ERROR = 2003,

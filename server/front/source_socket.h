@@ -3,8 +3,9 @@
 #define SERVER_FRONT_SOURCE_SOCKET_H
 
 #include "io/io.h"
-#include "protocol/mysql/protocol.h"
 #include "sql/sql.h"
+
+struct replica_client;
 
 /* It must not move while the link is open. */
 struct source_socket {

@@ -4,7 +4,7 @@
  * The first byte of the input gives the size of the reads. Each filter's value is decoded for a
  * column of some type, and is sent back as the only column of its row.
  */
-#include "protocol/mysql/protocol.h"
+#include "protocol/http/rest.h"
 #include "row/json/json.h"
 #include "tests/base/chunks.h"
 

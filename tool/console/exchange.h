@@ -2,6 +2,7 @@
 #ifndef TOOL_CONSOLE_EXCHANGE_H
 #define TOOL_CONSOLE_EXCHANGE_H
 
+#include "protocol/http/http.h"
 #include "row/json/json_build.h"
 #include "tool/console/web_server.h"
 

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "protocol/http/http.h"
 #include "server/front/client_tls.h"
 #include "server/process/secret.h"
 

@@ -2,11 +2,12 @@
 #ifndef TOOL_CONSOLE_WEB_SERVER_H
 #define TOOL_CONSOLE_WEB_SERVER_H
 
-#include "protocol/mysql/protocol.h"
 #include "server/process/deployment.h"
 
-struct web_server;
+struct http;
+struct http_response;
 struct web_client;
+struct web_server;
 
 /* Receives each complete request, and must call web_client_respond or web_client_hold. */
 typedef void web_handler(void *context, struct web_client *client);

@@ -1,7 +1,7 @@
 /* test_http.c: tests the framing of HTTP requests, and the limits on a client's bytes. */
 #include <criterion/criterion.h>
 
-#include "protocol/mysql/protocol.h"
+#include "protocol/http/http.h"
 #include "tests/base/chunks.h"
 
 struct world {

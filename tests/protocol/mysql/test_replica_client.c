@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "protocol/mysql/protocol.h"
+#include "protocol/mysql/replica_client.h"
 
 static void *take(struct chunk_source *source, size_t size) {
     (void)source;
