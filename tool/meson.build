@@ -40,6 +40,7 @@ tool_sources = files(
     'demo/demo.c',
     'demo/demo_client.c',
     'demo/demo_ledger.c',
+    'host/binlog_request.c',
     'host/console_node.c',
     'host/etcd_admission.c',
     'host/etcd_files.c',

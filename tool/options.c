@@ -1,5 +1,7 @@
 /* options.c: the definitions of the options that several commands have, each with a help text
  * of its own. */
+#include <stdlib.h>
+
 #include "tool/tool.h"
 
 struct setting tool_size_setting(enum tool_size size, uint64_t *value, const char *help) {
@@ -33,4 +35,18 @@ struct setting tool_text_setting(const char *name, char **value, const char *wha
                                  const char *help) {
     return (struct setting){
         .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
+}
+
+bool duration_option(const char *name, const char *text, uint64_t otherwise_s,
+                     uint64_t *seconds_out) {
+    static const char units[] = "smhd";
+    static const uint64_t seconds[] = {1, 60, 3600, 86400};
+    *seconds_out = text == NULL ? otherwise_s : 0;
+    if (text == NULL) return true;
+    const size_t digits = strspn(text, "0123456789");
+    const char *unit = text[digits] == '\0' ? NULL : strchr(units, text[digits]);
+    if (digits > 0 && digits <= 9 && unit != NULL && text[digits + 1] == '\0')
+        *seconds_out = strtoul(text, NULL, 10) * seconds[unit - units];
+    if (*seconds_out == 0) log_error("--%s must be a time such as 90s, 30m, 12h or 7d", name);
+    return *seconds_out != 0;
 }

@@ -7,6 +7,9 @@
 #include "server/process/process.h"
 #include "server/process/setting.h"
 
+/* The exit statuses of a command that finds the cluster unhealthy. */
+enum { EXIT_DEGRADED = 5, EXIT_UNAVAILABLE = 6 };
+
 int tool_up(int argument_count, char **arguments);
 int tool_invite(int argument_count, char **arguments);
 int tool_join(int argument_count, char **arguments);
@@ -56,6 +59,10 @@ struct setting tool_flag_setting(const char *name, bool *value, const char *help
 /* Returns the definition of an option that takes any text. `what` stands for it in --help. */
 struct setting tool_text_setting(const char *name, char **value, const char *what,
                                  const char *help);
+/* Parses an option's time such as 90s, 30m, 12h or 7d. `text` is NULL if the option was not given.
+ * Returns false after printing a message. */
+bool duration_option(const char *name, const char *text, uint64_t otherwise_s,
+                     uint64_t *seconds_out);
 /* Returns the data directory: `given` unless it is NULL, or else $TESSERA_DATA or the default. */
 const char *tool_data_directory(const char *given);
 enum { TOOL_DATA_OPTION_BYTES_MAX = 4 * DEPLOYMENT_PATH_BYTES_MAX + 16 };

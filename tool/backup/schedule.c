@@ -13,11 +13,10 @@
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/link/sql_link.h"
-#include "tool/members/binlog.h"
 #include "tool/tool.h"
 
 enum { EVERY_S_DEFAULT = 86400, KEEP_S_DEFAULT = 7 * 86400, UPLOAD_S_DEFAULT = 5 };
-enum { UPLOAD_S_MAX = 3600, TRIAL_S = 5, FILE_BYTES_MAX = 65536, EXIT_DEGRADED = 5 };
+enum { UPLOAD_S_MAX = 3600, TRIAL_S = 5, FILE_BYTES_MAX = 65536 };
 
 static const char usage[] =
     "tessera backup schedule DEST [options]\n"
@@ -183,16 +182,6 @@ static bool schedule_write(struct schedule_call *own, const struct archive_acces
 
 /* ---- the command ---- */
 
-static bool archiver_begin(const struct deployment *deployment, struct start *start) {
-    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
-    return start_begin(deployment, start, start_need(deployment, &start->node), &inherited);
-}
-
-bool schedule_start_archiver(const struct deployment *deployment) {
-    struct start start = {0};
-    return !deployment_archiver_node(deployment, &start.node) || archiver_begin(deployment, &start);
-}
-
 static bool archiver_end(const struct deployment *deployment) {
     const struct deployment_node node = DEPLOYMENT_ARCHIVER;
     if (!deployment_archiver_node(deployment, &(struct deployment_node){0}) ||
@@ -220,7 +209,7 @@ static int schedule_set(struct schedule_call *own) {
         !schedule_write(own, &access))
         return 1;
     starts_hold_signals();
-    if (!archiver_begin(deployment, &start) ||
+    if (!start_begin_service(deployment, &start) ||
         starts_await(deployment, &start, 1, &failed) != START_SERVES) {
         log_error("the archiver did not start. `tessera logs archiver` shows why.");
         return 1;

@@ -31,8 +31,6 @@ bool schedule_read(const struct deployment *deployment, struct arena *arena,
 /* Returns the contents of one of the two JSON files, or NULL. */
 const struct json *schedule_file_read(const struct deployment *deployment, const char *file,
                                       struct arena *arena);
-/* Starts the archiver if the host has one, and does not wait for it. */
-bool schedule_start_archiver(const struct deployment *deployment);
 
 /* ---- status_backups.c ---- */
 

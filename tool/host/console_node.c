@@ -11,10 +11,9 @@
 #define LOOK_US  5000
 
 void console_node_start(const struct deployment *deployment, struct start *start_out) {
-    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
     *start_out = (struct start){.node = DEPLOYMENT_CONSOLE};
     if (deployment->clients.has_no_console) return;
-    (void)start_begin(deployment, start_out, start_need(deployment, &start_out->node), &inherited);
+    (void)start_begin_service(deployment, start_out);
     /* The command may end without waiting for the console, and `tessera down` may come next. */
     start_await_supervisor(deployment, start_out);
 }

@@ -234,3 +234,14 @@ void starts_undo(const struct deployment *deployment, const struct start *starts
     undo_role(deployment, starts, count, DEPLOYMENT_ROLE_ETCD);
     undo_role(deployment, starts, count, DEPLOYMENT_ROLE_CONSOLE);
 }
+
+bool start_begin_service(const struct deployment *deployment, struct start *start) {
+    const struct inherited inherited = {{-1, -1}, PROCESS_SILENT};
+    return start_begin(deployment, start, start_need(deployment, &start->node), &inherited);
+}
+
+bool start_archiver(const struct deployment *deployment) {
+    struct start start = {0};
+    return !deployment_archiver_node(deployment, &start.node) ||
+           start_begin_service(deployment, &start);
+}

@@ -42,6 +42,10 @@ enum start_outcome {
  * start_timeout_s. Meanwhile it prints what the nodes are waiting for. */
 enum start_outcome starts_await(const struct deployment *deployment, struct start *starts,
                                 uint32_t count, const struct start **failed_out);
+/* Calls start_begin for a node that inherits no port and no output, such as the console. */
+bool start_begin_service(const struct deployment *deployment, struct start *start);
+/* Starts the archiver if the host has a backup schedule, and does not wait for it. */
+bool start_archiver(const struct deployment *deployment);
 /* Kills the nodes that start_begin has started. Daemons that were already running are left alone.
  */
 void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count);

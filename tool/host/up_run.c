@@ -5,14 +5,13 @@
 #include <unistd.h>
 
 #include "server/process/secret.h"
-#include "tool/backup/schedule.h"
+#include "tool/host/binlog_request.h"
 #include "tool/host/console_node.h"
 #include "tool/host/foreground.h"
 #include "tool/host/host.h"
 #include "tool/host/supervisor.h"
 #include "tool/host/up_private.h"
 #include "tool/link/root_password.h"
-#include "tool/members/binlog.h"
 
 /* Creates the certificates of a host with a new address, or with none left. */
 static bool up_provide_certificates(const struct up *up) {
@@ -175,7 +174,7 @@ static int up_finish(struct up *up) {
     if (!up->is_in_background && !foreground_claim(deployment))
         return up_fail(up, "the start was undone");
     bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
-    bool has_archiver = schedule_start_archiver(deployment);
+    bool has_archiver = start_archiver(deployment);
     console_node_await(deployment, &up->console);
     up_clients_print(deployment, up->given_directory);
     file_unlock(up->lock_fd);

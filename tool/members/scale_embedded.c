@@ -14,7 +14,6 @@
 #include <stdio.h>
 
 #include "server/process/directory_level.h"
-#include "tool/backup/schedule.h"
 #include "tool/host/console_node.h"
 #include "tool/members/scale.h"
 
@@ -89,5 +88,5 @@ bool scale_split_embedded(struct scale *scale) {
         return false;
     /* These two have stopped with the server, but are not among the cluster's nodes. */
     console_node_start(&split, &(struct start){0});
-    return schedule_start_archiver(&split);
+    return start_archiver(&split);
 }

@@ -20,7 +20,7 @@
 #include "tool/tool.h"
 
 #define LOOK_US 50000
-enum { TIMEOUT_S_DEFAULT = 30, EXIT_DEGRADED = 5 };
+enum { TIMEOUT_S_DEFAULT = 30 };
 /* The columns of SHOW REPLICA STATUS. */
 enum {
     IO_RUNNING = 10,

@@ -16,7 +16,6 @@
 #include "tool/tool.h"
 
 /* The exit statuses of the command continue those of enum exit_status. */
-enum { EXIT_DEGRADED = 5, EXIT_UNAVAILABLE = 6 };
 
 /* Returns the number of shards in which the node is in sync. */
 static uint32_t shards_in_sync(const struct status_report *report, uint16_t node) {
