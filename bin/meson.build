@@ -3,7 +3,8 @@
 
 # Each installed program has a main file, and the libraries that it links.
 programs = {
-    'tessera': [files('../tool/tessera.c'), [workloads_dep, tool_dep]],
+    'tessera': [files('../tool/tessera.c'), [tool_dep]],
+    'tessera-bench': [files('../bench/workloads/command.c'), [workloads_dep]],
     'tessera-metad': [files('../server/metad.c'), [server_dep, meta_dep]],
     'tessera-sqld': [files('../server/sqld.c'), [server_dep, server_below]],
     'tessera-stored': [files('../server/stored.c'), [server_dep, storage_dep]],

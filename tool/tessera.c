@@ -1,102 +1,113 @@
 /* tessera.c: the main program of `tessera`, the command-line tool that manages a cluster. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "bench/workloads/command.h"
+#include "server/process/program.h"
 #include "server/process/suggestion.h"
 #include "tool/console/console.h"
 #include "tool/tool.h"
 
-static const char usage[] =
-    "Usage: tessera COMMAND [options]\n"
-    "\n"
-    "Creates and manages a Tessera cluster, or this machine's part of one.\n"
-    "\n"
-    "  up           Create a cluster, or restart one from its data directory.\n"
-    "  plan         Show which daemons `up` would start, and why.\n"
-    "  invite       Print the command with which another machine joins this cluster.\n"
-    "  join         Add this machine to a cluster, and start its daemons.\n"
-    "  down         Stop all daemons.\n"
-    "  status       Say whether the cluster is healthy, and show the state of each daemon.\n"
-    "  top          Watch the running statements, their waits and the costliest statements.\n"
-    "  replicas     Change the number of copies of each row, while the cluster serves.\n"
-    "  scale        Change the numbers of this host's daemons, while the cluster serves.\n"
-    "  leave        Move the rows of a running or dead host elsewhere, and remove the host.\n"
-    "  zone         Put a host into a zone, or choose the zone of the primaries.\n"
-    "  binlog       Turn the cluster's MySQL binlog on or off, or show its state.\n"
-    "  switchover   Make a standby cluster the primary, and let the old primary follow it.\n"
-    "  backup       Write a consistent backup to a directory or S3, or list or verify backups.\n"
-    "  restore      Load a backup, or one database or table of it, into the cluster.\n"
-    "  sql          Run the MySQL command-line client on the cluster.\n"
-    "  import       Move a running MySQL server into the cluster.\n"
-    "  bench        Run a benchmark against the cluster, MySQL or Redis, and check its results.\n"
-    "  logs         Print the daemons' logs, merged by time.\n"
-    "  diagnose     Write an archive of logs, status and settings for a bug report.\n"
-    "  restart      Stop one daemon or all of them, and start them again.\n"
-    "  upgrade      Restart the daemons into the installed programs, while the cluster serves.\n"
-    "  start        Start one daemon, or all that are down, and wait until they serve.\n"
-    "  stop         Stop a daemon. It stays down until you start it.\n"
-    "  kill         Stop a daemon with SIGKILL. It stays down until you start it.\n"
-    "  pause        Freeze a daemon with SIGSTOP.\n"
-    "  resume       Continue a paused daemon.\n"
-    "  pid          Print a daemon's process id.\n"
-    "  reset-root   Give root@localhost a new password, and unlock or recreate the account.\n"
-    "  recover      Repair a cluster whose controller or a needed replica has lost its files.\n"
-    "  supervise    Run one daemon, and restart it whenever it exits.\n"
-    "  etcd-member  Run this host's member of the cluster's etcd. `up` starts it.\n"
-    "  archiver     Carry out this host's backup schedule. `backup schedule` starts it.\n"
-    "  console      Serve this host's web console and /metrics. `up` starts it.\n"
-    "  demo         Kill a node of a temporary cluster under load, and check that nothing is "
-    "lost.\n"
-    "\n"
-    "`tessera COMMAND --help` lists the options of a command.\n"
-    "`tessera --version` prints the version.\n";
+/* The benchmarks are a program of their own, so that no supervisor loads their libraries. */
+static int start_bench(int argument_count, char **arguments) {
+    (void)argument_count;
+    char path[PATH_MAX];
+    program_path("tessera-bench", path);
+    arguments[0] = path;
+    execv(path, arguments);
+    log_error("cannot run %s: %s. Install it beside `tessera`.", path, strerror(errno));
+    return 1;
+}
+
+/* The help lists the commands by task. It omits the internal ones, which only `tessera` starts. */
+enum command_group { START, OBSERVE, CHANGE, COPY, DAEMON, REPAIR, TRY, INTERNAL };
+
+static const char *const group_titles[INTERNAL] = {
+    [START] = "Start, connect and stop",   [OBSERVE] = "Observe",
+    [CHANGE] = "Grow, shrink and upgrade", [COPY] = "Back up and move data",
+    [DAEMON] = "Control single daemons",   [REPAIR] = "Repair",
+    [TRY] = "Measure, and try failures",
+};
 
 static const struct {
     const char *name;
     int (*run)(int argument_count, char **arguments);
+    enum command_group group;
+    const char *summary;
 } commands[] = {
-    {"invite", tool_invite},
-    {"join", tool_join},
-    {"up", tool_up},
-    {"plan", tool_plan},
-    {"down", tool_down},
-    {"status", tool_status},
-    {"sql", tool_sql},
-    {"logs", tool_logs},
-    {"diagnose", tool_diagnose},
-    {"restart", tool_restart},
-    {"start", tool_start},
-    {"stop", tool_node},
-    {"kill", tool_node},
-    {"pause", tool_node},
-    {"resume", tool_node},
-    {"pid", tool_node},
-    {"reset-root", tool_reset_root},
-    {"recover", tool_recover},
-    {"supervise", tool_supervise},
-    {"demo", tool_demo},
-    {"etcd-member", tool_etcd_member},
-    {"archiver", tool_archiver},
-    {"console", console_command},
-    {"top", tool_top},
-    {"replicas", tool_replicas},
-    {"scale", tool_scale},
-    {"leave", tool_leave},
-    {"zone", tool_zone},
-    {"import", tool_import},
-    {"binlog", tool_binlog},
-    {"switchover", tool_switchover},
-    {"upgrade", tool_upgrade},
-    {"backup", tool_backup},
-    {"restore", tool_restore},
-    {"bench", tool_bench},
+    {"up", tool_up, START, "Create a cluster, or restart one from its data directory."},
+    {"sql", tool_sql, START, "Run the MySQL command-line client on the cluster."},
+    {"down", tool_down, START, "Stop all daemons."},
+    {"plan", tool_plan, START, "Show which daemons `up` would start, and why."},
+    {"status", tool_status, OBSERVE,
+     "Say whether the cluster is healthy, and show the state of each daemon."},
+    {"top", tool_top, OBSERVE,
+     "Watch the running statements, their waits and the costliest statements."},
+    {"logs", tool_logs, OBSERVE, "Print the daemons' logs, merged by time."},
+    {"diagnose", tool_diagnose, OBSERVE,
+     "Write an archive of logs, status and settings for a bug report."},
+    {"invite", tool_invite, CHANGE,
+     "Print the command with which another machine joins this cluster."},
+    {"join", tool_join, CHANGE, "Add this machine to a cluster, and start its daemons."},
+    {"leave", tool_leave, CHANGE,
+     "Move the rows of a running or dead host elsewhere, and remove the host."},
+    {"scale", tool_scale, CHANGE,
+     "Change the numbers of this host's daemons, while the cluster serves."},
+    {"replicas", tool_replicas, CHANGE,
+     "Change the number of copies of each row, while the cluster serves."},
+    {"zone", tool_zone, CHANGE, "Put a host into a zone, or choose the zone of the primaries."},
+    {"upgrade", tool_upgrade, CHANGE,
+     "Restart the daemons into the installed programs, while the cluster serves."},
+    {"backup", tool_backup, COPY,
+     "Write a consistent backup to a directory or S3, or list or verify backups."},
+    {"restore", tool_restore, COPY,
+     "Load a backup, or one database or table of it, into the cluster."},
+    {"import", tool_import, COPY, "Move a running MySQL server into the cluster."},
+    {"binlog", tool_binlog, COPY, "Turn the cluster's MySQL binlog on or off, or show its state."},
+    {"switchover", tool_switchover, COPY,
+     "Make a standby cluster the primary, and let the old primary follow it."},
+    {"start", tool_start, DAEMON,
+     "Start one daemon, or all that are down, and wait until they serve."},
+    {"stop", tool_node, DAEMON, "Stop a daemon. It stays down until you start it."},
+    {"restart", tool_restart, DAEMON, "Stop one daemon or all of them, and start them again."},
+    {"pid", tool_node, DAEMON, "Print a daemon's process id."},
+    {"recover", tool_recover, REPAIR,
+     "Repair a cluster whose controller or a needed replica has lost its files."},
+    {"reset-root", tool_reset_root, REPAIR,
+     "Give root@localhost a new password, and unlock or recreate the account."},
+    {"bench", start_bench, TRY,
+     "Run a benchmark against the cluster, MySQL or Redis, and check its results."},
+    {"demo", tool_demo, TRY,
+     "Kill a node of a temporary cluster under load, and check that nothing is lost."},
+    {"kill", tool_node, TRY, "Stop a daemon with SIGKILL. It stays down until you start it."},
+    {"pause", tool_node, TRY, "Freeze a daemon with SIGSTOP."},
+    {"resume", tool_node, TRY, "Continue a paused daemon."},
+    {"supervise", tool_supervise, INTERNAL, NULL},
+    {"etcd-member", tool_etcd_member, INTERNAL, NULL},
+    {"archiver", tool_archiver, INTERNAL, NULL},
+    {"console", console_command, INTERNAL, NULL},
 };
+
+static void print_usage(FILE *file) {
+    fputs("Usage: tessera COMMAND [options]\n\n"
+          "Creates and manages a Tessera cluster, or this machine's part of one.\n",
+          file);
+    for (enum command_group group = 0; group < INTERNAL; group++) {
+        fprintf(file, "\n%s:\n", group_titles[group]);
+        for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
+            if (commands[i].group == group)
+                fprintf(file, "  %-11s  %s\n", commands[i].name, commands[i].summary);
+    }
+    fputs("\n`tessera COMMAND --help` lists the options of a command.\n"
+          "`tessera --version` prints the version.\n",
+          file);
+}
 
 static int refuse_command(const char *name) {
     struct suggestion suggestion = suggestion_open(slice_of_text(name));
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
-        suggestion_offer(&suggestion, commands[i].name);
+        if (commands[i].group != INTERNAL) suggestion_offer(&suggestion, commands[i].name);
     if (suggestion.best != NULL)
         log_error("unknown command %s. Did you mean `tessera %s`?", name, suggestion.best);
     else
@@ -106,7 +117,7 @@ static int refuse_command(const char *name) {
 
 int main(int argument_count, char **arguments) {
     if (argument_count < 2) {
-        fputs(usage, stderr);
+        print_usage(stderr);
         return 1;
     }
     if (strcmp(arguments[1], "--version") == 0) {
@@ -114,7 +125,7 @@ int main(int argument_count, char **arguments) {
         return 0;
     }
     if (setting_is_help(arguments[1]) || strcmp(arguments[1], "help") == 0) {
-        fputs(usage, stdout);
+        print_usage(stdout);
         return 0;
     }
     for (size_t i = 0; i < ARRAY_COUNT(commands); i++)

@@ -1,4 +1,4 @@
-/* command.c: the options of `tessera bench`, and the choice of its server. */
+/* command.c: the main program of tessera-bench, which `tessera bench` starts. */
 #include "bench/workloads/command.h"
 
 #include <stdio.h>
@@ -298,7 +298,7 @@ static void bench_settings(struct bench_options *options, struct setting *settin
     sql_options_settings(&options->server, settings_out + OWN_SETTING_COUNT);
 }
 
-int tool_bench(int argument_count, char **arguments) {
+int main(int argument_count, char **arguments) {
     struct bench_options options = {.timeout_s = TIMEOUT_S_DEFAULT};
     struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT];
     const char *words[2] = {NULL, NULL};

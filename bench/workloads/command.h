@@ -1,11 +1,8 @@
-/* bench/workloads/command.h: the command `tessera bench`, and what its options ask for. */
+/* bench/workloads/command.h: the plan that the options of `tessera bench` describe. */
 #ifndef BENCH_WORKLOADS_COMMAND_H
 #define BENCH_WORKLOADS_COMMAND_H
 
 #include "bench/workloads/run.h"
-
-/* Returns the exit status of the program. */
-int tool_bench(int argument_count, char **arguments);
 
 struct bench_plan {
     bool loads, runs, checks, keeps_data, prints_json;

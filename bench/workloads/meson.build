@@ -1,7 +1,6 @@
 workloads_sources = files(
     'check.c',
     'client.c',
-    'command.c',
     'data_set_redis.c',
     'data_set_sql.c',
     'features.c',

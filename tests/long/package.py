@@ -166,7 +166,7 @@ def documents_and_completes_every_command(system):
                               _tessera tessera {words[-1]} {("tessera", *words)[-2]}; echo ${{COMPREPLY[*]}}""").split()
 
     with open(f"{ROOT}/tool/tessera.c", encoding="utf8") as source:
-        commands = re.findall(r'\{"([a-z-]+)", \w+\}', source.read())
+        commands = re.findall(r'\{"([a-z-]+)", \w+, (?!INTERNAL)', source.read())
     expect(sorted(completions("''")) == sorted(commands), "the completion lacks a command")
     for command in commands:
         page, options = system.run(f"zcat /usr/share/man/man1/tessera-{command}.1.gz").replace("\\-", "-"), completions(command, "--")

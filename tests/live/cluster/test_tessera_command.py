@@ -263,6 +263,14 @@ def test_a_new_daemon_stops_cleanly_while_it_generates_its_keys(tmp_path_factory
         assert daemon.returncode == 0, said
 
 
+def test_the_help_groups_the_commands_and_hides_the_internal_ones():
+    groups = [re.findall(r"^  (\S+)", part, re.MULTILINE) for part in succeeds(TOOL, "--help").split("\n\n")]
+    assert 0 < max(map(len, groups)) <= 8
+    for command in sum(groups, []):
+        assert command not in ("supervise", "etcd-member", "archiver", "console")
+        succeeds(TOOL, command, "--help", saying=f"tessera {command}")
+
+
 @pytest.mark.parametrize("command", "up plan down status sql logs restart start stop kill pause resume pid supervise reset-root recover demo top console".split())
 def test_command_has_a_help_text(command):
     succeeds(TOOL, command, "--help", saying=f"tessera {command}")

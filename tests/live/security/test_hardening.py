@@ -8,7 +8,7 @@ import pytest
 
 from live import BUILD, output_of
 
-PROGRAMS = ("tessera", "tessera-sqld", "tessera-stored", "tessera-metad", "tessera-streamd")
+PROGRAMS = ("tessera", "tessera-bench", "tessera-sqld", "tessera-stored", "tessera-metad", "tessera-streamd")
 PAGE_BYTES = 4096
 
 
