@@ -7,6 +7,26 @@ die() {
     exit 1
 }
 
+# progress TITLE COMMAND...: runs the command under one line of progress. On a terminal, the line ends
+# with the command's latest output. All other output is shown only if the command fails.
+progress() {
+    local title=$1 output line status=0 width=$((75 - ${#1}))
+    shift
+    output=$(mktemp)
+    if [ -t 1 ]; then
+        (set -o pipefail; "$@" 2>&1 | tee "$output" | while read -r line; do
+            printf '\r== %s %.*s\033[K' "$title" $width "${line%%$'\r'*}"
+        done) || status=$?
+        printf '\r== %s\033[K\n' "$title"
+    else
+        say "$title"
+        "$@" >"$output" 2>&1 || status=$?
+    fi
+    if [ $status != 0 ]; then sed -E '/^\[[0-9]+\/[0-9]+\]/d' "$output" | tail -n 60 >&2; fi
+    rm -f "$output"
+    return $status
+}
+
 # packages_missing: reads a list of packages, and prints those that are not installed. An entry may
 # have a condition:
 #   npm (command npm)         Any installation of the command is enough, because Debian's package
@@ -22,32 +42,37 @@ packages_missing() {
     done
 }
 
-# packages_install_missing: reads a list of packages, and installs those that are missing.
-packages_install_missing() {
-    local missing=() root=()
-    mapfile -t missing < <(packages_missing)
-    [ ${#missing[@]} -gt 0 ] || return 0
-    if [ "$(id -u)" != 0 ]; then
-        command -v sudo >/dev/null || die "install these as root, then run the command again: ${missing[*]}"
-        root=(sudo)
-    fi
-    say "installing ${missing[*]}"
-    "${root[@]}" apt-get update -q || say "apt-get update failed; trying the existing package lists"
-    "${root[@]}" env DEBIAN_FRONTEND=noninteractive \
-        apt-get install -y -q --no-install-recommends "${missing[@]}" || die "could not install: ${missing[*]}"
+# packages_fetch ENTRIES [sudo]: installs the missing packages. Entries with a condition come last,
+# because another package may fulfil it.
+packages_fetch() {
+    local entries=$1 selection missing
+    shift
+    "$@" apt-get update -q || echo "apt-get update has failed, so the existing package lists are used"
+    for selection in -vF -F; do
+        mapfile -t missing < <(grep $selection '(' <<<"$entries" | packages_missing)
+        [ ${#missing[@]} -gt 0 ] || continue
+        "$@" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${missing[@]}" </dev/null || return
+    done
 }
 
 # packages_install LIST...: installs the missing packages. If none is missing, it needs neither the
-# network nor root. Entries with a condition come last, because another package may fulfil it.
+# network nor root.
 packages_install() {
-    local entries
+    local entries missing root=()
     if ! command -v dpkg-query >/dev/null; then
         say "this system has no dpkg, so install the packages of $* by hand"
         return
     fi
     entries=$(sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$@" | sort -u)
-    packages_install_missing < <(grep -vF '(' <<<"$entries")
-    packages_install_missing < <(grep -F '(' <<<"$entries")
+    mapfile -t missing < <(packages_missing <<<"$entries")
+    [ ${#missing[@]} -gt 0 ] || return 0
+    if [ "$(id -u)" != 0 ]; then
+        # sudo asks for its password here, where the line of progress cannot overwrite the question.
+        { command -v sudo && sudo apt-get --version; } >/dev/null ||
+            die "install these as root, then run the command again: ${missing[*]}"
+        root=(sudo)
+    fi
+    progress "installing packages" packages_fetch "$entries" "${root[@]}" || die "could not install: ${missing[*]}"
 }
 
 # build_setup DIR COMPILER [MESON OPTION]...: creates the build directory, or applies the options to

@@ -134,13 +134,16 @@ static void host_print(const struct deployment *deployment, const char *data_opt
     fflush(stdout);
 }
 
-void up_clients_print(const struct deployment *deployment, const char *given_directory) {
+void up_clients_print(const struct deployment *deployment, const char *given_directory,
+                      enum up_output output) {
     char data_option[TOOL_DATA_OPTION_BYTES_MAX], path[DEPLOYMENT_PATH_BYTES_MAX];
     char host[SOCKET_HOST_BYTES_MAX];
     tool_data_option(given_directory, data_option);
     host_print(deployment, data_option);
-    listeners_print(deployment);
-    console_node_print(deployment, "");
+    if (output == UP_ADDRESSES) {
+        listeners_print(deployment);
+        console_node_print(deployment, "");
+    }
     if (deployment->sql == 0) return;
     bool is_open = root_is_open(deployment);
     if (!deployment->is_embedded && deployment->host.address[0] == '\0')
@@ -152,6 +155,8 @@ void up_clients_print(const struct deployment *deployment, const char *given_dir
                "      Set one with: ALTER USER root@localhost IDENTIFIED BY '...'\n");
     else if (file_exists(path))
         printf("note: root's generated password is in %s\n", path);
+    fflush(stdout);
+    if (output == UP_NOTES_ONLY) return;
     deployment_client_host(deployment, host);
     printf("connect with: tessera sql%s%s\n", data_option,
            is_open || file_exists(path) ? "" : " --password");

@@ -19,8 +19,10 @@ bool up_clients_check(struct up_clients *clients);
 /* Changes the options of an existing cluster. Returns false after printing a message if a running
  * SQL daemon prevents that. */
 bool up_clients_apply(struct up_clients *clients, struct deployment *deployment);
+enum up_output { UP_ADDRESSES, UP_NOTES_ONLY };
 /* Prints how to connect to a cluster that serves. `given_directory` is --data, or NULL. */
-void up_clients_print(const struct deployment *deployment, const char *given_directory);
+void up_clients_print(const struct deployment *deployment, const char *given_directory,
+                      enum up_output output);
 /* Prints the Redis and HTTP ports of a SQL daemon, or the shared ones if `node` is NULL. */
 void up_clients_print_optional(const struct deployment *deployment,
                                const struct deployment_node *node);

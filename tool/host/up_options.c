@@ -16,7 +16,7 @@ static const char usage[] =
     "the cluster. With --address, other machines can join it (`tessera invite`). In a cluster of\n"
     "several hosts, the command starts only the daemons of this one.";
 
-enum { OWN_SETTING_COUNT = 7, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 6 };
+enum { OWN_SETTING_COUNT = 8, COUNT_SETTING_COUNT = 6, DEPLOYMENT_SETTING_COUNT = 6 };
 enum {
     UP_SETTING_COUNT = OWN_SETTING_COUNT + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT +
                        DEPLOYMENT_SETTING_COUNT + HOST_OPTION_COUNT + ETCD_SETTING_COUNT
@@ -48,6 +48,7 @@ static void up_own_settings(struct up *up, struct setting rows_out[OWN_SETTING_C
         up_port_setting(&up->port, &up->gave_port),
         tool_flag_setting("background", &up->is_in_background,
                           "Return as soon as the cluster serves, and leave it running."),
+        tool_flag_setting("brief", &up->is_brief, "Do not print how clients connect."),
         tool_timeout_setting(&up->deployment.start_timeout_s),
         tool_safe_mode_setting(&up->deployment.is_safe_mode),
         tool_flag_setting("binlog", &up->wants_binlog,

@@ -15,7 +15,8 @@ struct up {
     struct client_options clients_before; /* Those of an existing cluster, before this command. */
     /* The host's options as they were given, and as an existing cluster had them. */
     struct deployment_host given_host, host_before;
-    bool is_in_background, is_new, is_directory_new, generates_root_password, wants_binlog;
+    bool is_in_background, is_brief, is_new, is_directory_new, generates_root_password,
+        wants_binlog;
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
     int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;

@@ -176,7 +176,7 @@ static int up_finish(struct up *up) {
     bool has_zone = zone[0] == '\0' || host_label_zone(deployment, deployment->host.name, zone);
     bool has_archiver = start_archiver(deployment);
     console_node_await(deployment, &up->console);
-    up_clients_print(deployment, up->given_directory);
+    up_clients_print(deployment, up->given_directory, up->is_brief ? UP_NOTES_ONLY : UP_ADDRESSES);
     file_unlock(up->lock_fd);
     if (!up->is_in_background) return foreground_run(&up->deployment);
     return has_zone && has_binlog && has_archiver ? 0 : 1;

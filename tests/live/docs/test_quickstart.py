@@ -22,7 +22,9 @@ def run(tmp_path):
 
 def test_the_first_session_works_and_a_second_start_keeps_its_changes(run):
     port = str(free_port())
-    run("./quickstart", "--port", port)
+    output = run("./quickstart", "--port", port)
+    for fact in ("== building", "mysql --host", "https://", "no password", "tessera sql"):
+        assert output.count(fact) == 1, output
     run("tests/live/first_session.py", port)
     run("./quickstart", "stop")
     client = next(line.split()[1:] for line in run("./quickstart").splitlines() if line.startswith("  mysql "))
