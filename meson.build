@@ -7,7 +7,7 @@ project('tessera', 'c',
     default_options: [
         'c_std=gnu17',
         'optimization=2', # CHECK stays on in every build, so there is no separate release mode.
-        'debug=true',
+        'debug=false',
         'warning_level=2',
         'b_staticpic=false', # Without PIC more calls are inlined. Only client/ needs it.
     ],
@@ -35,6 +35,14 @@ endif
 if get_option('fuzzers')
     add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
+
+# Line tables are enough for stack traces and profiles. -Ddebug=true adds the types and variables
+# that gdb shows, and makes the compiler 40% slower.
+if not get_option('debug')
+    add_project_arguments('-g1', language: 'c')
+endif
+# Code that runs neither for each row nor for each transaction compiles in two thirds of the time.
+cold_args = get_option('optimization') == '2' ? ['-O1'] : []
 
 # Code that runs on fibers must have frames well below FIBER_STACK_GUARD_BYTES (base/limits.h).
 frame_args = ['-Wframe-larger-than=' + (get_option('b_sanitize') == 'none' ? '65536' : '262144')]

@@ -10,6 +10,6 @@ foreach module : ['common', 'parse', 'expr', 'function', 'bind', 'plan', 'exec',
     objects = []
     subdir(module)
     module_lib = static_library('tessera_sql_' + module, sources, sql_headers,
-        objects: objects, c_args: frame_args, dependencies: below)
+        objects: objects, c_args: [frame_args, module in ['explain', 'ddl'] ? cold_args : []], dependencies: below)
     sql_dep = declare_dependency(link_with: module_lib, sources: sql_headers, dependencies: below)
 endforeach

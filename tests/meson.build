@@ -10,6 +10,9 @@ scripted_client_dep = declare_dependency(sources: files('client/scripted_server.
     dependencies: [client_below, base_dep])
 
 if criterion_dep.found()
+    # The tests' own code is not optimised, because that would take longer than running it.
+    criterion_dep = declare_dependency(dependencies: criterion_dep, compile_args: ['-O0', '-Wp,-U_FORTIFY_SOURCE'])
+
     add_test_setup('core', exclude_suites: ['extended', 'full', 'sanitized', 'long'], is_default: true)
     add_test_setup('all', exclude_suites: ['full', 'sanitized', 'long'])
     add_test_setup('full', exclude_suites: ['sanitized', 'long'])

@@ -128,5 +128,5 @@ tool_below = [
     server_dep, protocol_dep, binlog_format_dep, dependency('libmariadb', include_type: 'system'),
     dependency('libcurl').partial_dependency(compile_args: true, includes: true),
 ]
-tool_lib = static_library('tessera_tool', tool_sources, c_args: frame_args, dependencies: tool_below)
+tool_lib = static_library('tessera_tool', tool_sources, c_args: frame_args + cold_args, dependencies: tool_below)
 tool_dep = declare_dependency(link_with: tool_lib, dependencies: tool_below)
