@@ -3,6 +3,7 @@
 Each check takes a path and its text, and yields (place in the text, rule, what was found).
 CONTRIBUTING.md explains the style that these rules guard.
 """
+import functools
 import os
 import pathlib
 import re
@@ -49,7 +50,7 @@ RETIRED_NAMES = [
     ("cluster/", r"asks?|asking", "rpc or request"),
     ("cluster/", r"endings?", "committer"),
     ("meta/", r"matters?", "pending_request"),
-    ("server/", r"life|lives", "liveness"),
+    (("server/", "tool/"), r"life|lives", "liveness"),
     ("server/driver/", r"letters?", "local_message"),
     ("storage/", r"proofs?", "leader_check"),
     ("storage/", r"deletions?", "tombstone"),
@@ -80,11 +81,13 @@ def word(pattern):
     return re.compile(rf"(?<![A-Za-z0-9])(?:{pattern})(?![A-Za-z0-9])", re.IGNORECASE)
 
 
-RETIRED_WORD = word("|".join(f"({pattern})" for pattern in RETIRED))
+def find_words(pattern, text, lower_text):
+    """Finds word(pattern). A plain search is many times faster, so it first rules out most files."""
+    return word(pattern).finditer(text) if re.search(pattern, lower_text) else ()
 
 
 def blank(text):
-    return re.sub(r"[^\n]", " ", text)
+    return "\n".join([" " * len(line) for line in text.split("\n")])
 
 
 def blank_matches(pattern, text, keep=lambda found: False):
@@ -92,6 +95,7 @@ def blank_matches(pattern, text, keep=lambda found: False):
     return pattern.sub(lambda match: match[0] if keep(match[0]) else blank(match[0]), text)
 
 
+@functools.lru_cache(maxsize=1)
 def comments_of(path, text):
     """Returns the text with everything blanked that is not prose."""
     if path.endswith(".md"):
@@ -115,13 +119,15 @@ def check_retired(path, text):
     elif path == "CHANGELOG.md":  # It has to quote the old name of something that was renamed.
         text = blank_matches(re.compile(r"`[^`\n]*`"), text)
     text = blank_matches(OLD_FILE_NAME, text)
-    for match in RETIRED_WORD.finditer(text):
-        yield match.start(), "retired", f'"{match[0]}": write "{list(RETIRED.values())[match.lastindex - 1]}"'
+    lower_text = text.lower()
+    for pattern, term in RETIRED.items():
+        for match in find_words(pattern, text, lower_text):
+            yield match.start(), "retired", f'"{match[0]}": write "{term}"'
     if not path.endswith(C_SUFFIXES):
         return
     code = blank_matches(COMMENT_OR_STRING, text)
     for folder, pattern, term in RETIRED_NAMES:
-        for match in word(pattern).finditer(code if path.startswith(folder) else ""):
+        for match in find_words(pattern, code, lower_text) if path.startswith(folder) else ():
             yield match.start(), "retired", f'"{match[0]}" in a name: write {term}'
 
 
@@ -145,6 +151,7 @@ def check_rules(path, text, defined):
             yield match.start(), "rule", match[1]
 
 
+@functools.cache
 def anchors_of(path):
     """Returns the fragments that link to the headings of a page, as GitHub derives them."""
     with open(path, encoding="utf-8") as file:

@@ -91,7 +91,7 @@ SLEEPS = "nanosleep clock_nanosleep usleep sleep"
 
 def calls_of(names):
     """Matches a call of one of these functions, but not of a struct member or a longer name."""
-    return re.compile(r"(?<![\w.>])(?:%s)\s*\(" % "|".join(names.split()))
+    return re.compile(r"\b(?=\w+\s*\()(?<![.>])(?:%s)\s*\(" % "|".join(names.split()))
 
 
 MALLOC_CALL = calls_of(MALLOC)
@@ -134,7 +134,7 @@ Prototype = namedtuple("Prototype", "name head parameters line")
 
 
 def blank(match):
-    return re.sub(r"[^\n]", " ", match.group(0))
+    return prose.blank(match[0])
 
 
 DIRECTIVE = re.compile(r"^[ \t]*#(?:[^\n]*\\\n)*[^\n]*", re.MULTILINE)
@@ -189,7 +189,7 @@ class Source:
             depth += {")": 1, "(": -1}.get(text[at], 0)
             if depth == 0:
                 break
-        name = re.search(r"(\w+)\s*$", text[:at])
+        name = re.search(r"\b(\w+)\s*$", text[:at])
         if name is None:
             return None
         return name.group(1), text[:name.start()], split_parameters(text[at + 1:-1])
@@ -334,8 +334,7 @@ def check_includes(source, table):
 
 
 def check_parameters(source, name, parameters, line):
-    above = "\n".join(source.text.splitlines()[max(0, line - 6):line - 1])
-    if len(parameters) > PARAMETERS_MAX and "shape fixed by" not in above:
+    if len(parameters) > PARAMETERS_MAX and "shape fixed by" not in " ".join(source.text.splitlines()[:line - 1][-5:]):
         yield line, "parameters", f"{name} has {len(parameters)}"
     for parameter in parameters:
         if re.fullmatch(r"(const )?(bool|_Bool)( \w+)?", parameter):
@@ -543,7 +542,9 @@ def check_tree(directories):
         source = Source(path, load(path))
         sources.append(source)
         findings += check_source(source, table)
-    headers = [s.path for s in sources if s.is_header]
+    # The build already compiles a header alone if a C file includes it first.
+    first = {match[2] for s in sources if not s.is_header and (match := INCLUDE.search(s.text))}
+    headers = [s.path for s in sources if s.is_header and s.path not in first]
     findings += check_headers(headers)
     checker = prose.Checker()
     for path in checker.paths:
