@@ -11,6 +11,7 @@
 static const char usage[] =
     "tessera bench NAME [URL] [options]\n\n"
     "Loads a benchmark's data, runs it, checks the results, and removes the data again.\n"
+    "The program tessera-bench does the work, and takes the same arguments.\n"
     "Without a URL it uses this machine's cluster. The URL of any other server is\n"
     "mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE], or for keys and features also\n"
     "redis://[USER:PASSWORD@]HOST[:PORT][/NUMBER]. The names are:\n\n"
@@ -299,6 +300,10 @@ static void bench_settings(struct bench_options *options, struct setting *settin
 }
 
 int main(int argument_count, char **arguments) {
+    if (argument_count == 2 && strcmp(arguments[1], "--version") == 0) {
+        setting_print_version("tessera-bench");
+        return 0;
+    }
     struct bench_options options = {.timeout_s = TIMEOUT_S_DEFAULT};
     struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT];
     const char *words[2] = {NULL, NULL};
