@@ -52,8 +52,6 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     leader_checks_open(&cluster->leader_checks, options->source);
     read_balancer_open(&cluster->read_balancer, options->source);
     schemas_open(&cluster->schemas, options->source);
-    cluster->schemas.skips_changes = options->skips_changes != 0;
-    cluster->schemas.hides_pins = options->hides_pins != 0;
     snapshots_open(&cluster->snapshots, options->source);
     table_copies_open(&cluster->table_copies, options->source);
     nearest_open(&cluster->nearest, options->source);

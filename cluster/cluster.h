@@ -49,22 +49,6 @@ struct cluster;
 
 /* ---- the handle ---- */
 
-/* Deliberate bugs in nearest reads, which the simulator must detect (E8). */
-enum nearest_fault {
-    NEAREST_SOUND,
-    NEAREST_IGNORES_FLOOR,
-    NEAREST_IS_UNREPORTED,
-    NEAREST_NEVER_EXPIRES
-};
-
-/* Deliberate bugs around the cache of locked rows, which the simulator must detect (X18, X19). */
-enum row_cache_fault {
-    ROW_CACHE_SOUND,
-    ROW_CACHE_SURVIVES_UNDO,
-    ROW_CACHE_IGNORES_SNAPSHOT,
-    ROW_CACHE_DEFERS_ENTRIES
-};
-
 struct cluster_options {
     uint16_t node;
     struct slice node_name, node_address, node_host;
@@ -81,46 +65,6 @@ struct cluster_options {
     /* Tests lower the memory for copies of fully replicated tables. 0 selects 64 MiB. */
     uint32_t copy_bytes_max;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
-    /* Enables a deliberate bug that the simulator must detect: open transactions survive when this
-     * daemon is declared dead and registers again, so they can commit with an outdated schema (V5).
-     */
-    uint8_t keeps_old_plans;
-    /* Enables a deliberate bug that the simulator must detect: a statement that meets a lock waits
-     * while it holds a whole batch of other locks, instead of restarting to lock row by row (X16).
-     */
-    uint8_t waits_in_batches;
-    /* Enables a deliberate bug that the simulator must detect: the daemon ignores schema changes
-     * that arrive while the controller is sending it the whole dictionary (V6). */
-    uint8_t skips_changes;
-    /* Enables a deliberate bug that the simulator must detect: the daemon does not tell the
-     * controller that statements still use outdated table definitions (V3). */
-    uint8_t hides_pins;
-    /* Enables a deliberate bug that the simulator must detect: an UPDATE or DELETE is pushed down
-     * to the shards during an online rebuild, so the new table misses it (V10). */
-    uint8_t skips_mirror;
-    /* Enables a deliberate bug that the simulator must detect: a statement stops waiting for an
-     * unreachable controller although its schema change job needs it (V11). */
-    uint8_t abandons_jobs;
-    /* Enables a deliberate bug that the simulator must detect: a write that violates a constraint
-     * which is being added does not report that (V12). */
-    uint8_t hides_violations;
-    /* These enable deliberate bugs that the simulator must detect (K1). The first omits the shard
-     * of a range's last run of ids, and the second that of a pruned scan's last shard key. */
-    uint8_t skips_last_run, prunes_last_key;
-    /* These enable deliberate bugs in lookups through an index table, which the simulator must
-     * detect (K3). The first skips the shards with the transaction's own rows, the second reads at
-     * a snapshot that is older than the index, and the third overlooks that a key has moved. */
-    uint8_t omits_own_shards, trusts_old_snapshots, trusts_old_entries;
-    /* Enables a deliberate bug that the simulator must detect: the pieces of a refused scan do not
-     * name their own buckets, and read all that their shards have (E3). */
-    uint8_t forgets_buckets;
-    /* Enables a deliberate bug that the simulator must detect: a shard that does not report its
-     * sizes counts as empty. */
-    uint8_t ignores_silent_shards;
-    enum nearest_fault nearest_fault;
-    enum kept_fault kept_fault;
-    enum expiry_fault expiry_fault;
-    enum row_cache_fault row_cache_fault;
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,

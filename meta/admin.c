@@ -1,6 +1,7 @@
 /* admin.c: queues the commands of the `tessera` tool, dispatches them, and sends the replies. */
 
 #include "meta/admin.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/member/hosts.h"
@@ -58,9 +59,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     pending_request->status = STATUS_OK;
     pending_request->reason = NULL;
     pending_request->payload = SLICE_EMPTY;
-    if (controller->options.fault != CONTROLLER_OBEYS_REMOVED &&
-        !hosts_check_origin(&decision->proposed, pending_request))
-        return;
+    if (!PLANTED(OBEY_REMOVED) && !hosts_check_origin(&decision->proposed, pending_request)) return;
     switch ((enum admin_command)pending_request->message->admin.command) {
     case ADMIN_DESCRIBE: describe_decide(controller, pending_request); return;
     case ADMIN_FORCE: replica_moves_decide_force(controller, decision, pending_request); return;

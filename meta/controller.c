@@ -17,6 +17,7 @@
  *   - Requests that arrive before the first load also wait, so a slow store causes no refusals.
  */
 
+#include "base/planted.h"
 #include "meta/admin.h"
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
@@ -247,8 +248,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
                               "away and run `tessera recover`.");
         return;
     }
-    if (hosts_own_is_removed(controller) &&
-        controller->options.fault != CONTROLLER_IGNORES_REMOVAL) {
+    if (hosts_own_is_removed(controller) && !PLANTED(IGNORE_REMOVAL)) {
         effects_stop_as(controller->out, STOP_REMOVED, "this daemon's host has left the cluster");
         return;
     }
@@ -399,7 +399,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     inbox_decide(controller, decision, MESSAGE_ADMIN);
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
-    hosts_decide_voter(controller, decision);
+    hosts_decide_voter(decision);
     bucket_map_decide(controller, decision);
     zones_decide_voters(controller, decision);
     shard_load_decide(controller, decision);

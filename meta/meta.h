@@ -16,45 +16,6 @@ struct json_builder;
 
 struct controller;
 
-/* Deliberate bugs that the simulator must detect. enum planted_fault describes them. */
-enum controller_fault {
-    CONTROLLER_SOUND,
-    CONTROLLER_RESTARTS_FIRST,
-    CONTROLLER_TRUSTS_DIRECTORY,
-    CONTROLLER_IGNORES_FLOORS,
-    CONTROLLER_IGNORES_ZONES,
-    CONTROLLER_KEEPS_VOTERS,
-    CONTROLLER_ADMITS_FOREIGN,
-    CONTROLLER_TRUSTS_PLACEMENT,
-    CONTROLLER_RECOVERS_FIRST,
-    CONTROLLER_REUSES_NUMBERS,
-    CONTROLLER_FORGETS_KEYS,
-    CONTROLLER_SHARES_NUMBERS,
-    CONTROLLER_KEEPS_TOKENS,
-    CONTROLLER_OBEYS_REMOVED,
-    CONTROLLER_IGNORES_REMOVAL,
-    CONTROLLER_LOCKS_OUT_EARLY,
-    CONTROLLER_IGNORES_QUORUM,
-    CONTROLLER_SKIPS_POLL,
-    CONTROLLER_SKIPS_TAKEOVER,
-    CONTROLLER_TAKES_OVER_BLINDLY,
-    CONTROLLER_IGNORES_MOVE,
-    CONTROLLER_KEEPS_VACANCY,
-    CONTROLLER_SKIPS_MARK,
-    CONTROLLER_SKIPS_NOMINATION,
-    CONTROLLER_REMOVES_FIRST,
-    CONTROLLER_SKIPS_SWITCH,
-    CONTROLLER_KEEPS_OLD_GROUP,
-    CONTROLLER_RAISES_WITHOUT_DOWN,
-    CONTROLLER_ADMITS_OLD_PROGRAM,
-    CONTROLLER_ERASES_UNSERVED,
-    CONTROLLER_TRUSTS_ERASE,
-    CONTROLLER_KEEPS_REMOVED,
-    CONTROLLER_SKIPS_LOADING,
-    CONTROLLER_SKIPS_DEFINITIONS,
-    CONTROLLER_PUBLISHES_EARLY,
-};
-
 struct controller_options {
     uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
@@ -89,13 +50,6 @@ struct controller_options {
      * tests set this. */
     bool never_rebalances;
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
-    /* Enables a deliberate bug that the simulator must detect: after loading the dictionary,
-     * the controller forgets which account owns each dictionary entry (meta/state/owner.h). */
-    bool forgets_owners;
-    /* Enable two more such bugs. With the first, the controller ignores the reports of unreachable
-     * nodes. With the second, only the balancing of primaries ignores them (N5). */
-    bool ignores_unreached, balances_to_unreached;
-    enum controller_fault fault;
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;

@@ -18,177 +18,21 @@
 
 #include "base/version.h"
 #include "sim/census.h"
+#include "sim/core/planted_fault.h"
 #include "sim/run.h"
 
 #define PINS_BYTES_MAX 2048
 
-/* The planted faults, which are deliberate bugs that test the checkers. A fault counts as found
- * only if the checker named here reports it. Another checker may notice its consequences, but its
- * report would not point to the cause. */
 static const struct {
-    const char *name;
+    const char *name, *rules;
     enum found found;
-    /* The features that expose the bug. Its seeds draw no further operators, workloads or scripts,
-     * so that they are short and many of them find it. */
-    const char *pins;
+    const char *pins, *description;
 } faults[FAULT_COUNT] = {
-    [FAULT_NONE] = {"none", FOUND_NOTHING, ""},
-    [FAULT_SKIP_SYNC] = {"skip-sync", FOUND_LOST, "sync host-crashes -several-hosts"},
-    [FAULT_SKIP_TERM_CHECK] =
-        {"skip-term-check", FOUND_TERM,
-         "minorities replicas two-daemons flaky pauses crashes short-cuts -faults"},
-    [FAULT_ANSWER_EARLY] = {"answer-early", FOUND_LOST,
-                            "replicas crashes flaky minorities -faults"},
-    [FAULT_SERVE_UNCONFIRMED] = {"serve-unconfirmed", FOUND_STALE,
-                                 "minorities -faults replicas two-daemons"},
-    [FAULT_FORGET_OUTCOME] = {"forget-outcome", FOUND_GHOST,
-                              "several-shards commit-crashes flaky two-groups -faults"},
-    [FAULT_RAISE_TO_COMMIT] = {"raise-to-commit", FOUND_STALE, ""},
-    [FAULT_KEEP_PLAN] = {"keep-plan", FOUND_CONSTRAINT, "daemon-pause -faults"},
-    [FAULT_IGNORE_USERS] = {"ignore-users", FOUND_TABLE_LOCK, "ddl"},
-    [FAULT_SKIP_RESERVATION] = {"skip-reservation", FOUND_TABLE_LOCK, "ddl"},
-    [FAULT_OMIT_ROW_WAITS] = {"omit-row-waits", FOUND_PROGRESS, "cycles -faults"},
-    [FAULT_SPLIT_STATEMENT] = {"split-statement", FOUND_ATOMICITY, "ddl"},
-    [FAULT_OPEN_RANGES] = {"open-ranges", FOUND_TWICE, "oltp -faults"},
-    [FAULT_HIDE_HOSTS] = {"hide-hosts", FOUND_HOST, "outage several-hosts two-groups -faults"},
-    [FAULT_FALSE_LEADER_CHECK] = {"false-leader-check", FOUND_STALE,
-                                  "minorities -faults replicas two-daemons -published-terms"},
-    [FAULT_READ_UNCOVERED] = {"read-uncovered", FOUND_STALE,
-                              "replicas published-terms flaky two-daemons -faults"},
-    [FAULT_PASS_PREPARES] = {"pass-prepares", FOUND_SNAPSHOT,
-                             "replicas several-shards published-terms flaky -faults"},
-    [FAULT_KEEP_PUBLISHED_TERM] = {"keep-published-term", FOUND_STALE,
-                                   "minorities -faults replicas two-daemons published-terms"},
-    [FAULT_REUSE_SNAPSHOT] = {"reuse-snapshot", FOUND_STALE, ""},
-    [FAULT_OLD_FLOOR] = {"old-floor", FOUND_FUTURE, ""},
-    [FAULT_UNCONFIRMED_PROMISE] = {"unconfirmed-promise", FOUND_SNAPSHOT,
-                                   "xa link-cuts replicas two-groups several-shards"},
-    [FAULT_FORGET_BRANCH_OWNER] = {"forget-branch-owner", FOUND_OWNER, "xa"},
-    [FAULT_FORGET_ENTRY_OWNERS] = {"forget-entry-owners", FOUND_OWNER, "xa"},
-    [FAULT_FORGET_NAMED_LOCKS] = {"forget-named-locks", FOUND_TWICE,
-                                  "named-locks link-cuts replicas"},
-    [FAULT_UNFENCED_HOLDER] = {"unfenced-holder", FOUND_TWICE,
-                               "named-locks link-cuts replicas -faults"},
-    [FAULT_WAIT_IN_BATCH] = {"wait-in-batch", FOUND_DEADLOCK, "lock-order"},
-    [FAULT_KEEP_TENTATIVE] = {"keep-tentative", FOUND_DEADLOCK, "lock-order"},
-    [FAULT_FORGET_ESCALATION] =
-        {"forget-escalation", FOUND_SHARED_LOCK,
-         "lock-order replicas tiny-steps -two-groups -several-shards -faults"},
-    [FAULT_SHOW_HIDDEN] = {"show-hidden", FOUND_ROUTING, "bucket-clients"},
-    [FAULT_SERVE_CEDED] = {"serve-ceded", FOUND_STALE, "bucket-clients"},
-    [FAULT_CEDE_LOCKED] = {"cede-locked", FOUND_TWICE, "bucket-clients"},
-    [FAULT_SKIP_FOLLOWED] = {"skip-followed", FOUND_LOST, "bucket-clients"},
-    [FAULT_CUT_OVER_EARLY] = {"cut-over-early", FOUND_SNAPSHOT, "bucket-clients calm"},
-    [FAULT_KEEP_CEDED_ROWS] = {"keep-ceded-rows", FOUND_GHOST, "bucket-clients"},
-    [FAULT_SKIP_COUNTER] = {"skip-counter", FOUND_FUTURE, "bucket-clients"},
-    [FAULT_FORGET_READY] = {"forget-ready", FOUND_BUCKETS, "move-crashes replicas"},
-    [FAULT_DROP_RANGES] = {"drop-ranges", FOUND_TWICE, "bucket-clients"},
-    [FAULT_SKIP_LAST_RUN] = {"skip-last-run", FOUND_ROUTING, "short-runs"},
-    [FAULT_PRUNE_LAST_KEY] = {"prune-last-key", FOUND_ROUTING, "bucket-clients"},
-    [FAULT_FORGET_BUCKETS] = {"forget-buckets", FOUND_ROUTING, "bucket-clients"},
-    [FAULT_UNSYNCED_DICTIONARY] = {"unsynced-dictionary", FOUND_DICTIONARY,
-                                   "last-blackout -faults"},
-    [FAULT_IGNORE_PINS] = {"ignore-pins", FOUND_CONSTRAINT, "migrations flaky -faults"},
-    [FAULT_HIDE_KEPT] = {"hide-kept", FOUND_LOST, "backups"},
-    [FAULT_TRUST_OWN_DICTIONARY] = {"trust-own-dictionary", FOUND_SNAPSHOT, "backups"},
-    [FAULT_SKIP_MIRROR] = {"skip-mirror", FOUND_LOST, "rebuild"},
-    [FAULT_SKIP_ROW_COUNTS] = {"skip-row-counts", FOUND_LOST, "rebuild"},
-    [FAULT_ABANDON_JOB] = {"abandon-job", FOUND_JOB, "migrations job-outage"},
-    [FAULT_CACHE_UNDONE] = {"cache-undone", FOUND_GHOST, "cached"},
-    [FAULT_CACHE_OVER_SNAPSHOT] = {"cache-over-snapshot", FOUND_SNAPSHOT, "cached"},
-    [FAULT_DEFER_ENTRIES] = {"defer-entries", FOUND_TWICE,
-                             "cached several-shards two-groups -faults"},
-    [FAULT_FORGET_REPORT_CURSOR] = {"forget-report-cursor", FOUND_REPORT, "monitor"},
-    [FAULT_OMIT_WAITS] = {"omit-waits", FOUND_REPORT, "monitor"},
-    [FAULT_HIDE_VIOLATIONS] = {"hide-violations", FOUND_CONSTRAINT, "migrations"},
-    [FAULT_OMIT_OWN_SHARDS] = {"omit-own-shards", FOUND_INDEX, "lookups"},
-    [FAULT_TRUST_OLD_SNAPSHOT] = {"trust-old-snapshot", FOUND_INDEX, "lookups"},
-    [FAULT_FOLLOW_CLOCK] = {"follow-clock", FOUND_LOST, "expiry"},
-    [FAULT_TIME_AFTER_SNAPSHOT] = {"time-after-snapshot", FOUND_LOST, "expiry"},
-    [FAULT_RENEW_LATE] = {"renew-late", FOUND_GHOST, "expiry"},
-    [FAULT_PURGE_BY_OWN_CLOCK] = {"purge-by-own-clock", FOUND_LOST, "expiry"},
-    [FAULT_KEEP_EXPIRED_KEYS] = {"keep-expired-keys", FOUND_GHOST, "expiry"},
-    [FAULT_SPLIT_KEY_READS] = {"split-key-reads", FOUND_SNAPSHOT, "keys"},
-    [FAULT_SPLIT_READ_GROUP] = {"split-read-group", FOUND_SNAPSHOT, "keys"},
-    [FAULT_DROP_STATEMENT_PAGES] = {"drop-statement-pages", FOUND_REPORT, "monitor -faults"},
-    [FAULT_IGNORE_SILENT_SHARD] = {"ignore-silent-shard", FOUND_REPORT, "monitor"},
-    [FAULT_UNLOCKED_REDIS] = {"unlocked-redis", FOUND_LOST, "keys"},
-    [FAULT_EARLY_REDIS_REPLY] = {"early-redis-reply", FOUND_LOST, "keys"},
-    [FAULT_IGNORE_UNDECIDED] = {"ignore-undecided", FOUND_SNAPSHOT, "replicated"},
-    [FAULT_FORGET_CHANGES] = {"forget-changes", FOUND_SNAPSHOT, "replicated"},
-    [FAULT_PROGRESS_APART] = {"progress-apart", FOUND_APPLIER, "applier"},
-    [FAULT_TRUST_OLD_ENTRY] = {"trust-old-entry", FOUND_INDEX, "lookups"},
-    [FAULT_SKIP_CHANGES] = {"skip-changes", FOUND_DICTIONARY, "ddl"},
-    [FAULT_KEEP_DROPPED] = {"keep-dropped", FOUND_MEMORY, "columns replicas -faults"},
-    [FAULT_IGNORE_UNREACHED] = {"ignore-unreached", FOUND_PARTITION, "partitions -faults"},
-    [FAULT_BALANCE_UNREACHED] = {"balance-unreached", FOUND_PARTITION,
-                                 "partitions crashes several-shards -faults -two-groups"},
-    [FAULT_TRUST_DIRECTORY] = {"trust-directory", FOUND_LOST, "old-copy sync -faults"},
-    [FAULT_IGNORE_FLOORS] = {"ignore-floors", FOUND_LOST, "old-copy sync -faults"},
-    [FAULT_OVERWRITE_AHEAD] = {"overwrite-ahead", FOUND_IDENTITY, "recent-copy sync -faults"},
-    [FAULT_ADMIT_FOREIGN] = {"admit-foreign", FOUND_IDENTITY, "foreign-copy -faults"},
-    [FAULT_TRUST_PLACEMENT] = {"trust-placement", FOUND_IDENTITY, "disaster -faults"},
-    [FAULT_RECOVER_FIRST] = {"recover-first", FOUND_LOST, "disaster replicas -faults"},
-    [FAULT_REUSE_NUMBERS] = {"reuse-numbers", FOUND_IDENTITY, "disaster -faults"},
-    [FAULT_IGNORE_FULL_BACKUP] = {"ignore-full-backup", FOUND_DISK,
-                                  "disk-trouble replicas -several-shards -two-groups -faults"},
-    [FAULT_KEEP_STALLED] = {"keep-stalled", FOUND_DISK, "disk-trouble replicas -faults"},
-    [FAULT_SKIP_PROBES] = {"skip-probes", FOUND_DISK,
-                           "disk-trouble replicas -several-shards -faults"},
-    [FAULT_OBEY_OLD_EPOCH] = {"obey-old-epoch", FOUND_EPOCH, "controllers several-hosts"},
-    [FAULT_SKIP_POLL] = {"skip-poll", FOUND_ELECTION, "controllers several-hosts"},
-    [FAULT_SKIP_TAKEOVER] = {"skip-takeover", FOUND_ELECTION, "controllers several-hosts"},
-    [FAULT_BLIND_TAKEOVER] = {"blind-takeover", FOUND_ELECTION, "controllers several-hosts"},
-    [FAULT_IGNORE_MOVE] = {"ignore-move", FOUND_MOVE, "controllers several-hosts -faults"},
-    [FAULT_SKIP_MARK] = {"skip-mark", FOUND_MOVE, "controllers several-hosts"},
-    [FAULT_TRUST_UNSYNCED] = {"trust-unsynced", FOUND_SNAPSHOT, "power"},
-    [FAULT_KEEP_LOST_TAIL] = {"keep-lost-tail", FOUND_ENDED,
-                              "power crashes host-crashes several-shards -faults"},
-    [FAULT_RESTART_FIRST] = {"restart-first", FOUND_LOST, "power crashes -faults"},
-    [FAULT_DIVERGE] = {"diverge", FOUND_CHECKSUM, "replicas"},
-    [FAULT_REFUSE_HELD] = {"refuse-held", FOUND_HAND_OVER, "restarts -faults"},
-    [FAULT_IGNORE_SNAPSHOTS] = {"ignore-snapshots", FOUND_HAND_OVER, "planned"},
-    [FAULT_SKIP_APPROVAL] = {"skip-approval", FOUND_DELAY, "planned"},
-    [FAULT_SKIP_NOMINATION] = {"skip-nomination", FOUND_DELAY, "planned"},
-    [FAULT_REMOVE_FIRST] = {"remove-first", FOUND_COPIES, "members"},
-    [FAULT_SKIP_SWITCH] = {"skip-switch", FOUND_COPIES, "members"},
-    [FAULT_KEEP_OLD_GROUP] = {"keep-old-group", FOUND_MEMBERS, "members"},
-    [FAULT_FORGET_KEYS] = {"forget-keys", FOUND_ADMISSION, "hosts"},
-    [FAULT_SHARE_NUMBERS] = {"share-numbers", FOUND_ADMISSION, "hosts"},
-    [FAULT_KEEP_VACANCY] = {"keep-vacancy", FOUND_MEMBERS, "hosts"},
-    [FAULT_KEEP_TOKENS] = {"keep-tokens", FOUND_ADMISSION, "hosts"},
-    [FAULT_OBEY_REMOVED] = {"obey-removed", FOUND_ADMISSION, "hosts"},
-    [FAULT_IGNORE_REMOVAL] = {"ignore-removal", FOUND_ADMISSION, "hosts"},
-    [FAULT_LOCK_OUT_EARLY] = {"lock-out-early", FOUND_MEMBERS, "hosts"},
-    [FAULT_IGNORE_QUORUM] = {"ignore-quorum", FOUND_QUORUM, "hosts"},
-    [FAULT_RAISE_WHILE_DOWN] = {"raise-while-down", FOUND_LEVEL, "upgrades"},
-    [FAULT_ADMIT_OLD_PROGRAM] = {"admit-old-program", FOUND_LEVEL, "upgrades"},
-    [FAULT_FORGET_CARRIED_LOCKS] = {"forget-carried-locks", FOUND_SNAPSHOT,
-                                    "restarts cached -faults"},
-    [FAULT_FORGET_CARRIED_ROWS] = {"forget-carried-rows", FOUND_LOST, "restarts -faults"},
-    [FAULT_RESTORE_VOIDED] = {"restore-voided", FOUND_HAND_OVER, "restarts -faults"},
-    [FAULT_ERASE_UNSERVED] = {"erase-unserved", FOUND_COPIES, "members"},
-    [FAULT_TRUST_ERASE] = {"trust-erase", FOUND_COPIES, "members"},
-    [FAULT_SKIP_LOADING] = {"skip-loading", FOUND_BUCKETS, "elastic"},
-    [FAULT_RETIRE_EARLY] = {"retire-early", FOUND_RETIRED, "elastic move-crashes"},
-    [FAULT_RETIRE_UNASKED] = {"retire-unasked", FOUND_RETIRED, "elastic move-crashes"},
-    [FAULT_COVER_AT_ONCE] = {"cover-at-once", FOUND_SNAPSHOT, "zones"},
-    [FAULT_IGNORE_OWN_COMMIT] = {"ignore-own-commit", FOUND_STALE, "zones"},
-    [FAULT_HIDE_NEAREST] = {"hide-nearest", FOUND_REFUSAL, "zones"},
-    [FAULT_KEEP_NEAREST] = {"keep-nearest", FOUND_STALE, "zones"},
-    [FAULT_IGNORE_ZONES] = {"ignore-zones", FOUND_ZONE, "zones"},
-    [FAULT_KEEP_VOTERS] = {"keep-voters", FOUND_ZONE, "zones"},
-    [FAULT_KEEP_REMOVED] = {"keep-removed", FOUND_MEMBERS, "hosts"},
-    [FAULT_COVER_UNCHECKED] = {"cover-unchecked", FOUND_BINLOG, "binlog replicas -faults"},
-    [FAULT_OMIT_BEFORE_IMAGE] = {"omit-before-image", FOUND_BINLOG, "binlog"},
-    [FAULT_TRIM_UNRELEASED] = {"trim-unreleased", FOUND_BINLOG, "binlog crashes replicas -faults"},
-    [FAULT_FEED_UNSYNCED] = {"feed-unsynced", FOUND_BINLOG, "binlog power"},
-    [FAULT_EQUAL_FLOORS] = {"equal-floors", FOUND_BINLOG, "binlog"},
-    [FAULT_CLOSE_PAST_PREPARE] = {"close-past-a-prepare", FOUND_BINLOG, "binlog several-shards"},
-    [FAULT_UNSYNCED_BINLOG] = {"unsynced-binlog", FOUND_BINLOG, "binlog"},
-    [FAULT_SKIP_DEFINITIONS] = {"skip-definitions", FOUND_BINLOG, "binlog"},
-    [FAULT_EARLY_STATEMENT] = {"early-statement", FOUND_BINLOG, "binlog migrations"},
-    [FAULT_TIES_BY_ID] = {"ties-by-id", FOUND_BINLOG, "binlog"},
+    [FAULT_NONE] = {.name = "none", .pins = ""},
+#define FAULT(id, name, rules, checker, features, description)                                     \
+    [FAULT_##id] = {name, rules, FOUND_##checker, features, description},
+#include "sim/core/planted_faults.def"
+#undef FAULT
 };
 
 struct totals {
@@ -386,13 +230,13 @@ static void totals_print(const struct totals *totals) {
 
 /* ---- Many seeds ---- */
 
-static bool is_over(const struct totals *totals, uint64_t end, const struct run_options *options) {
-    return totals->seed == end || (options->fault != FAULT_NONE && totals->violated > 0);
+static bool is_over(const struct totals *totals, uint64_t end) {
+    return totals->seed == end || (planted_fault != FAULT_NONE && totals->violated > 0);
 }
 
 /* Runs the remaining seeds in the child process, and then exits. */
 static void run_some(struct totals *totals, uint64_t end, struct run_options options) {
-    for (; !is_over(totals, end, &options); totals->seed++) {
+    for (; !is_over(totals, end); totals->seed++) {
         options.seed = totals->seed;
         struct seed_result result;
         run_seed(&options, &result);
@@ -422,8 +266,8 @@ static void totals_add_broken(struct totals *totals, enum found looked_for) {
 
 static int verdict(const struct totals *totals, const struct run_options *options) {
     totals_print(totals);
-    if (options->fault != FAULT_NONE) {
-        printf("planted fault %s: %s by its checker, %s\n", faults[options->fault].name,
+    if (planted_fault != FAULT_NONE) {
+        printf("planted fault %s: %s by its checker, %s\n", faults[planted_fault].name,
                totals->violated > 0 ? "found" : "NOT FOUND", found_name(options->only));
         return totals->violated > 0 ? 0 : 1;
     }
@@ -439,7 +283,7 @@ static int run_many(uint64_t from, uint64_t count, const struct run_options *opt
         mmap(NULL, sizeof *totals, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     CHECK(totals != MAP_FAILED);
     totals->seed = from;
-    while (!is_over(totals, from + count, options)) {
+    while (!is_over(totals, from + count)) {
         if (run_child(totals, from + count, options)) continue;
         /* The child finished all seeds and failed on exit, so a sanitizer has reported an error. */
         if (totals->seed == from + count) return 1;
@@ -555,9 +399,11 @@ static void print_help(void) {
     printf("\nWorlds, each with its features:\n");
     for (const struct sim_world *world = sim_worlds; world->name != NULL; world++)
         printf("  %-22s %s\n", world->name, world->pins);
-    printf("\nFaults, each with its checker and its features:\n");
+    printf("\nPlanted faults:\n");
     for (int i = FAULT_NONE + 1; i < FAULT_COUNT; i++)
-        printf("  %-22s %-13s %s\n", faults[i].name, found_name(faults[i].found), faults[i].pins);
+        printf("  %s\n    %s\n    Breaks: %s. Checker: %s. Features: %s.\n", faults[i].name,
+               faults[i].description, faults[i].rules, found_name(faults[i].found),
+               faults[i].pins[0] == '\0' ? "none" : faults[i].pins);
     printf("\nCheckers:\n");
     for (int i = FOUND_NOTHING + 1; i < FOUND_KINDS; i++)
         printf("  %s\n", found_name((enum found)i));
@@ -590,10 +436,10 @@ int main(int argc, char **argv) {
             is_one = true;
             break;
         case 'p':
-            options.fault = fault_of(optarg);
-            options.only = faults[options.fault].found;
+            planted_fault = fault_of(optarg);
+            options.only = faults[planted_fault].found;
             pins_add(pins, "-operators -workloads -variations -scripts");
-            pins_add(pins, faults[options.fault].pins);
+            pins_add(pins, faults[planted_fault].pins);
             break;
         case 'o': options.only = found_of(optarg); break;
         case 'w': pins_add(pins, world_pins(optarg)); break;

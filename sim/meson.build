@@ -74,3 +74,25 @@ sim_sources = files(
 sim_below = [sql_dep, cluster_dep, meta_dep, binlog_dep, storage_dep, wire_dep, row_dep, base_dep]
 sim_lib = static_library('tessera_sim', sim_sources, dependencies: sim_below)
 sim_dep = declare_dependency(link_with: sim_lib, dependencies: sim_below)
+
+# The files with planted faults are compiled a second time (core/planted_fault.h). A program that
+# links this whole library takes none of their normal objects from the other libraries.
+# Reading the list makes meson repeat the search whenever the list changes.
+planted_fault_names = []
+foreach line : fs.read('core/planted_faults.def').split('\n')
+    if line.startswith('FAULT(')
+        planted_fault_names += line.split('"')[1]
+    endif
+endforeach
+planted_sources = files('core/planted_fault.c')
+foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'sim']
+    planted_sources += files(run_command('sh', '-c', 'cd "$0" && grep -rlw --include="*.c" PLANTED "$1" | sort',
+        meson.current_source_dir(), '..' / dir, check: true).stdout().split())
+endforeach
+# -O1 compiles faster. The first compilation has already reported the warnings.
+planted_lib = static_library('planted_faults', planted_sources,
+    c_args: ['-include', 'sim/core/planted_fault.h', '-w'],
+    override_options: get_option('optimization') == '2' ? ['optimization=1'] : [],
+    dependencies: sim_below, build_by_default: false)
+# This part is enough for the unit tests of the redo log.
+planted_redo_objects = planted_lib.extract_objects('core/planted_fault.c', '../storage/log/redo.c')

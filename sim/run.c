@@ -670,7 +670,6 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     struct sim_cluster_options cluster_options = seed_options_draw(options->seed, options->pins);
     struct run run = {.has = cluster_options.has, .random = seed_stream(options->seed, "faults")};
     struct outage_counts outages = {0};
-    cluster_options.fault = options->fault;
     run.sim_cluster = sim_cluster_open(&cluster_options);
     run.sim = sim_cluster_sim(run.sim_cluster);
     sim_cluster_history(run.sim_cluster)->only = options->only;

@@ -25,8 +25,7 @@
 struct run_options {
     uint64_t seed;
     const char *pins; /* The features that every seed has or lacks (sim/core/feature.h). */
-    enum planted_fault fault;
-    enum found only; /* If this is not FOUND_NOTHING, only this kind of violation counts. */
+    enum found only;  /* If this is not FOUND_NOTHING, only this kind of violation counts. */
     bool prints_events;
 };
 

@@ -5,7 +5,7 @@
 
 #include "sim/cluster/sim_cluster.h"
 
-/* Draws all options of a simulated cluster, except for the planted fault. The pins must be valid
+/* Draws all options of a simulated cluster. The pins must be valid
  * (sim/core/feature.h). */
 struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins);
 

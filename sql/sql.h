@@ -74,34 +74,6 @@ struct sql_server_options {
     struct log_files *log_files;
     /* Receives the errors and warnings of scheduled events, which have no client. May be NULL. */
     void (*log)(const char *line);
-    /* A fault that the simulator injects to test its own checkers. Table locks then do not wait for
-     * the open transactions that use the table, so a schema change can overtake such a transaction.
-     * That breaks rule V4 of docs/internals/protocol/. */
-    uint8_t ignores_table_uses;
-    /* Enables a deliberate bug that the simulator must detect: DDL that waits for LOCK TABLES does
-     * not reserve its tables (V4). */
-    uint8_t skips_reservations;
-    /* Enables a deliberate bug that the simulator must detect: an online rebuild switches to the
-     * new table without comparing the row counts (V10). */
-    uint8_t skips_row_counts;
-    /* Enables a deliberate bug that the simulator must detect: a statement sends each of its
-     * dictionary changes on its own (V9). */
-    uint8_t splits_lists;
-    /* Enables a deliberate bug that the simulator must detect: the search for deadlocks through
-     * metadata locks omits the waits for row locks (X10). */
-    uint8_t omits_row_waits;
-    /* Enables a deliberate bug that the simulator must detect: the applier commits its progress
-     * after the rows, in another transaction (A1). */
-    uint8_t commits_progress_apart;
-    /* Enables a deliberate bug that the simulator must detect: each read of a key batch has its own
-     * snapshot (KEY-BATCH-2). */
-    uint8_t splits_key_reads;
-    /* Enables a deliberate bug that the simulator must detect: of the pipelined reads that overlap,
-     * only the scans that were sent ahead use the shared snapshot (READ-GROUP-2). */
-    uint8_t splits_read_groups;
-    /* Enables a deliberate bug that the simulator must detect: the tables about statements have
-     * only the first page of each daemon (sql/catalog/monitor/statement_pages.h). */
-    uint8_t drops_statement_pages;
 };
 struct sql_server *sql_server_open(const struct sql_server_options *options);
 void sql_server_close(struct sql_server *server);

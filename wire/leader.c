@@ -2,6 +2,7 @@
 #include "wire/leader.h"
 
 #include "base/machine.h"
+#include "base/planted.h"
 
 static_assert(NODE_STORAGE_FIRST <= 16, "a set of controllers is a uint16_t");
 
@@ -69,7 +70,7 @@ enum leader_news leader_on_message(struct leader *leader, const struct message *
     }
     if (header->kind == MESSAGE_POLL) return leader_on_poll(leader, message, now_us, out);
     bool is_followed = header->from_node == leader->node;
-    if (epoch > leader->epoch || (leader->obeys_old_epochs && epoch != 0 && !is_followed))
+    if (epoch > leader->epoch || (PLANTED(OBEY_OLD_EPOCH) && epoch != 0 && !is_followed))
         return leader_follow(leader, header, now_us);
     if (is_followed && epoch == leader->epoch) leader->heard_us = now_us;
     if (is_followed) /* LEADER-2 */

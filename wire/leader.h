@@ -32,9 +32,6 @@ struct leader {
     uint64_t heard_us;
     bool has_resigned;  /* That controller has said that it is a standby. */
     uint16_t connected; /* A bit for each controller whose connection is open. */
-    /* Enables a deliberate bug that the simulator must detect: the node follows whichever leader it
-     * has heard last. */
-    bool obeys_old_epochs;
 };
 
 enum leader_news {

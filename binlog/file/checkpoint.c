@@ -13,6 +13,7 @@
  *       predecessor is removed after it is published. Only the newest one is ever read.
  */
 #include "base/codec/crc32c.h"
+#include "base/planted.h"
 #include "binlog/file/private.h"
 
 /* A checkpoint that the other node copies is kept for this long after its last request. */
@@ -115,7 +116,7 @@ enum status checkpoint_decode(struct binlog_files *files) {
 void checkpoint_store(struct binlog_files *files) {
     machine_move(&files->checkpoints.machine, SYNCING);
     files->checkpoints.last_file = files->table.count == 0 ? 0 : files_newest(files)->file;
-    if (files->options.fault == BINLOG_FILES_SKIP_SYNC) return;
+    if (PLANTED(UNSYNCED_BINLOG)) return;
     tail_want_sync(&files->events);
     tail_want_sync(&files->index);
 }

@@ -14,12 +14,6 @@
 struct binlog_files;
 struct json_builder;
 
-/* Deliberate bugs that the simulator must detect. */
-enum binlog_files_fault {
-    BINLOG_FILES_SOUND,
-    BINLOG_FILES_SKIP_SYNC, /* A checkpoint does not wait for the bytes that it covers. */
-};
-
 struct binlog_files_options {
     uint16_t node;
     struct slice node_name, node_address, node_host;
@@ -30,7 +24,6 @@ struct binlog_files_options {
     uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* The unit of writes and copies. Tests set it, and 0 selects the default. */
     uint32_t piece_bytes;
-    enum binlog_files_fault fault;
 };
 
 /* The options are copied. */

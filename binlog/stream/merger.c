@@ -10,6 +10,7 @@
  * shard. IMPORT records are skipped, because they only copy rows that the stream already has.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "binlog/stream/private.h"
 
 /* Readings of the clock alone do not ask for a closed timestamp, because closing one moves the
@@ -77,12 +78,12 @@ static void chains_free(struct merger *merger, struct merger_shard *shard) {
     shard->chains = shard->last_chain = NULL;
 }
 
-struct merger *merger_open(struct chunk_source *source, enum merger_fault fault) {
+struct merger *merger_open(struct chunk_source *source) {
     struct arena arena;
     arena_open(&arena, source, 0);
     struct merger *merger = arena_new(&arena, struct merger);
-    *merger = (struct merger){
-        .source = source, .fault = fault, .merger_arena = arena, .decided = {.source = source}};
+    *merger =
+        (struct merger){.source = source, .merger_arena = arena, .decided = {.source = source}};
     map_open(&merger->shard_by_id, source);
     slice_map_open(&merger->prepared, source, 0);
     list_open(&merger->undecided);
@@ -344,7 +345,7 @@ void merger_advance(struct merger *merger) {
     uint64_t closed = merger->bound_min;
     LIST_EACH(link, &merger->undecided) {
         const struct merged_txn *txn = CONTAINER_OF(link, struct merged_txn, link);
-        if (!txn->is_branch && merger->fault != MERGER_CLOSES_PAST_PREPARE)
+        if (!txn->is_branch && !PLANTED(CLOSE_PAST_PREPARE))
             closed = MIN(closed, txn->timestamp - 1); /* MERGER-1 */
     }
     merger->closed = MAX(merger->closed, closed);
@@ -363,7 +364,7 @@ static enum status merger_order_next(struct merger *merger) {
             slice_map_remove(&merger->prepared, slice_of(txn->id, sizeof txn->id));
         list_push_last(&tied, &txn->link);
     }
-    if (list_first(&tied) != list_last(&tied) && merger->fault != MERGER_BREAKS_TIES_BY_ID)
+    if (list_first(&tied) != list_last(&tied) && !PLANTED(TIES_BY_ID))
         return tie_order(&tied, merger->source, &merger->ordered);
     list_append(&merger->ordered, &tied);
     return STATUS_OK;

@@ -23,13 +23,6 @@
 #include "base/list.h"
 #include "wire/record.h"
 
-/* Deliberate bugs, with which the simulator tests its checkers. */
-enum merger_fault {
-    MERGER_IS_SOUND,
-    MERGER_CLOSES_PAST_PREPARE, /* An undecided transaction does not hold the closed timestamp. */
-    MERGER_BREAKS_TIES_BY_ID,   /* The order in the shards' logs is ignored. */
-};
-
 /* The operations of one PART, COMMIT or PREPARE record. */
 struct merged_ops {
     struct merged_ops *next;
@@ -75,7 +68,7 @@ struct merger_shard {
 
 struct merger;
 
-struct merger *merger_open(struct chunk_source *source, enum merger_fault fault);
+struct merger *merger_open(struct chunk_source *source);
 void merger_close(struct merger *merger);
 
 /* ---- input ---- */

@@ -15,7 +15,6 @@ struct txn_heap {
 
 struct merger {
     struct chunk_source *source;
-    enum merger_fault fault;
     struct arena merger_arena; /* It holds this struct and the shards. */
     struct merger_shard **shards;
     uint32_t shard_count, shard_capacity;

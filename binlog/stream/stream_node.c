@@ -254,7 +254,7 @@ static void stream_open(struct stream_node *node) {
     struct stream *stream = &node->stream;
     struct chunk_source *source = node->options.files.source;
     const uint32_t generation = binlog_files_configuration(node->files)->binlog.generation;
-    *stream = (struct stream){.merger = merger_open(source, node->options.fault),
+    *stream = (struct stream){.merger = merger_open(source),
                               .schema = stream_schema_open(source, generation),
                               .saved_us = node->now_us};
     machine_open(&stream->stage, txn_stages, TXN_IDLE);

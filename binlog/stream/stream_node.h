@@ -21,7 +21,6 @@ struct stream_node_options {
     /* Tests set these. The node reads ahead by window_bytes (FETCHER-3), and takes a checkpoint at
      * most every checkpoint_us. */
     uint64_t window_bytes, checkpoint_us;
-    enum merger_fault fault;
 };
 
 struct stream_node;

@@ -16,6 +16,7 @@
  * A call on which a change relies therefore outlasts any outage of the controller or of the system
  * shard (V11). It ends only with the controller's verdict, or with the daemon's incarnation.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
 
@@ -234,8 +235,8 @@ static enum status ddl_run(struct ddl_call *call) {
 }
 
 /* Returns whether the controller may need the caller's work or table lock for the change (V11). */
-static bool relies_on_caller(const struct cluster *cluster, const struct ddl_change *change) {
-    return !cluster->options.abandons_jobs &&
+static bool relies_on_caller(const struct ddl_change *change) {
+    return !PLANTED(ABANDON_JOB) &&
            (change->holds_lock || change->copying != NULL || change->kind == DDL_ALTER_TABLE);
 }
 
@@ -250,7 +251,7 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .caller_helps = change->copying != NULL,
         .ignores_kill = change->ignores_kill,
         .backfill = {change->wait_s, change->backfilled_rows, change->duplicate_out},
-        .waits_for_controller = change->waits_for_controller || relies_on_caller(cluster, change)};
+        .waits_for_controller = change->waits_for_controller || relies_on_caller(change)};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),

@@ -11,6 +11,7 @@
  *   (PIN-3) A pin keeps its table in memory, even if the dictionary version is released first.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "wire/pack.h"
 
@@ -92,7 +93,7 @@ struct slice schemas_list_outdated(struct schemas *schemas, struct arena *arena)
         struct schema_table *table = CONTAINER_OF(link, struct schema_table, pinned_link);
         enum pin_kind kind =
             table->pin_counts[PIN_CHILD_KEYS] > 0 ? PIN_CHILD_KEYS : PIN_DEFINITION;
-        if (!table_is_outdated(schemas, table, kind) || schemas->hides_pins) continue;
+        if (!table_is_outdated(schemas, table, kind) || PLANTED(IGNORE_PINS)) continue;
         const struct table_definition *definition = table->table.definition;
         struct physical_table physical = {0};
         pack_u32(&ids, (uint32_t)definition->id);

@@ -7,6 +7,7 @@
 #include "cluster/dictionary/schema.h"
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "row/table/dictionary_table.h"
 #include "wire/meta.h"
@@ -438,7 +439,7 @@ static enum status take_change_in_transfer(struct schemas *schemas,
     if (dictionary->version <= partial->version) return STATUS_END;
     if (dictionary->from_version != partial->version) return STATUS_OLD_SCHEMA;
     partial->version = dictionary->version;
-    enum status status = schemas->skips_changes ? STATUS_OK : push_entries(partial, dictionary);
+    enum status status = PLANTED(SKIP_CHANGES) ? STATUS_OK : push_entries(partial, dictionary);
     return status == STATUS_OK ? STATUS_END : status;
 }
 

@@ -85,10 +85,6 @@ struct schemas {
     struct schema *partial; /* The parts received so far, or NULL if no transfer is in progress. */
     uint64_t transfer_id;
     uint32_t partial_next; /* The number of the next expected part. */
-    /* Enables a deliberate bug that the simulator must detect: schema changes that arrive during a
-     * transfer of the whole dictionary are ignored (V6). */
-    bool skips_changes;
-    bool hides_pins; /* See cluster_options.hides_pins. */
     /* The number of table definitions that were decoded since the newest dictionary version was
      * created. */
     uint32_t opened_count;

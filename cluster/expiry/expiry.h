@@ -17,16 +17,6 @@ struct table;
 struct txn;
 struct waiter;
 
-/* Deliberate bugs, which the simulator must detect. */
-enum expiry_fault {
-    EXPIRY_SOUND,
-    EXPIRY_FOLLOWS_CLOCK, /* Each request of a transaction takes the time anew. */
-    EXPIRY_TIMES_LATE,    /* A snapshot gets its time when it is first used. */
-    EXPIRY_RENEWS_LATE,   /* A renewal commits although its row has expired. */
-    EXPIRY_TRUSTS_HOST,   /* The purge goes by the wall clock of the daemon's host. */
-    EXPIRY_KEEPS_KEYS,    /* An expired row still holds its keys in unique indexes. */
-};
-
 /* ---- the cluster time (X21), in microseconds since 1970 UTC ---- */
 
 /* Returns the time by which rows expire, or 0 if the daemon has not learned it yet. */

@@ -15,6 +15,7 @@
  *   (EXPIRY-FILTER-5) Reads use the earliest possible cluster time, and validation the latest. A
  *       row that any daemon has found expired is thus expired for every later validation.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 
@@ -47,7 +48,7 @@ uint64_t cluster_correct_clock_us(const struct cluster *cluster, uint64_t wall_u
 }
 
 uint64_t cluster_purge_time_us(const struct cluster *cluster, uint64_t wall_us) {
-    if (cluster->options.expiry_fault == EXPIRY_TRUSTS_HOST)
+    if (PLANTED(PURGE_BY_OWN_CLOCK))
         return cluster->now_us + (uint64_t)cluster->expiry.clock.wall_offset_us;
     /* After a clock was set back, NOW() follows it sooner than the cluster time does. */
     return MIN(node_clock_settled_us(&cluster->expiry.clock, cluster->now_us), wall_us);
@@ -79,7 +80,7 @@ uint64_t expiry_statement_time_us(struct txn *txn) {
 
 static uint64_t snapshot_time_us(struct txn *txn) {
     /* A snapshot has no time if it was taken before the hosts had agreed on one. */
-    if (txn->times.snapshot_us == 0 || txn->cluster->options.expiry_fault == EXPIRY_FOLLOWS_CLOCK)
+    if (txn->times.snapshot_us == 0 || PLANTED(FOLLOW_CLOCK))
         txn->times.snapshot_us = cluster_time_us(txn->cluster);
     return txn->times.snapshot_us;
 }
@@ -122,7 +123,7 @@ void expiry_note_read(struct txn *txn, const struct table *table, int64_t value)
 void expiry_note_renewals(struct txn *txn, const struct write_spec *spec) {
     const struct table *table = spec->table;
     const uint16_t column = table->definition->expiry_column;
-    if (txn->cluster->options.expiry_fault == EXPIRY_RENEWS_LATE) return;
+    if (PLANTED(RENEW_LATE)) return;
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         if (write->kind != ROW_UPDATE) continue;

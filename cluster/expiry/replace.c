@@ -18,6 +18,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 #include "row/format/key_list.h"
@@ -137,8 +138,7 @@ static bool index_refuses(const struct replacer *replacer, uint32_t index) {
     const struct index_definition *definition = &table->indexes[index];
     if (index == 0) return table_row_id_column(table) < 0;
     return definition->kind == INDEX_UNIQUE && definition->state != INDEX_DELETE_ONLY &&
-           !index_is_uncommitted(definition) &&
-           replacer->txn->cluster->options.expiry_fault != EXPIRY_KEEPS_KEYS;
+           !index_is_uncommitted(definition) && !PLANTED(KEEP_EXPIRED_KEYS);
 }
 
 /* Deletes the expired rows that hold keys of the piece. Returns NOT_FOUND if there are none. */

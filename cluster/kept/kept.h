@@ -22,10 +22,6 @@ struct txn;
 /* One SQL daemon keeps at most this many snapshots. */
 #define KEPT_SNAPSHOTS_MAX 16
 
-/* Deliberate bugs that the simulator must detect. The first takes the daemon's dictionary version
- * for that of the snapshot. The second does not tell the controller of kept snapshots. */
-enum kept_fault { KEPT_SOUND, KEPT_TRUSTS_OWN_DICTIONARY, KEPT_IS_UNREPORTED };
-
 struct kept_name {
     uint64_t cluster_id; /* The random id of the data dictionary (V7). */
     uint64_t snapshot;

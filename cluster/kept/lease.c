@@ -17,6 +17,7 @@
  */
 #include "cluster/kept/lease.h"
 
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/dictionary/reader.h"
 #include "cluster/txn/txn.h"
@@ -105,7 +106,7 @@ void kept_leases_forget(struct cluster *cluster) {
 }
 
 void kept_leases_report(const struct cluster *cluster, struct learned *learned_io) {
-    if (cluster->options.kept_fault == KEPT_IS_UNREPORTED) return;
+    if (PLANTED(HIDE_KEPT)) return;
     for (uint32_t i = 0; i < KEPT_SNAPSHOTS_MAX; i++) {
         const struct kept_lease *lease = &cluster->kept.items[i];
         if (lease->state == KEPT_FREE) continue;
@@ -154,8 +155,7 @@ enum status kept_take(struct cluster *cluster, struct waiter *waiter, const stru
     enum status status = txn_need_snapshot(txn);
     if (status == STATUS_OK) status = dictionary_state_read(txn, &state);
     *name_out = (struct kept_name){state.cluster_id, txn->snapshot};
-    bool is_other = state.version != schema->version &&
-                    cluster->options.kept_fault != KEPT_TRUSTS_OWN_DICTIONARY;
+    bool is_other = state.version != schema->version && !PLANTED(TRUST_OWN_DICTIONARY);
     /* Two backups may get the same snapshot, and the end of one would then release the other's. */
     bool is_shared = lease_find(cluster, name_out) != NULL;
     if (status == STATUS_OK && (is_other || is_shared || lease->serial != serial))

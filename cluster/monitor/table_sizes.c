@@ -4,6 +4,7 @@
  * own. One request names many such stored tables, and their sizes are added up by index here.
  */
 #include "base/format_level.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 
 #define ANSWER_MS 1000
@@ -88,8 +89,7 @@ static enum status round_run(struct round *round) {
     }
     const enum status status = rpc_wait_all(rpcs, round->shard_count, round->waiter, ANSWER_MS);
     for (uint32_t i = 0; i < round->shard_count; i++) {
-        round->has_answered[i] =
-            reply_read(round, i, &rpcs[i]) || cluster->options.ignores_silent_shards;
+        round->has_answered[i] = reply_read(round, i, &rpcs[i]) || PLANTED(IGNORE_SILENT_SHARD);
         rpc_forget(cluster, &rpcs[i]);
     }
     arena_release(round->arena, &mark);

@@ -10,6 +10,7 @@
  *   (CACHED-SCAN-3) Under REPEATABLE READ the first non-locking read fixes the snapshot, even if it
  *       does not need one.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
@@ -19,7 +20,7 @@ static bool cache_has_scan(struct txn *txn, const struct scan_spec *spec, enum l
     const struct split_spec search = scan_split_spec(spec);
     const bool sees_newest =
         txn->options.isolation <= ISOLATION_READ_COMMITTED && txn->snapshot == 0;
-    const bool is_faulty = txn->cluster->options.row_cache_fault == ROW_CACHE_IGNORES_SNAPSHOT;
+    const bool is_faulty = PLANTED(CACHE_OVER_SNAPSHOT);
     if (mode == LOCK_NONE && (sees_newest || is_faulty)) mode = LOCK_SHARED;
     return row_cache_has_keys(txn, &search, mode, arena);
 }

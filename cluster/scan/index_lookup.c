@@ -34,6 +34,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 
 /* With fewer shards, asking all of them costs at most two more requests. It saves a round trip
@@ -237,8 +238,7 @@ static bool visit_entries(struct lookup *lookup) {
 /* Returns whether the transaction may have written rows of the table in this shard. */
 static bool has_own_rows(const struct lookup *lookup, const struct txn_shard *shard) {
     return (shard->written_tables & txn_table_bit(lookup->spec.table)) != 0 &&
-           route_map_has_shard(lookup->map, shard->shard) &&
-           !lookup->txn->cluster->options.omits_own_shards;
+           route_map_has_shard(lookup->map, shard->shard) && !PLANTED(OMIT_OWN_SHARDS);
 }
 
 /* Adds the shards in which the transaction has written to the table (INDEX-LOOKUP-3). */
@@ -301,7 +301,7 @@ static enum status lookup_at_snapshot(struct lookup *lookup, struct scan_targets
     enum status status = txn_need_snapshot(txn);
     if (status != STATUS_OK) return status;
     bool may_lack_entries = txn->snapshot_schema < table->definition->schema_version &&
-                            !txn->cluster->options.trusts_old_snapshots; /* INDEX-LOOKUP-2 */
+                            !PLANTED(TRUST_OLD_SNAPSHOT); /* INDEX-LOOKUP-2 */
     if (may_lack_entries || !lookup_is_worthwhile(lookup) || !visit_entries(lookup))
         return STATUS_OK;
     struct entry_table entries;
@@ -381,8 +381,7 @@ static enum status lookup_newest(const struct lookup *lookup, const struct scan_
     status = scan_open_targets(lookup->txn, spec, &targets, lookup->arena, scan_out);
     if (status != STATUS_OK || targets.count == 0) return status;
     status = scan_await_parts(*scan_out);
-    bool is_decided = (*scan_out)->parts[0]->state == PART_FULL ||
-                      lookup->txn->cluster->options.trusts_old_entries;
+    bool is_decided = (*scan_out)->parts[0]->state == PART_FULL || PLANTED(TRUST_OLD_ENTRY);
     if (status == STATUS_OK && is_decided) return STATUS_OK;
     scan_close(*scan_out);
     return status == STATUS_OK ? STATUS_END : status;

@@ -15,6 +15,7 @@
  *       partition together. The part itself becomes the piece in its own shard if there is one. Its
  *       locked rows are there, because a bucket with a locked row does not move (E5).
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 
@@ -54,7 +55,7 @@ static void part_become(struct scan_part *part, const struct scan_split *split,
     part->position_count = split->position_count;
     part->ordinals = split->ordinals;
     part->buckets = split->buckets;
-    if (scan->txn->cluster->options.forgets_buckets) {
+    if (PLANTED(FORGET_BUCKETS)) {
         struct bucket_set *all = arena_new(&scan->scan_arena, struct bucket_set);
         *all = *route_map_buckets(route_map_of(&scan->txn->cluster->route, scan->spec.table),
                                   split->shard);

@@ -13,6 +13,7 @@
  * When buckets have moved, the keys or ranges that a shard has refused are split again (E3a).
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/temp_table/temp_table.h"
@@ -43,7 +44,6 @@ struct router {
     struct arena *arena;
     struct shard_search search;
     struct reader reader;
-    bool skips_last_run;   /* See cluster_options. */
     struct slice position; /* The current key or range, as it is packed. */
     /* The shards of the current key or range, as distinct indexes into map->shards, in ascending
      * order. */
@@ -75,7 +75,7 @@ static uint32_t router_find_buckets(struct router *router) {
         range.upper = key_successor(packed.upper, router->arena);
     uint32_t count =
         shard_search_range(&router->search, &range, router->place_capacity, router->places);
-    return router->skips_last_run && count > 1 ? count - 1 : count;
+    return PLANTED(SKIP_LAST_RUN) && count > 1 ? count - 1 : count;
 }
 
 /* Moves on to the next key or range. Returns false if it can have rows in every shard. */
@@ -208,7 +208,6 @@ static bool router_open(struct router *router, const struct cluster *cluster,
     router->spec = spec;
     router->arena = arena;
     router->reader = reader_of(spec->positions);
-    router->skips_last_run = cluster->options.skips_last_run;
     router->place_capacity = spec->position_kind == POSITION_POINTS
                                  ? 1
                                  : BUCKETS_PER_SHARD_MAX * router->map->shard_count;
@@ -254,7 +253,7 @@ static const struct scan_split *split_pruned(struct cluster *cluster, const stru
     const struct route_map *map = route_map_of(&cluster->route, spec->table);
     uint8_t *is_wanted = arena_alloc_zeroed(arena, map->shard_count);
     uint32_t bucket_count = spec->partitions->bucket_count;
-    if (cluster->options.prunes_last_key && bucket_count > 1) bucket_count--;
+    if (PLANTED(PRUNE_LAST_KEY) && bucket_count > 1) bucket_count--;
     for (uint32_t i = 0; i < bucket_count; i++)
         is_wanted[map->place_of_bucket[spec->partitions->buckets[i]]] = 1;
     struct scan_split *kept = arena_array(arena, struct scan_split, *count_out);

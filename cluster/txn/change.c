@@ -15,6 +15,7 @@
  * therefore tags its locks from the start, so that all of them can be released.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/scan/index_lookup.h"
@@ -450,8 +451,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     /* A temporary table is in this process, so pushing the change down would save nothing. */
     if (table_is_temporary(spec->table)) return STATUS_UNSUPPORTED;
     /* The SQL daemon needs the old and new rows to write their images (V10). */
-    if (spec->table->definition->shadow != NULL && !txn->cluster->options.skips_mirror)
-        return STATUS_UNSUPPORTED;
+    if (spec->table->definition->shadow != NULL && !PLANTED(SKIP_MIRROR)) return STATUS_UNSUPPORTED;
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     enum status status = txn_check_writable(spec->table);

@@ -2,6 +2,7 @@
  * deferred_write.h. */
 #include "cluster/txn/deferred_write.h"
 
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
@@ -68,8 +69,7 @@ static bool batch_add(struct deferred_batch *batch, const struct cached_row *old
     if (row.size > MIN(LOCKED_ROW_BYTES_MAX, options->row_bytes_max)) return false;
     const bool never_waits = row.size == 0 ? delete_needs_no_lock(batch->table)
                                            : update_keeps_entries(batch->table, old->row, row);
-    if (!never_waits && (options->row_cache_fault != ROW_CACHE_DEFERS_ENTRIES || row.size == 0))
-        return false;
+    if (!never_waits && (!PLANTED(DEFER_ENTRIES) || row.size == 0)) return false;
     batch->ops[batch->count++] = (struct deferred_op){old->key, row, old->shard, old->partition};
     /* Each shard must allow the whole batch, which saves adding up its own part. */
     batch->bytes += OP_OVERHEAD_BYTES + old->key.size + row.size;

@@ -23,6 +23,7 @@
  *   (LOCK-ORDER-4) A statement restarts once, and goes row by row for a bounded number of rows. A
  *       large statement therefore pays a bounded number of round trips for a conflict.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 
@@ -35,7 +36,7 @@
 #define OPTIMISTIC_STEPS_MAX 4000
 
 void txn_allow_restart(struct txn *txn) {
-    if (!txn->cluster->options.waits_in_batches) txn->lock_order = LOCK_ORDER_RESTARTABLE;
+    if (!PLANTED(WAIT_IN_BATCH)) txn->lock_order = LOCK_ORDER_RESTARTABLE;
 }
 
 void txn_forbid_restart(struct txn *txn) {

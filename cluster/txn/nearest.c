@@ -2,6 +2,7 @@
  * and the invariants. */
 #include "cluster/txn/nearest.h"
 
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 
@@ -118,15 +119,14 @@ static uint32_t dictionary_version(const struct cluster *cluster) {
     return cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
 }
 
-static uint64_t slot_expiry_us(const struct cluster *cluster, const struct nearest_snapshot *slot) {
-    if (slot->holder->snapshot == 0 || cluster->options.nearest_fault == NEAREST_NEVER_EXPIRES)
-        return UINT64_MAX;
+static uint64_t slot_expiry_us(const struct nearest_snapshot *slot) {
+    if (slot->holder->snapshot == 0 || PLANTED(KEEP_NEAREST)) return UINT64_MAX;
     return slot->requested_us + NEAREST_AGE_US_MAX;
 }
 
 /* NEAREST-3 */
 static bool slot_is_usable(const struct cluster *cluster, const struct nearest_snapshot *slot) {
-    return slot->holder->snapshot != 0 && cluster->now_us < slot_expiry_us(cluster, slot) &&
+    return slot->holder->snapshot != 0 && cluster->now_us < slot_expiry_us(slot) &&
            slot->holder->snapshot_schema == dictionary_version(cluster);
 }
 
@@ -157,7 +157,7 @@ bool nearest_share(struct txn *txn) {
     nearest->used_us = cluster->now_us;
     if (nearest->machine.state == IDLE) nearest_wake(cluster);
     uint64_t floor = *txn->options.read_floor;
-    if (cluster->options.nearest_fault == NEAREST_IGNORES_FLOOR) floor = 0;
+    if (PLANTED(IGNORE_OWN_COMMIT)) floor = 0;
     struct txn *oldest = NULL;
     for (uint32_t i = 0; i < NEAREST_SLOT_COUNT; i++) {
         struct txn *holder = nearest->slots[i].holder;
@@ -288,7 +288,7 @@ void nearest_on_step(struct cluster *cluster) {
     for (uint32_t i = 0; i < NEAREST_SLOT_COUNT; i++) {
         const struct nearest_snapshot *slot = &nearest->slots[i];
         if (i == NEAREST_RENEWED) continue;
-        if (cluster->now_us >= slot_expiry_us(cluster, slot)) snapshot_drop(cluster, slot->holder);
-        nearest->due_us = MIN(nearest->due_us, slot_expiry_us(cluster, slot));
+        if (cluster->now_us >= slot_expiry_us(slot)) snapshot_drop(cluster, slot->holder);
+        nearest->due_us = MIN(nearest->due_us, slot_expiry_us(slot));
     }
 }

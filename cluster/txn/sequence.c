@@ -26,6 +26,7 @@
  */
 #include "cluster/txn/sequence.h"
 
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
@@ -435,7 +436,7 @@ enum status txn_report_violation(struct txn *txn, const struct table *table) {
     /* One report covers the statement, because the ALTER reads the counter after it has ended. */
     bool is_reported = txn->violated_table_id == table->definition->id &&
                        txn->violating_statement == txn->statement_first;
-    if (is_reported || cluster->options.hides_violations) return STATUS_OK;
+    if (is_reported || PLANTED(HIDE_VIOLATIONS)) return STATUS_OK;
     struct allocation allocation = {.waiter = txn->waiter, .count = 1};
     enum status status =
         allocation_await(cluster, counter_of(cluster, table, SEQUENCE_VIOLATION), &allocation);

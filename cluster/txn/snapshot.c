@@ -9,6 +9,7 @@
  */
 #include "cluster/txn/snapshot.h"
 
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
 
@@ -103,7 +104,7 @@ static void pending_snapshot_grant(struct cluster *cluster,
     /* Both are lower bounds of the cluster time at which the snapshot was taken (X17). */
     const uint64_t time_us = MAX(snapshot_reply->time_us, cluster->snapshots.sent_time_us);
     txn->times.snapshot_us = expiry_limit_time_us(txn, time_us);
-    if (cluster->options.expiry_fault == EXPIRY_TIMES_LATE) txn->times.snapshot_us = 0;
+    if (PLANTED(TIME_AFTER_SNAPSHOT)) txn->times.snapshot_us = 0;
     list_push_last(&cluster->snapshots.live, &txn->live_link);
     if (txn->waiter != NULL) waiter_wake(txn->waiter); /* NEAREST-1 */
 }
@@ -193,8 +194,7 @@ static void snapshot_report(struct cluster *cluster) {
     LIST_EACH(link, &snapshots->live) {
         const struct txn *txn = CONTAINER_OF(link, struct txn, live_link);
         if (txn->snapshot == last) continue;
-        if (txn->waiter == NULL && cluster->options.nearest_fault == NEAREST_IS_UNREPORTED)
-            continue;
+        if (txn->waiter == NULL && PLANTED(HIDE_NEAREST)) continue;
         last = txn->snapshot;
         if (count++ == 0) first = last;
         pack_u64(&packed, last);

@@ -12,6 +12,7 @@
 #include "cluster/txn/txn.h"
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/interrupted.h"
 #include "cluster/rpc/refusal.h"
@@ -141,7 +142,7 @@ enum status txn_shard_touch(struct txn *txn, uint16_t shard, struct txn_shard **
     /* The controller changes tables without waiting for a daemon that it has declared dead. So a
      * transaction's query plans are valid only under the daemon's registration (incarnation) in
      * which it began (V5). */
-    if (txn->shard_count == 0 && (txn->incarnation == 0 || cluster->options.keeps_old_plans))
+    if (txn->shard_count == 0 && (txn->incarnation == 0 || PLANTED(KEEP_PLAN)))
         txn->incarnation = cluster->incarnation;
     if (entry != NULL && entry->term != route->term && txn_shard_is_unused(entry))
         *entry = (struct txn_shard){.shard = shard, .term = route->term}; /* REROUTE-1 */
@@ -416,7 +417,7 @@ enum status txn_confirm_unlocks(struct txn *txn, uint16_t shard) {
 void txn_undo_from(struct txn *txn, uint32_t statement) {
     if (txn->temp_tables != NULL) temp_undo_from(txn->temp_tables, statement, txn->waiter);
     if (txn->phase != TXN_PHASE_OPEN) return;
-    if (txn->cluster->options.row_cache_fault != ROW_CACHE_SURVIVES_UNDO) row_cache_clear(txn);
+    if (!PLANTED(CACHE_UNDONE)) row_cache_clear(txn);
     for (uint32_t i = 0; i < txn->shard_count; i++) {
         struct txn_shard *entry = &txn->shards[i];
         bool has_to = entry->has_written && entry->write_statement >= statement;

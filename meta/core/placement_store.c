@@ -1,6 +1,7 @@
 /* placement_store.c: packs the placement into one stored value, and moves it between stores. The
  * format and the invariants are in placement_store.h. */
 #include "meta/core/placement_store.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/mediator.h"
 
@@ -177,8 +178,7 @@ void placement_store_write(struct controller *controller, const struct decision 
     struct placement_store *store = controller->placement_store;
     struct arena *arena = controller->out->arena;
     store->next_value = value_merge(controller, decision);
-    if (controller->options.fault == CONTROLLER_SKIPS_MARK && decision->proposed.is_shared &&
-        store->place == STORE_OWN) {
+    if (PLANTED(SKIP_MARK) && decision->proposed.is_shared && store->place == STORE_OWN) {
         store->place = STORE_SHARED;
         store->revision = 0;
     }

@@ -31,6 +31,7 @@
 
 #include "meta/dictionary/dictionary.h"
 #include "base/hash.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary_store.h"
 #include "meta/job/ddl_state.h"
@@ -391,8 +392,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     }
     pending_request->is_decided = true;
     decision_put_statement(decision, ddl);
-    if (controller->options.fault == CONTROLLER_PUBLISHES_EARLY)
-        stream_on_visible(decision, ddl->nonce);
+    if (PLANTED(EARLY_STATEMENT)) stream_on_visible(decision, ddl->nonce);
     if (kind_is_job(ddl->ddl_kind)) return true;
     struct meta_done done = {ddl->nonce, STATUS_OK, decision->dictionary_version, 0};
     decision_put_done(decision, &done);

@@ -28,6 +28,7 @@
  *       With a shared store, a later epoch only deposes it (ELECTION-6).
  */
 #include "meta/dictionary/dictionary_store.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/mediator.h"
 #include "meta/core/placement_store.h"
@@ -315,7 +316,7 @@ static void load_finish(struct controller *controller) {
     store->old_count = 0;
     arena_reset(&store->old_arena);
     store->old_counters = (struct config_store_pair){0};
-    if (controller->options.forgets_owners) {
+    if (PLANTED(FORGET_ENTRY_OWNERS)) {
         owner_ledger_close(&controller->state);
         owner_ledger_open(&controller->state);
     }

@@ -17,6 +17,7 @@
  *       tables. Until then, a replica that restarts with an empty log may become its primary.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary.h"
 #include "meta/job/ddl_state.h"
@@ -97,8 +98,7 @@ static void run_next(struct controller *controller) {
     run_begin(controller, &load->run, RUN_TO_LOADING);
     load->run_id_count = load->run_id_capacity = 0;
     load->run_version = dictionary->version;
-    if (load->machine.state == SENDING && load->pass_id_count == 0 &&
-        controller->options.fault != CONTROLLER_SKIPS_LOADING)
+    if (load->machine.state == SENDING && load->pass_id_count == 0 && !PLANTED(SKIP_LOADING))
         pass_begin(load, dictionary);
     if (load->pass_id_count == 0) {
         if (load->machine.state == SENDING) machine_move(&load->machine, SYNCING);

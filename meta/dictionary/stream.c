@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary.h"
 #include "meta/job/ddl_state.h"
@@ -73,7 +74,7 @@ bool stream_decide(struct controller *controller, struct decision *decision) {
     if (!repetition_is_due(&controller->state) || !run_is_current(controller)) return false;
     if (run->shard_count == 0 || !run_is_done(run)) return false;
     uint32_t after = dictionary->stream_generation == generation ? dictionary->stream_table_id : 0;
-    if (controller->options.fault == CONTROLLER_SKIPS_DEFINITIONS) after = STREAM_TABLES_COMPLETE;
+    if (PLANTED(SKIP_DEFINITIONS)) after = STREAM_TABLES_COMPLETE;
     struct buffer definitions = buffer_of(decision->arena), value = buffer_of(decision->arena);
     pack_u32(&value, generation);
     pack_u32(&value, definitions_append(dictionary, after, &definitions));

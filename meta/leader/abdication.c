@@ -1,5 +1,6 @@
 /* abdication.c: approves hand-overs, and passes the lead on before the controller exits. The
  * invariants are in abdication.h. */
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/leader/election.h"
@@ -52,7 +53,7 @@ void abdication_on_placement(struct controller *controller) {
 /* Returns a standby that follows this leader and will stay, or 0. */
 static uint16_t nominee_of(const struct controller *controller) {
     if (!placement_store_is_shared(controller) || controller->election->abdication.has_nominated ||
-        controller->options.fault == CONTROLLER_SKIPS_NOMINATION)
+        PLANTED(SKIP_NOMINATION))
         return 0;
     for (uint32_t i = 0; i < controller->member_count; i++) {
         const struct member *member = &controller->members[i];

@@ -2,6 +2,7 @@
  * invariants are in election.h. */
 #include "meta/leader/election.h"
 #include "base/hash.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/core/mediator.h"
@@ -207,7 +208,7 @@ static enum support support_of(const struct controller *controller) {
     struct tally tally = tally_of(controller);
     if (controller->now_us < election->missed_since_us + MISSED_US + tally.before * RANK_US)
         return SUPPORT_NONE;
-    if (controller->options.fault == CONTROLLER_SKIPS_POLL) return SUPPORT_FULL;
+    if (PLANTED(SKIP_POLL)) return SUPPORT_FULL;
     if (tally.missing == 0 || 2 * (tally.missing + 1) <= tally.heard + 1) return SUPPORT_NONE;
     return 2 * (tally.controllers + 1) > election->controller_count ? SUPPORT_FULL : SUPPORT_NODES;
 }
@@ -447,17 +448,14 @@ static void recovery_on_announced(struct controller *controller) {
 
 /* ---- an old copy of the own store (ELECTION-8) ---- */
 
-/* This rule would hide the missing mark, which is another deliberate bug. */
-static bool ignores_migration(const struct controller *controller) {
-    return controller->options.fault == CONTROLLER_IGNORES_MOVE ||
-           controller->options.fault == CONTROLLER_SKIPS_MARK;
-}
+/* The second fault needs the first, because asking the others would make up for a missing mark. */
+static bool ignores_migration(void) { return PLANTED(IGNORE_MOVE) || PLANTED(SKIP_MARK); }
 
 static void migration_note(struct controller *controller, const struct message *message) {
     const struct message_header *header = &message->header;
     struct cluster_configuration *decoded;
     bool *has_heard = &controller->election->has_heard_of_migration;
-    if (ignores_migration(controller)) return;
+    if (ignores_migration()) return;
     if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_migration != 0;
     if (placement_store_is_shared(controller)) return;
     /* Another controller can lead only in the shared store. */
@@ -472,7 +470,7 @@ static void migration_note(struct controller *controller, const struct message *
 static bool own_store_is_in_doubt(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     if (placement_store_is_shared(controller) || controller->election->machine.state != CLAIMING ||
-        controller->now_us >= controller->election->asks_until_us || ignores_migration(controller))
+        controller->now_us >= controller->election->asks_until_us || ignores_migration())
         return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];

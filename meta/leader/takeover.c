@@ -1,5 +1,6 @@
 /* takeover.c: finds the nodes that a standby reaches and the leader does not, and decides whether
  * the standby should lead instead. The invariants are in takeover.h. */
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/leader/election.h"
@@ -82,7 +83,7 @@ bool takeover_is_wanted(struct controller *controller) {
     if (takeover->epoch != election->epoch_seen)
         *takeover = (struct takeover){election->epoch_seen, controller->now_us};
     if (controller->now_us < takeover->epoch_since_us + STEADY_US || !hears_leader(controller) ||
-        controller->options.fault == CONTROLLER_SKIPS_TAKEOVER)
+        PLANTED(SKIP_TAKEOVER))
         return false;
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (member_is_cut_off(controller, &controller->members[i])) return true;
@@ -109,7 +110,7 @@ static const struct meta_node *cut_off_find(const struct controller *controller,
 /* TAKEOVER-2 */
 static bool hears_all_live_nodes(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    if (controller->options.fault == CONTROLLER_TAKES_OVER_BLINDLY) return true;
+    if (PLANTED(BLIND_TAKEOVER)) return true;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (!node->is_live || node->node == controller->options.node) continue;

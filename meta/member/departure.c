@@ -1,6 +1,7 @@
 /* departure.c: handles the registration of nodes that have left their node group or the cluster.
  * meta/placement/replica_move.h has the invariants. */
 #include "meta/member/departure.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/member/membership.h"
 
@@ -45,7 +46,7 @@ enum node_action departure_action(struct controller *controller, const struct me
     /* The next registration of an empty node clears its left_group. */
     if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return NODE_ACTION_WAIT;
     uint16_t shard = departure_unserved_shard(&controller->state.placement, node->left_group);
-    if (controller->options.fault == CONTROLLER_ERASES_UNSERVED) shard = 0;
+    if (PLANTED(ERASE_UNSERVED)) shard = 0;
     *reason_out = shard == 0 ? ERASE_REASON
                              : arena_printf(controller->out->arena,
                                             "this daemon has left its node group. It keeps its old "

@@ -21,6 +21,7 @@
  *       of the placement has succeeded. A leader that was deposed unnoticed has an old placement,
  *       of which every healthy directory is ahead.
  */
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/member/departure.h"
@@ -130,9 +131,8 @@ bool directory_check(struct controller *controller, struct decision *decision,
     const struct placement *placement = &decision->proposed;
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = placement_node(placement, request->node);
-    enum controller_fault fault = controller->options.fault;
     bool is_foreign = request->cluster_id != 0 && request->cluster_id != placement->dictionary_id;
-    if (is_foreign && fault == CONTROLLER_ADMITS_FOREIGN) return true;
+    if (is_foreign && PLANTED(ADMIT_FOREIGN)) return true;
     if (is_foreign && !placement->has_dictionary)
         return placement_refuse(controller, pending_request, "not the one that");
     if (is_foreign)
@@ -140,7 +140,7 @@ bool directory_check(struct controller *controller, struct decision *decision,
             pending_request,
             "this directory belongs to another cluster than the controller. "
             "Check --data and --meta, and put back whichever files were exchanged. " EMPTY_REMEDY);
-    if (fault != CONTROLLER_TRUSTS_PLACEMENT && directory_is_ahead(placement, request)) {
+    if (!PLANTED(TRUST_PLACEMENT) && directory_is_ahead(placement, request)) {
         if ((node == NULL || node->revision_max != REVISION_ANY) &&
             !directory_predates_move(placement, request))
             return placement_refuse(controller, pending_request, "older than the one that");
@@ -173,7 +173,7 @@ static bool directory_is_empty(const struct register_node *request) {
 /* Returns whether a log in the directory is shorter than it has once been (N4b). */
 static bool directory_is_short(struct controller *controller, const struct placement *placement,
                                const struct register_node *request) {
-    if (controller->options.fault == CONTROLLER_IGNORES_FLOORS) return false;
+    if (PLANTED(IGNORE_FLOORS)) return false;
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         const struct configuration_shard *shard = &placement->shards[i];
         const struct configuration_replica *replica =
@@ -197,7 +197,7 @@ enum directory_state directory_classify(struct controller *controller,
         if (directory_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
     }
     if (directory_is_empty(request)) return DIRECTORY_EMPTY;
-    if (controller->options.fault == CONTROLLER_TRUSTS_DIRECTORY) return DIRECTORY_USABLE;
+    if (PLANTED(TRUST_DIRECTORY)) return DIRECTORY_USABLE;
     if (node != NULL && request->recorded_incarnation < node->recorded_incarnation)
         return DIRECTORY_STALE; /* N4a */
     return directory_is_short(controller, placement, request) ? DIRECTORY_STALE : DIRECTORY_USABLE;

@@ -23,6 +23,7 @@
  */
 #include "meta/member/hosts.h"
 #include "base/codec/digest.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/member/departure.h"
 #include "meta/member/zones.h"
@@ -382,7 +383,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
     if (!zones_check_label(proposed, pending_request, request.host.zone)) return;
-    if (known != NULL && controller->options.fault != CONTROLLER_FORGETS_KEYS) { /* HOSTS-1 */
+    if (known != NULL && !PLANTED(FORGET_KEYS)) { /* HOSTS-1 */
         if (!known_host_check(decision, pending_request, known, &request.host)) return;
         struct host_record host = *known;
         if (request.host.zone.size > 0 && !slice_equal(host.zone, request.host.zone)) {
@@ -393,15 +394,14 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
         return;
     }
     if (!host_number(proposed, pending_request, &request.host)) return;
-    while (controller->options.fault == CONTROLLER_SHARES_NUMBERS &&
-           request.host.nodes.storage_first > NODE_STORAGE_FIRST &&
+    while (PLANTED(SHARE_NUMBERS) && request.host.nodes.storage_first > NODE_STORAGE_FIRST &&
            placement_node(proposed, request.host.nodes.storage_first - 1) == NULL)
         request.host.nodes.storage_first--;
     if (!host_is_distinct(decision, pending_request, &request.host)) return;
     if (!witness_find_vote(controller, decision, pending_request, &request.host)) return;
     decision_put_host(decision, &request.host);
     struct host_record admitted = request.host;
-    if (controller->options.fault == CONTROLLER_KEEPS_REMOVED) admitted.nodes.storage_count = 0;
+    if (PLANTED(KEEP_REMOVED)) admitted.nodes.storage_count = 0;
     departure_on_host_admitted(decision, &admitted);
     join_grant(controller, proposed, pending_request, &request.host, &session);
 }
@@ -522,9 +522,9 @@ void hosts_promote(struct decision *decision, struct host_record *host) {
     departure_on_host_admitted(decision, host);
 }
 
-void hosts_decide_voter(const struct controller *controller, struct decision *decision) {
+void hosts_decide_voter(struct decision *decision) {
     uint16_t vacant = controller_number_free(&decision->proposed);
-    if (vacant == 0 || controller->options.fault == CONTROLLER_KEEPS_VACANCY) return;
+    if (vacant == 0 || PLANTED(KEEP_VACANCY)) return;
     const struct host_record *next = hosts_next_voter(&decision->proposed);
     if (next == NULL) return;
     struct host_record new_voter = *next;
@@ -565,13 +565,12 @@ bool hosts_check_origin(const struct placement *placement,
     return false;
 }
 
-void hosts_mark_removed(const struct controller *controller, struct decision *decision,
-                        struct slice name) {
+void hosts_mark_removed(struct decision *decision, struct slice name) {
     const struct host_record *host =
         host_named(decision->proposed.hosts, decision->proposed.host_count, name);
     if (host == NULL) return;
     struct host_record removed = *host;
     removed.is_removed = true;
     decision_put_host(decision, &removed);
-    if (controller->options.fault != CONTROLLER_KEEPS_TOKENS) tokens_revoke(decision); /* HOSTS-4 */
+    if (!PLANTED(KEEP_TOKENS)) tokens_revoke(decision); /* HOSTS-4 */
 }

@@ -23,7 +23,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
 void hosts_decide_size(struct decision *decision, struct pending_request *pending_request);
 
 /* Lets a running host succeed a voter that has left, if there are both. */
-void hosts_decide_voter(const struct controller *controller, struct decision *decision);
+void hosts_decide_voter(struct decision *decision);
 
 /* Returns the running host without a vote whose zone has the fewest voters, or NULL. */
 const struct host_record *hosts_next_voter(const struct placement *placement);
@@ -42,7 +42,6 @@ bool hosts_own_is_removed(const struct controller *controller);
 bool hosts_check_origin(const struct placement *placement, struct pending_request *pending_request);
 
 /* Marks the host with this name as removed (HOST-1). It does nothing if there is none. */
-void hosts_mark_removed(const struct controller *controller, struct decision *decision,
-                        struct slice name);
+void hosts_mark_removed(struct decision *decision, struct slice name);
 
 #endif

@@ -1,6 +1,7 @@
 /* reachability.c: collects the nodes' reports of unreachable storage nodes, and ranks the storage
  * nodes by them. The invariants are in reachability.h. */
 #include "base/machine.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/member/membership.h"
@@ -56,8 +57,7 @@ void reachability_on_report(struct controller *controller, const struct message 
     const struct meta_node *reporter = node_of(controller, message->header.from_node);
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || reporter == NULL || !reporter->is_live ||
-        reporter->incarnation != message->header.from_incarnation ||
-        controller->options.ignores_unreached)
+        reporter->incarnation != message->header.from_incarnation || PLANTED(IGNORE_UNREACHED))
         return;
     uint64_t unreached[ARRAY_COUNT(member->reach.unreached)] = {0};
     struct reader reader = reader_of(message->unreached.nodes);
@@ -123,8 +123,7 @@ bool reachability_avoids(struct controller *controller,
                          const struct configuration_replica *replica) {
     const struct member *member = member_of(controller, replica->node);
     return member != NULL && member->reach.avoided_incarnation == replica->incarnation &&
-           member->reach.avoided_until_us > controller->now_us &&
-           !controller->options.balances_to_unreached;
+           member->reach.avoided_until_us > controller->now_us && !PLANTED(BALANCE_UNREACHED);
 }
 
 static bool is_newly_suspected(const struct controller *controller, const struct member *member) {

@@ -156,7 +156,7 @@ void registration_decide(struct controller *controller, struct decision *decisio
     if (!node_is_expected(&decision->proposed, request) ||
         !departure_admit(decision, pending_request))
         return;
-    if (!upgrade_admit(controller, &decision->proposed, pending_request)) return;
+    if (!upgrade_admit(&decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
     if (is_storage && !directory_check(controller, decision, pending_request)) return;
     registration_note(controller, &decision->proposed, request);

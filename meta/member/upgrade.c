@@ -1,5 +1,6 @@
 /* upgrade.c: admits programs by their format levels, raises the level, and leases the right to
  * restart nodes. The invariants are in upgrade.h. */
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/member/membership.h"
@@ -57,12 +58,11 @@ const char *upgrade_own_obstacle(struct controller *controller) {
     return program_obstacle(placement, &own, &controller->process_arena);
 }
 
-bool upgrade_admit(struct controller *controller, const struct placement *placement,
-                   struct pending_request *pending_request) {
+bool upgrade_admit(const struct placement *placement, struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
     const char *obstacle =
         program_obstacle(placement, request, &pending_request->pending_request_arena);
-    if (obstacle != NULL && controller->options.fault != CONTROLLER_ADMITS_OLD_PROGRAM) {
+    if (obstacle != NULL && !PLANTED(ADMIT_OLD_PROGRAM)) {
         pending_request->status = STATUS_UNSUPPORTED;
         pending_request->action = NODE_ACTION_REFUSE;
         pending_request->reason = obstacle;
@@ -113,7 +113,7 @@ void upgrade_decide_raise(struct controller *controller, struct decision *decisi
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         if (proposed->nodes[i].departure == DEPARTURE_REMOVED) continue;
         uint8_t level = node_level(controller, &proposed->nodes[i]);
-        if (level == 0 && controller->options.fault == CONTROLLER_RAISES_WITHOUT_DOWN) continue;
+        if (level == 0 && PLANTED(RAISE_WHILE_DOWN)) continue;
         lowest = MIN(lowest, level);
         highest = MAX(highest, level);
     }

@@ -32,8 +32,7 @@ void upgrade_rebuild(struct decision *decision, uint8_t level);
 const char *upgrade_own_obstacle(struct controller *controller);
 /* Returns whether the sender of a REGISTER may get an incarnation. If not, it stores the reply in
  * `pending_request`. */
-bool upgrade_admit(struct controller *controller, const struct placement *placement,
-                   struct pending_request *pending_request);
+bool upgrade_admit(const struct placement *placement, struct pending_request *pending_request);
 /* Notes the program of a process that has got an incarnation. */
 void upgrade_note_program(struct controller *controller, const struct register_node *request);
 

@@ -1,6 +1,7 @@
 /* zones.c: the operator's commands for zones, the moves of votes, and the warnings about zones
  * whose loss the cluster would not survive. zones.h has the invariants. */
 #include "meta/member/zones.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/core/request.h"
@@ -121,8 +122,7 @@ void zones_decide_voters(struct controller *controller, struct decision *decisio
     struct zones *zones = controller->zones;
     const struct host_record *surplus = voter_surplus(controller, proposed);
     const struct host_record *new_voter = surplus == NULL ? NULL : hosts_next_voter(proposed);
-    if (new_voter == NULL || zone_vote_count(proposed, new_voter) > 0 ||
-        controller->options.fault == CONTROLLER_KEEPS_VOTERS) {
+    if (new_voter == NULL || zone_vote_count(proposed, new_voter) > 0 || PLANTED(KEEP_VOTERS)) {
         *zones = (struct zones){0};
         return;
     }

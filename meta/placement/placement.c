@@ -34,6 +34,7 @@
  */
 #include <stdlib.h>
 
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/mediator.h"
 #include "meta/leader/abdication.h"
@@ -243,9 +244,7 @@ static void shard_restart(struct controller *controller, struct decision *decisi
     }
     /* The cluster's mode counts here. A shard switches to `sync` mode while the backup that it is
      * about to lose is still in sync, and that backup may never have synced its log (R7). */
-    uint8_t durability = controller->options.fault == CONTROLLER_RESTARTS_FIRST
-                             ? shard->durability
-                             : proposed->durability;
+    uint8_t durability = PLANTED(RESTART_FIRST) ? shard->durability : proposed->durability;
     if (best == NULL || (durability == DURABILITY_REPLICATED && back < shard->replica_count))
         return;
     if (!meta_node_is_admitted(best)) return; /* It is still recording its incarnation. */

@@ -19,6 +19,7 @@
  *       shard knows its buckets only when it has a primary that has applied the whole log.
  */
 #include "meta/placement/recover.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/core/request.h"
@@ -97,7 +98,7 @@ void recover_on_load(struct controller *controller) {
 
 /* Returns a number that has never been used, given the highest known one (RECOVER-2). */
 static uint64_t number_after(const struct controller *controller, uint64_t known) {
-    if (controller->options.fault == CONTROLLER_REUSES_NUMBERS) return known;
+    if (PLANTED(REUSE_NUMBERS)) return known;
     return MAX(known + NUMBER_GAP, controller->options.recover_clock);
 }
 

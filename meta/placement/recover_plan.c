@@ -11,6 +11,7 @@
  *       to what the operator has read.
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/core/request.h"
@@ -193,7 +194,7 @@ static uint16_t replica_choose(const struct recover_planner *planner, uint16_t s
         if (report == NULL ||
             configuration_node_find(planner->inventory->newest, report->node) == NULL)
             continue;
-        if (chosen != 0 && planner->controller->options.fault == CONTROLLER_RECOVERS_FIRST) break;
+        if (chosen != 0 && PLANTED(RECOVER_FIRST)) break;
         struct reader stores = reader_of(report->stores);
         for (struct log_end log; registration_next_store(&stores, &log);) {
             if (log.shard != shard || log.position == 0) continue;

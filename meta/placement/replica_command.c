@@ -266,7 +266,7 @@ void replica_moves_decide_leave(struct controller *controller, struct decision *
                         slice_equal(proposed->nodes[i].host, host);
     }
     /* No daemon of the host has ever registered, for example because `tessera join` has failed. */
-    if (has_record && !is_new && !is_departing) hosts_mark_removed(controller, decision, host);
+    if (has_record && !is_new && !is_departing) hosts_mark_removed(decision, host);
     /* A repeated command looks again, because a spare that it has counted on may have died. */
     if (!is_new && is_departing) shortage_review(controller, decision);
     if (!is_new || !cluster_is_formed(decision, pending_request)) return;

@@ -1,6 +1,7 @@
 /* replica_move.c: carries out the planner's steps, and takes leaving hosts through their stages.
  * replica_move.h has the invariants. */
 #include "meta/placement/replica_move.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/leader/abdication.h"
 #include "meta/member/departure.h"
@@ -113,17 +114,15 @@ struct planner_facts replica_moves_gather(struct controller *controller,
             nodes[i] = node_facts(controller, proposed, &proposed->nodes[i]);
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shards[i] = shard_facts(controller, proposed, &proposed->shards[i]);
-    for (uint32_t i = 0;
-         i < proposed->node_count && controller->options.fault == CONTROLLER_IGNORES_ZONES; i++)
+    for (uint32_t i = 0; i < proposed->node_count && PLANTED(IGNORE_ZONES); i++)
         proposed->nodes[i].zone = SLICE_EMPTY;
-    return (struct planner_facts){proposed, nodes, shards, controller->options.fault,
+    return (struct planner_facts){proposed, nodes, shards,
                                   rebalance_may_change(controller, proposed)};
 }
 
 /* ---- the steps of a group ---- */
 
-static void group_release(const struct controller *controller, struct decision *decision,
-                          struct meta_node *node) {
+static void group_release(struct decision *decision, struct meta_node *node) {
     for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
         struct configuration_shard *shard = &decision->proposed.shards[i];
         const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
@@ -134,7 +133,7 @@ static void group_release(const struct controller *controller, struct decision *
         shard->version++;
         decision_put_shard(decision, shard);
     }
-    if (controller->options.fault != CONTROLLER_KEEPS_OLD_GROUP) node->left_group = node->group;
+    if (!PLANTED(KEEP_OLD_GROUP)) node->left_group = node->group;
     node->group = 0;
     node->is_displaced = false;
     decision_put_node(decision, node);
@@ -194,7 +193,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     case REPLICA_ADD: replica_moves_add_member(decision, group, move); return;
     case REPLICA_HAND_OVER: group_hand_over(controller, decision, move); return;
     case REPLICA_SYNC: group_switch_to_sync(decision, group); return;
-    case REPLICA_RELEASE: group_release(controller, decision, node); return;
+    case REPLICA_RELEASE: group_release(decision, node); return;
     case MOVE_AWAIT_COPY: copy_note(controller, move->node); return;
     case REPLICA_NONE:
     case MOVE_AWAIT_NODE:
@@ -226,8 +225,7 @@ bool replica_moves_await_etcd(const struct controller *controller,
     uint32_t working_count = 0;
     for (uint32_t i = 0; i < placement->node_count; i++)
         working_count += node_has_working_member(controller, &placement->nodes[i]);
-    return working_count < HOST_CONTROLLERS_MAX &&
-           controller->options.fault != CONTROLLER_IGNORES_QUORUM;
+    return working_count < HOST_CONTROLLERS_MAX && !PLANTED(IGNORE_QUORUM);
 }
 
 /* Returns the stage that a leaving node may reach, as far as it alone is concerned. */
@@ -241,7 +239,7 @@ static enum departure node_next_stage(struct controller *controller,
         return DEPARTURE_LEAVING;
     if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
         return DEPARTURE_LEAVING;
-    bool may_skip = is_gone || controller->options.fault == CONTROLLER_LOCKS_OUT_EARLY;
+    bool may_skip = is_gone || PLANTED(LOCK_OUT_EARLY);
     return may_skip ? DEPARTURE_REMOVED : DEPARTURE_EXITING;
 }
 
@@ -277,7 +275,7 @@ static void host_advance(struct controller *controller, struct decision *decisio
         node->departure = next;
         decision_put_node(decision, node);
     }
-    if (next == DEPARTURE_REMOVED) hosts_mark_removed(controller, decision, host);
+    if (next == DEPARTURE_REMOVED) hosts_mark_removed(decision, host);
 }
 
 /* Lets an exiting SQL daemon wait for its open transactions a little longer (REPLICA-MOVE-5). */
@@ -304,7 +302,7 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
                    departure_unserved_shard(placement, node->left_group) == 0) {
             node_tell(controller, node, NODE_ACTION_ERASE);
-            if (controller->options.fault != CONTROLLER_TRUSTS_ERASE) continue; /* REPLICA-MOVE-2 */
+            if (!PLANTED(TRUST_ERASE)) continue; /* REPLICA-MOVE-2 */
             struct meta_node *trusted = proposed_node(decision, node->node);
             trusted->left_group = 0;
             decision_put_node(decision, trusted);

@@ -1,5 +1,6 @@
 /* replica_plan.c: chooses the next change of each node group. replica_plan.h has the invariants. */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "meta/placement/planner_private.h"
 
 static bool replica_is_current(const struct meta_node *node,
@@ -312,7 +313,7 @@ static bool group_can_spare(const struct group_planner *planner, const struct gr
     for (uint32_t i = 0; i < group->member_count; i++)
         healthy_count +=
             &group->members[i] != surplus && member_is_healthy(group, &group->members[i]);
-    if (planner->facts->fault == CONTROLLER_REMOVES_FIRST && healthy_count > 0) return true;
+    if (PLANTED(REMOVE_FIRST) && healthy_count > 0) return true;
     return healthy_count >= planner->placement->replicas_wanted;
 }
 
@@ -352,7 +353,7 @@ static void group_plan_release(const struct group_planner *planner, const struct
         move->kind = MOVE_AWAIT_PRIMARY;
         move->shard = shard->shard;
     }
-    if (planner->facts->fault == CONTROLLER_SKIPS_SWITCH) return;
+    if (PLANTED(SKIP_SWITCH)) return;
     if (needs_sync && surplus->primary_count == 0) move->kind = REPLICA_SYNC;
 }
 

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/planted.h"
+
 #define FLUSH_US 1000000
 
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node) {
@@ -125,12 +127,11 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     checker_inspect(&sim_cluster->checker, node, message, serves ? &store : NULL);
 }
 
-/* Gives each node the name of its host. The deliberate bug FAULT_HIDE_HOSTS omits the names, so
+/* Gives each node the name of its host. The planted fault omits the names, so
  * that the controller may place all replicas of a shard on one host, which a checker must detect
  * (R8). */
 static void assign_hosts(struct sim_cluster *sim_cluster) {
-    if (sim_cluster->options.host_count == 1 || sim_cluster->options.fault == FAULT_HIDE_HOSTS)
-        return;
+    if (sim_cluster->options.host_count == 1 || PLANTED(HIDE_HOSTS)) return;
     for (uint32_t i = 1; i <= sim_cluster->options.standby_count; i++)
         snprintf(sim_cluster->metas[i].host, sizeof sim_cluster->metas[i].host, "h%u",
                  i % sim_cluster->options.host_count);

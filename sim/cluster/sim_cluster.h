@@ -71,7 +71,6 @@ struct sim_cluster_options {
     uint16_t stream_count;
     uint64_t stream_window_bytes, stream_checkpoint_us;
     enum durability durability;
-    enum planted_fault fault;
     struct sim_faults faults;
     /* The next fields are passed to the storage nodes. See struct store_options. */
     size_t memory_bytes;

@@ -2,45 +2,6 @@
 #include "binlog/stream/stream_node.h"
 #include "sim/cluster/sim_cluster_private.h"
 
-static enum controller_fault controller_fault_of(enum planted_fault fault) {
-    static const enum controller_fault faults[FAULT_COUNT] = {
-        [FAULT_SKIP_POLL] = CONTROLLER_SKIPS_POLL,
-        [FAULT_SKIP_TAKEOVER] = CONTROLLER_SKIPS_TAKEOVER,
-        [FAULT_BLIND_TAKEOVER] = CONTROLLER_TAKES_OVER_BLINDLY,
-        [FAULT_IGNORE_MOVE] = CONTROLLER_IGNORES_MOVE,
-        [FAULT_SKIP_NOMINATION] = CONTROLLER_SKIPS_NOMINATION,
-        [FAULT_SKIP_MARK] = CONTROLLER_SKIPS_MARK,
-        [FAULT_RESTART_FIRST] = CONTROLLER_RESTARTS_FIRST,
-        [FAULT_TRUST_DIRECTORY] = CONTROLLER_TRUSTS_DIRECTORY,
-        [FAULT_IGNORE_FLOORS] = CONTROLLER_IGNORES_FLOORS,
-        [FAULT_ADMIT_FOREIGN] = CONTROLLER_ADMITS_FOREIGN,
-        [FAULT_TRUST_PLACEMENT] = CONTROLLER_TRUSTS_PLACEMENT,
-        [FAULT_REMOVE_FIRST] = CONTROLLER_REMOVES_FIRST,
-        [FAULT_SKIP_SWITCH] = CONTROLLER_SKIPS_SWITCH,
-        [FAULT_KEEP_OLD_GROUP] = CONTROLLER_KEEPS_OLD_GROUP,
-        [FAULT_ERASE_UNSERVED] = CONTROLLER_ERASES_UNSERVED,
-        [FAULT_TRUST_ERASE] = CONTROLLER_TRUSTS_ERASE,
-        [FAULT_SKIP_LOADING] = CONTROLLER_SKIPS_LOADING,
-        [FAULT_SKIP_DEFINITIONS] = CONTROLLER_SKIPS_DEFINITIONS,
-        [FAULT_EARLY_STATEMENT] = CONTROLLER_PUBLISHES_EARLY,
-        [FAULT_KEEP_REMOVED] = CONTROLLER_KEEPS_REMOVED,
-        [FAULT_FORGET_KEYS] = CONTROLLER_FORGETS_KEYS,
-        [FAULT_SHARE_NUMBERS] = CONTROLLER_SHARES_NUMBERS,
-        [FAULT_KEEP_VACANCY] = CONTROLLER_KEEPS_VACANCY,
-        [FAULT_IGNORE_ZONES] = CONTROLLER_IGNORES_ZONES,
-        [FAULT_KEEP_VOTERS] = CONTROLLER_KEEPS_VOTERS,
-        [FAULT_KEEP_TOKENS] = CONTROLLER_KEEPS_TOKENS,
-        [FAULT_OBEY_REMOVED] = CONTROLLER_OBEYS_REMOVED,
-        [FAULT_IGNORE_REMOVAL] = CONTROLLER_IGNORES_REMOVAL,
-        [FAULT_LOCK_OUT_EARLY] = CONTROLLER_LOCKS_OUT_EARLY,
-        [FAULT_IGNORE_QUORUM] = CONTROLLER_IGNORES_QUORUM,
-        [FAULT_RAISE_WHILE_DOWN] = CONTROLLER_RAISES_WITHOUT_DOWN,
-        [FAULT_ADMIT_OLD_PROGRAM] = CONTROLLER_ADMITS_OLD_PROGRAM,
-        [FAULT_RECOVER_FIRST] = CONTROLLER_RECOVERS_FIRST,
-        [FAULT_REUSE_NUMBERS] = CONTROLLER_REUSES_NUMBERS};
-    return faults[fault];
-}
-
 static void *controller_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
                                      struct effects *out) {
     struct sim_cluster_node *node = context;
@@ -61,13 +22,9 @@ static void *controller_machine_open(void *context, struct chunk_source *source,
         .shards_per_group = sim_cluster->shards_per_group,
         .durability = sim_cluster->durability,
         .never_rebalances = !sim_cluster->has[FEATURE_ELASTIC],
-        .forgets_owners = sim_cluster->fault == FAULT_FORGET_ENTRY_OWNERS,
-        .ignores_unreached = sim_cluster->fault == FAULT_IGNORE_UNREACHED,
-        .balances_to_unreached = sim_cluster->fault == FAULT_BALANCE_UNREACHED,
         .is_recovering = node->sim_cluster->is_recovering,
         .recover_plan_id = node->sim_cluster->recover_plan_id,
         .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
-        .fault = controller_fault_of(sim_cluster->fault),
         .dictionary_part_bytes = sim_cluster->dictionary_part_bytes};
     memcpy(options.host_key, node->host_key, sizeof options.host_key);
     return controller_open(&options, now_us, out);
@@ -115,9 +72,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,
         .seed = sim_cluster->seed + node->node,
-        .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node),
-        /* Only with equal floors can two transactions with one timestamp depend on each other. */
-        .fault = sim_cluster->fault == FAULT_TIES_BY_ID ? FAULT_EQUAL_FLOORS : sim_cluster->fault};
+        .format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node)};
     return store_open(&options, now_us, out);
 }
 
@@ -138,9 +93,6 @@ static void store_machine_step(void *machine, const struct event *event, struct 
 
 static void *stream_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
                                  struct effects *out) {
-    static const enum merger_fault faults[FAULT_COUNT] = {
-        [FAULT_CLOSE_PAST_PREPARE] = MERGER_CLOSES_PAST_PREPARE,
-        [FAULT_TIES_BY_ID] = MERGER_BREAKS_TIES_BY_ID};
     struct sim_cluster_node *node = context;
     const struct sim_cluster_options *sim_cluster = &node->sim_cluster->options;
     /* The nodes read ahead and checkpoint differently, which must not show in their files. */
@@ -151,12 +103,9 @@ static void *stream_machine_open(void *context, struct chunk_source *source, uin
                   .node_host = slice_of_text(node->host),
                   .registration_nonce = sim_cluster_start_seed(node),
                   .source = source,
-                  .piece_bytes = sim_cluster->part_bytes * 16,
-                  .fault = sim_cluster->fault == FAULT_UNSYNCED_BINLOG ? BINLOG_FILES_SKIP_SYNC
-                                                                       : BINLOG_FILES_SOUND},
+                  .piece_bytes = sim_cluster->part_bytes * 16},
         .window_bytes = sim_cluster->stream_window_bytes << 3 * (node->index % 2),
-        .checkpoint_us = sim_cluster->stream_checkpoint_us << node->index % 2,
-        .fault = faults[sim_cluster->fault]};
+        .checkpoint_us = sim_cluster->stream_checkpoint_us << node->index % 2};
     return stream_node_open(&options, now_us, out);
 }
 

@@ -178,15 +178,11 @@ static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
 
 static void sql_node_open_redis_clients(struct sql_node_machine *sql_node,
                                         const struct workload_options *common) {
-    static const enum redis_fault faults[FAULT_COUNT] = {[FAULT_UNLOCKED_REDIS] = REDIS_SKIPS_LOCKS,
-                                                         [FAULT_EARLY_REDIS_REPLY] =
-                                                             REDIS_ANSWERS_EARLY};
     struct sim_cluster *sim_cluster = sql_node->node->sim_cluster;
     for (uint32_t i = 0; i < REDIS_WORKLOAD_COUNT; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
         struct redis_workload *client = &sql_node->redis_clients[i];
         client->history = &sim_cluster->redis_history;
-        client->fault = faults[sim_cluster->options.fault];
         client->first_id = sql_client.connection_id - i;
         redis_workload_open(client, &sql_client);
         sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
@@ -284,50 +280,6 @@ static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
     sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->purger;
 }
 
-static enum expiry_fault expiry_fault_of(enum planted_fault fault) {
-    static const enum expiry_fault faults[FAULT_COUNT] = {
-        [FAULT_FOLLOW_CLOCK] = EXPIRY_FOLLOWS_CLOCK,
-        [FAULT_TIME_AFTER_SNAPSHOT] = EXPIRY_TIMES_LATE,
-        [FAULT_RENEW_LATE] = EXPIRY_RENEWS_LATE,
-        [FAULT_PURGE_BY_OWN_CLOCK] = EXPIRY_TRUSTS_HOST,
-        [FAULT_KEEP_EXPIRED_KEYS] = EXPIRY_KEEPS_KEYS};
-    return faults[fault];
-}
-
-static enum row_cache_fault row_cache_fault_of(enum planted_fault fault) {
-    static const enum row_cache_fault faults[FAULT_COUNT] = {
-        [FAULT_CACHE_UNDONE] = ROW_CACHE_SURVIVES_UNDO,
-        [FAULT_CACHE_OVER_SNAPSHOT] = ROW_CACHE_IGNORES_SNAPSHOT,
-        [FAULT_DEFER_ENTRIES] = ROW_CACHE_DEFERS_ENTRIES};
-    return faults[fault];
-}
-
-static enum nearest_fault nearest_fault_of(enum planted_fault fault) {
-    static const enum nearest_fault faults[FAULT_COUNT] = {
-        [FAULT_IGNORE_OWN_COMMIT] = NEAREST_IGNORES_FLOOR,
-        [FAULT_HIDE_NEAREST] = NEAREST_IS_UNREPORTED,
-        [FAULT_KEEP_NEAREST] = NEAREST_NEVER_EXPIRES};
-    return faults[fault];
-}
-
-static enum kept_fault kept_fault_of(enum planted_fault fault) {
-    if (fault == FAULT_TRUST_OWN_DICTIONARY) return KEPT_TRUSTS_OWN_DICTIONARY;
-    return fault == FAULT_HIDE_KEPT ? KEPT_IS_UNREPORTED : KEPT_SOUND;
-}
-
-static void plant_sql_fault(const struct sim_cluster_options *options,
-                            struct sql_server_options *server) {
-    server->skips_row_counts = options->fault == FAULT_SKIP_ROW_COUNTS;
-    server->splits_lists = options->fault == FAULT_SPLIT_STATEMENT;
-    server->ignores_table_uses = options->fault == FAULT_IGNORE_USERS;
-    server->skips_reservations = options->fault == FAULT_SKIP_RESERVATION;
-    server->omits_row_waits = options->fault == FAULT_OMIT_ROW_WAITS;
-    server->commits_progress_apart = options->fault == FAULT_PROGRESS_APART;
-    server->splits_key_reads = options->fault == FAULT_SPLIT_KEY_READS;
-    server->splits_read_groups = options->fault == FAULT_SPLIT_READ_GROUP;
-    server->drops_statement_pages = options->fault == FAULT_DROP_STATEMENT_PAGES;
-}
-
 static void sql_node_open_server(struct sql_node_machine *sql_node,
                                  const struct workload_options *common) {
     const struct sim_cluster_options *options = &sql_node->node->sim_cluster->options;
@@ -341,7 +293,6 @@ static void sql_node_open_server(struct sql_node_machine *sql_node,
                                         .variable_names = &name,
                                         .variable_values = &value,
                                         .variable_count = options->has[FEATURE_EXPIRY]};
-    plant_sql_fault(options, &server);
     sql_node->server = sql_server_open(&server);
 }
 
@@ -431,24 +382,6 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .batch_rows = node->sim_cluster->options.step_rows,
                                       .part_bytes = node->sim_cluster->options.value_part_bytes};
     options.format_level_max = level_checker_on_start(&node->sim_cluster->levels, node->node);
-    options.keeps_old_plans = node->sim_cluster->options.fault == FAULT_KEEP_PLAN;
-    options.waits_in_batches = node->sim_cluster->options.fault == FAULT_WAIT_IN_BATCH;
-    options.forgets_buckets = node->sim_cluster->options.fault == FAULT_FORGET_BUCKETS;
-    options.ignores_silent_shards = node->sim_cluster->options.fault == FAULT_IGNORE_SILENT_SHARD;
-    options.skips_last_run = node->sim_cluster->options.fault == FAULT_SKIP_LAST_RUN;
-    options.prunes_last_key = node->sim_cluster->options.fault == FAULT_PRUNE_LAST_KEY;
-    options.skips_mirror = node->sim_cluster->options.fault == FAULT_SKIP_MIRROR;
-    options.abandons_jobs = node->sim_cluster->options.fault == FAULT_ABANDON_JOB;
-    options.hides_violations = node->sim_cluster->options.fault == FAULT_HIDE_VIOLATIONS;
-    options.omits_own_shards = node->sim_cluster->options.fault == FAULT_OMIT_OWN_SHARDS;
-    options.trusts_old_snapshots = node->sim_cluster->options.fault == FAULT_TRUST_OLD_SNAPSHOT;
-    options.trusts_old_entries = node->sim_cluster->options.fault == FAULT_TRUST_OLD_ENTRY;
-    options.skips_changes = node->sim_cluster->options.fault == FAULT_SKIP_CHANGES;
-    options.row_cache_fault = row_cache_fault_of(node->sim_cluster->options.fault);
-    options.nearest_fault = nearest_fault_of(node->sim_cluster->options.fault);
-    options.expiry_fault = expiry_fault_of(node->sim_cluster->options.fault);
-    options.kept_fault = kept_fault_of(node->sim_cluster->options.fault);
-    options.hides_pins = node->sim_cluster->options.fault == FAULT_IGNORE_PINS;
     sql_node->cluster = cluster_open(&options, now_us, out);
     wait_queue_open(&sql_node->queue);
     sql_node->client_count = node->sim_cluster->options.client_count;

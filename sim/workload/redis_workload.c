@@ -49,8 +49,7 @@ static void run(struct exchange *exchange) {
     struct redis_client *connection =
         redis_open(&(struct redis_options){.host = &exchange->host,
                                            .waiter = &client->waiter,
-                                           .source = client->options.common.source,
-                                           .fault = exchange->client->fault});
+                                           .source = client->options.common.source});
     history_of(exchange)->statements += exchange->count;
     redis_execute(connection, exchange->commands, exchange->count);
     redis_close(connection);

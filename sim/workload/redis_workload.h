@@ -23,7 +23,6 @@ struct redis_history {
 struct redis_workload {
     struct sql_client sql_client;
     struct redis_history *history;
-    enum redis_fault fault;
     uint64_t first_id; /* The daemon's clients have consecutive connection ids from this one. */
 };
 

@@ -6,6 +6,7 @@
 #include "sql/catalog/catalog.h"
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/quota.h"
@@ -129,7 +130,7 @@ struct ddl_change dictionary_list_change(const struct dictionary_list *list) {
 enum status dictionary_list_commit(const struct dictionary_list *list) {
     struct ddl_change change = dictionary_list_change(list);
     enum status status = STATUS_OK;
-    if (list->session->server->options.splits_lists) change.part_count = 1;
+    if (PLANTED(SPLIT_STATEMENT)) change.part_count = 1;
     for (uint32_t i = 0; i < list->count && status == STATUS_OK; i += change.part_count) {
         change.parts = &list->parts[i];
         status = dictionary_change(list->session, &change);

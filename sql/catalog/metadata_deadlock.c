@@ -23,6 +23,7 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
+#include "base/planted.h"
 
 #define EDGES_MAX          262144 /* The search omits further edges, so it may miss a cycle. */
 #define VERDICT_TIMEOUT_MS 1000
@@ -225,7 +226,7 @@ static enum status graph_collect(struct graph *graph) {
     enum status status =
         metadata_locks_collect(server, graph->waiter, NULL, graph->arena, &graph->sessions);
     if (status != STATUS_OK || graph->sessions.count < 2) return status;
-    if (!server->options.omits_row_waits)
+    if (!PLANTED(OMIT_ROW_WAITS))
         status =
             cluster_row_lock_edges(server->options.cluster, graph->waiter, graph->arena, &rows);
     if (status != STATUS_OK) return status;

@@ -30,19 +30,11 @@ struct redis_host {
     void (*log_out)(struct redis_host *host);
 };
 
-/* Deliberate bugs that the simulator must detect. */
-enum redis_fault {
-    REDIS_SOUND,
-    REDIS_SKIPS_LOCKS,   /* A command that writes reads its keys without locking them. */
-    REDIS_ANSWERS_EARLY, /* The writers that share a commit get their replies before it. */
-};
-
 struct redis_options {
     struct redis_host *host;
     struct waiter *waiter;
     struct chunk_source *source; /* The connection's meter. */
     uint16_t port;               /* The port that the client has connected to, for INFO. */
-    enum redis_fault fault;
 };
 struct redis_client *redis_open(const struct redis_options *options);
 /* Frees the client, also after its fiber was destroyed. */

@@ -16,6 +16,7 @@
  */
 #include "sql/ddl/rebuild.h"
 
+#include "base/planted.h"
 #include "sql/ddl/alter.h"
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"
@@ -251,8 +252,7 @@ static enum status cut_over_work(struct rebuild_step *step, void *context) {
     if (status == STATUS_OK)
         status = image_check_stale(session_cluster(session), session->waiter, step->shadow);
     if (status != STATUS_OK) return status == STATUS_BUSY ? STATUS_OK : status;
-    bool is_complete =
-        image_count == cut_over->row_count || session->server->options.skips_row_counts;
+    bool is_complete = image_count == cut_over->row_count || PLANTED(SKIP_ROW_COUNTS);
     cut_over->state = is_complete ? CUT_OVER_READY : CUT_OVER_INCOMPLETE;
     if (!is_complete) return STATUS_OK;
     status = carry_counter(step, cut_over);

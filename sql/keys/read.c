@@ -18,6 +18,7 @@
 
 #include "base/abbreviated_sort.h"
 #include "base/grow.h"
+#include "base/planted.h"
 #include "base/yielding_copy.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
@@ -476,7 +477,7 @@ static enum status run_statement(struct read_step *step) {
 static enum status run_step(struct read_step *step, struct key_span rest, uint32_t *count_out) {
     struct key_run *run = step->run;
     /* With the planted fault, each read is a transaction of its own. */
-    bool is_apart = step->session->server->options.splits_key_reads && step->kind == KEY_READ;
+    bool is_apart = PLANTED(SPLIT_KEY_READS) && step->kind == KEY_READ;
     if (is_apart) rest.count = 1;
     enum status status = add_lookups(step, rest, count_out);
     if (status == STATUS_OK && !is_apart)

@@ -1,6 +1,7 @@
 /* read_group.c: queues pipelined reads, and sends their first requests ahead (read_group.h). */
 #include "sql/query/read_group.h"
 
+#include "base/planted.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/hint.h"
@@ -187,7 +188,7 @@ enum status read_group_join(struct session *session, const struct query *query,
     enum status status = STATUS_OK;
     if (group->reader == NULL)
         status = begin_group(session);
-    else if (!session->server->options.splits_read_groups)
+    else if (!PLANTED(SPLIT_READ_GROUP))
         txn_share_snapshot(transaction->txn, group->reader);
     if (group->reader != NULL) start_early_scans(session);
     return status;

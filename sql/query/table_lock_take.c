@@ -30,6 +30,7 @@
  */
 #include "sql/query/table_lock_private.h"
 
+#include "base/planted.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sql_peer.h"
 
@@ -62,7 +63,7 @@ static struct acquisition acquisition_begin(struct session *session,
                                 .request = request,
                                 .wait = table_wait_open(session),
                                 .may_reserve = request->kind == METADATA_DDL && !request->has_job &&
-                                               !session->server->options.skips_reservations};
+                                               !PLANTED(SKIP_RESERVATION)};
 }
 
 static const char *state_of(const struct acquisition *acquisition) {
@@ -131,7 +132,7 @@ static enum status poll_daemons(struct acquisition *acquisition, uint32_t before
     const struct table_use_question question = {acquisition->request->tables,
                                                 acquisition->request->table_count, before_version,
                                                 &session->table_uses};
-    if (session->server->options.ignores_table_uses) return STATUS_OK;
+    if (PLANTED(IGNORE_USERS)) return STATUS_OK;
     if (table_use_exists(session->server, &question)) return STATUS_BUSY;
     struct buffer text = buffer_of(scratch);
     table_use_encode(&question, &text);

@@ -7,6 +7,7 @@
  *       entry, and the commands that name it reply with the error.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "sql/redis/private.h"
 #include "sql/statement/statement.h"
 
@@ -175,7 +176,7 @@ int64_t redis_time_ms(const struct sql_server *server) {
 
 void redis_load(struct redis_group *group, struct redis_entry *const *entries, uint32_t count) {
     if (group->session == NULL || !send_writes(group, TRANSACTION_STAYS)) return;
-    const bool locks = group->locks && group->client->options.fault != REDIS_SKIPS_LOCKS;
+    const bool locks = group->locks && !PLANTED(UNLOCKED_REDIS);
     struct key_operation *reads = arena_alloc(group->arena, count * sizeof *reads);
     struct key_batch batch = {
         .operations = reads, .arena = group->arena, .keeps_transaction = group->keeps_transaction};

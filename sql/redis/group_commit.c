@@ -22,6 +22,7 @@
  *   (GROUP-COMMIT-5) A connection has one ticket, so max_connections bounds the queues. The leader
  *       copies commands and replies, so either side may disappear while the other is suspended.
  */
+#include "base/planted.h"
 #include "sql/redis/private.h"
 
 /* A group with more bytes of commands runs alone. */
@@ -233,8 +234,7 @@ void redis_run_followers(struct redis_group *group) {
             group->error = redis_own_error(group, "ERR the replies are too large to be copied");
         reply_bytes += bytes;
     }
-    if (group->client->options.fault == REDIS_ANSWERS_EARLY && ticket->state == LEADING &&
-        group->error == NULL)
+    if (PLANTED(EARLY_REDIS_REPLY) && ticket->state == LEADING && group->error == NULL)
         answer_followers(group);
 }
 

@@ -9,6 +9,7 @@
  */
 #include "storage/feed/private.h"
 
+#include "base/planted.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
@@ -71,7 +72,7 @@ static enum status fetch_admit(const struct shard *shard, const struct log_fetch
 static struct feed_range fetch_range(const struct shard *shard, const struct log_fetch *fetch) {
     uint64_t durable = fetch->durable_position;
     if (shard_is_primary(shard)) durable = MIN(shard->log.confirmed, shard->replication->durable);
-    if (store_has_fault(shard->store, FAULT_FEED_UNSYNCED)) durable = shard->log.appended;
+    if (PLANTED(FEED_UNSYNCED)) durable = shard->log.appended;
     return (struct feed_range){.first = fetch->position == 0 ? shard->binlog.applied.on_position
                                                              : fetch->position,
                                .last = durable,
@@ -234,7 +235,7 @@ void feed_on_cover(struct shard *shard, const struct message *message, struct ef
     shard_answer_open(shard, message, MESSAGE_LOG_COVERED, &answer);
     answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended};
     /* The reply needs a leader check, because a deposed primary would miss newer commits (T10). */
-    bool is_unchecked = store_has_fault(shard->store, FAULT_COVER_UNCHECKED);
+    bool is_unchecked = PLANTED(COVER_UNCHECKED);
     durable_send(shard, &answer, shard->log.appended,
                  is_unchecked ? ANSWER_NOW : ANSWER_AFTER_CHECK, out);
 }

@@ -34,6 +34,7 @@
  * redo_space.c preallocates the file space for batches.
  */
 #include "base/deadline.h"
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/log/redo_private.h"
 
@@ -237,11 +238,10 @@ bool redo_has_room(const struct redo *redo) {
 }
 
 /* Returns whether a record counts as stored only once it is synced (REDO-5). */
-static bool record_must_sync(const struct redo *redo, uint8_t kind, struct slice record) {
+static bool record_must_sync(uint8_t kind, struct slice record) {
     if (kind != RECORD_COMMIT) return kind == RECORD_SCHEMA || kind == RECORD_MOVE;
     struct reader body = reader_of(slice_part(record, RECORD_HEADER_BYTES, sizeof(uint32_t)));
-    return reader_u32(&body) == RECORD_DICTIONARY_INCARNATION &&
-           !redo->options.skip_dictionary_sync;
+    return reader_u32(&body) == RECORD_DICTIONARY_INCARNATION && !PLANTED(UNSYNCED_DICTIONARY);
 }
 
 static void slot_must_sync(struct redo_slot *slot, uint64_t position) {
@@ -270,7 +270,7 @@ enum status redo_append(struct redo *redo, struct slice record) {
     /* No commit waits for a PART record, which holds early changes of a long transaction. It is
      * therefore synced with a later record, or within REDO_SYNC_US. */
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
-    bool must_sync = record_must_sync(redo, kind, record);
+    bool must_sync = record_must_sync(kind, record);
     if (is_waited_for || kind == RECORD_COUNTER || must_sync) fill->must_sync = true;
     if (slot->durability == DURABILITY_REPLICATED) fill->is_awaited = true;
     if (must_sync) slot_must_sync(slot, position);
@@ -512,7 +512,7 @@ static void redo_write(struct redo *redo, struct effects *out) {
     fill_add_confirmed(redo, fill);
     for (uint32_t i = 0; i < redo->slot_count; i++)
         redo->slots[i].writing = redo->slots[i].appended;
-    bool syncs = (fill->must_sync || redo->is_sync_wanted) && !redo->options.skip_sync;
+    bool syncs = (fill->must_sync || redo->is_sync_wanted) && !PLANTED(SKIP_SYNC);
     machine_move(&redo->writer, syncs ? REDO_WRITE_SYNCING : REDO_WRITING);
     redo->is_sync_wanted = redo->is_batch_wanted = false;
     redo->filling = 1 - redo->filling;
@@ -584,7 +584,7 @@ static void redo_on_written(struct redo *redo) {
         CHECK(slot->writing <= slot->appended);
         slot->written = MAX(slot->written, slot->writing);
         /* this write was also a sync (REDO-2) */
-        if (synced || redo->options.skip_sync) slot->synced = slot->written;
+        if (synced || PLANTED(SKIP_SYNC)) slot->synced = slot->written;
     }
     fill_done(redo, &redo->fills[1 - redo->filling]);
     machine_move(&redo->writer, REDO_IDLE);

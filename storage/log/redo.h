@@ -61,8 +61,6 @@ struct redo_options {
     uint32_t segment_bytes;      /* 0: REDO_SEGMENT_BYTES; a multiple of 4096 */
     uint64_t held_bytes;         /* 0: REDO_HELD_BYTES */
     struct chunk_source *source; /* supplies the memory for buffers */
-    bool skip_sync;              /* planted fault: reports writes as synced (FAULT_SKIP_SYNC) */
-    bool skip_dictionary_sync;   /* a deliberate bug for the simulator, which breaks V7 */
 };
 
 /* Creates the log in `arena`. Records may be appended only after recovery has started the log. */

@@ -12,6 +12,7 @@
  *   (ADOPT-3) The target confirms a cession only from a log that has passed the round's READY. A
  *       deposed primary may know nothing of the round, and must not let the source forget it.
  */
+#include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/leader_check.h"
 #include "storage/system/system_shard.h"
@@ -118,7 +119,7 @@ bool move_on_counter(struct shard *shard, const struct message *message) {
 
 static void adopt_fetch(struct shard *shard, struct effects *out) {
     struct move_adopt *adopt = &shard->move->adopt;
-    bool is_skipped = store_has_fault(shard->store, FAULT_SKIP_COUNTER);
+    bool is_skipped = PLANTED(SKIP_COUNTER);
     if (shard->system != NULL || is_skipped) {
         adopt_take_counter(shard, is_skipped ? 0 : system_floor(shard, out));
         return;

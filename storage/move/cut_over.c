@@ -19,6 +19,7 @@
  *   (CUT-OVER-4) No bucket is closed while the target waits for a schema change, because that
  *       change may itself be waiting for a request to a closed bucket.
  */
+#include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/durable.h"
 #include "storage/txn/bucket_use.h"
@@ -47,7 +48,7 @@ static bool snapshots_have_reached(const struct shard *shard, uint64_t timestamp
 
 static void cut_over_age(struct shard *shard) {
     struct move_export *export = &shard->move->export;
-    if (store_has_fault(shard->store, FAULT_CUT_OVER_EARLY)) export->history_start = 0;
+    if (PLANTED(CUT_OVER_EARLY)) export->history_start = 0;
     if (snapshots_have_reached(shard, export->history_start)) {
         machine_move(&export->machine, EXPORT_FOLLOWING);
         export->obstacle = MOVE_OBSTACLE_NONE;

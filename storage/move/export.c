@@ -15,6 +15,7 @@
 #include "storage/move/private.h"
 
 #include "base/format_level.h"
+#include "base/planted.h"
 #include "storage/txn/bucket_use.h"
 
 #define RETRY_US        100000
@@ -55,7 +56,7 @@ static void export_on_copied(void *context, uint32_t table_id, const struct frag
 static void export_on_stamped(void *context, uint32_t table_id,
                               const struct fragment_image *image) {
     struct shard *shard = context;
-    if (store_has_fault(shard->store, FAULT_SKIP_FOLLOWED) && shard->log.applied % 4 == 0) return;
+    if (PLANTED(SKIP_FOLLOWED) && shard->log.applied % 4 == 0) return;
     export_add_row(shard, table_id, image);
     store_want_turn_end(shard->store);
 }

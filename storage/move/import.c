@@ -12,6 +12,7 @@
  *       clients. If they take it, the import is abandoned and their writes go on.
  */
 #include "base/format_level.h"
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
@@ -78,7 +79,7 @@ static enum status import_choose(const struct shard *shard, uint64_t bucket_byte
                                  struct bucket_set *buckets_io) {
     const struct bucket_set owned = ownership_owned(shard);
     bucket_set_subtract(buckets_io, &owned);
-    if (!store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS))
+    if (!PLANTED(KEEP_CEDED_ROWS))
         bucket_set_subtract(buckets_io, &shard->move->purge.stale); /* old rows remain (PURGE-1) */
     if (bucket_set_is_empty(buckets_io)) return STATUS_BUSY;
     uint64_t room = import_room(shard, bucket_bytes);
@@ -278,7 +279,7 @@ void import_work(struct shard *shard, struct effects *out) {
             import_close(shard);
     }
     if (import->is_open || !move_is_importing(shard) || !ledger_may_append(shard)) return;
-    if (ledger->ready_round != 0 && !store_has_fault(shard->store, FAULT_FORGET_READY)) return;
+    if (ledger->ready_round != 0 && !PLANTED(FORGET_READY)) return;
     /* The stream has ended, or belonged to an earlier primary, and cannot resume (IMPORT-1). */
     ledger_append(shard, (struct record_move){.step = MOVE_STEP_ABANDON, .peer = ledger->source},
                   &ledger->importing, out);

@@ -11,6 +11,7 @@
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
  *       rows that the scan found after their bucket had returned, but then imports them again.
  */
+#include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/backup_replica.h"
 
@@ -46,7 +47,7 @@ void purge_forget(struct shard *shard) {
 static void purge_wait(struct shard *shard) {
     machine_move(&shard->move->purge.machine, PURGE_WAITING);
     /* The planted fault needs buckets that return before their purge. */
-    uint64_t factor = store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS) ? 20 : 1;
+    uint64_t factor = PLANTED(KEEP_CEDED_ROWS) ? 20 : 1;
     shard->move->purge.resume_us = shard->store->now_us + factor * PURGE_DELAY_US;
     store_want_turn_end(shard->store);
 }
@@ -110,7 +111,7 @@ bool move_make_room(struct shard *shard) {
 
 enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
     if (!bucket_set_overlaps(&shard->move->purge.stale, buckets)) return STATUS_OK;
-    if (store_has_fault(shard->store, FAULT_KEEP_CEDED_ROWS)) {
+    if (PLANTED(KEEP_CEDED_ROWS)) {
         bucket_set_subtract(&shard->move->purge.stale, buckets);
         bucket_set_subtract(&shard->move->purge.passing, buckets);
         return STATUS_OK;

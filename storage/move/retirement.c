@@ -5,6 +5,7 @@
  */
 #include "storage/move/retirement.h"
 
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/replica/durable.h"
 #include "storage/state/message.h"
@@ -85,7 +86,7 @@ static bool retirement_is_outdated(const struct shard *shard) {
 }
 
 bool retirement_is_ready(const struct shard *shard) {
-    if (store_has_fault(shard->store, FAULT_RETIRE_EARLY)) return shard_is_retiring(shard);
+    if (PLANTED(RETIRE_EARLY)) return shard_is_retiring(shard);
     return shard->retirement->machine.state == RETIREMENT_READY && !retirement_is_outdated(shard) &&
            shard_obstacle(shard) == NULL;
 }
@@ -144,8 +145,7 @@ void retirement_on_beat(struct shard *shard, struct effects *out) {
         /* The term keeps the ids of this primary apart from those of the earlier ones. */
         retirement->query_id = MAX(retirement->query_id, (uint64_t)shard->term << 32);
         retirement_go_to(retirement, SHARD_SYSTEM, (struct writer_id){0});
-        bool must_ask = shard_has_commits(shard, OUTCOME_DAEMON_ENDED) &&
-                        !store_has_fault(shard->store, FAULT_RETIRE_UNASKED);
+        bool must_ask = shard_has_commits(shard, OUTCOME_DAEMON_ENDED) && !PLANTED(RETIRE_UNASKED);
         machine_move(&retirement->machine, must_ask ? RETIREMENT_ASKING : RETIREMENT_READY);
     }
     if (retirement->machine.state == RETIREMENT_ASKING) retirement_ask(shard, out);

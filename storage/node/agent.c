@@ -24,7 +24,6 @@ void agent_open(struct agent *agent, struct store *store) {
     agent->register_us = agent->beat_us = UINT64_MAX;
     agent->memory_bytes = store->common.options.memory_bytes;
     leader_open(&store->common.leader);
-    store->common.leader.obeys_old_epochs = store_has_fault(&store->common, FAULT_OBEY_OLD_EPOCH);
     unreached_open(&agent->unreached, store->common.options.node);
     CHECK(store->common.incarnation == 0);
 }

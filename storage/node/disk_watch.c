@@ -20,6 +20,7 @@
 
 #include <stdio.h>
 
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/replica.h"
@@ -137,7 +138,7 @@ static void shards_avoid_stalled(struct store *store, struct effects *out) {
     if (disks->other_count == 0) return;
     /* Act only if our own disk works, so the last working replica is kept (DISK-WATCH-4). */
     bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0;
-    if (is_slow && !store_has_fault(&store->common, FAULT_SKIP_PROBES)) return;
+    if (is_slow && !PLANTED(SKIP_PROBES)) return;
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) replica_on_disks(store->shards[i], out);
 }
@@ -191,8 +192,7 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
     disk->silent_beats = 0;
     disk->is_stalled &= report->has_stalled != 0;
     disks_sum_up(disks);
-    bool is_outrun = disk->probe_count >= disk->probe_count_needed ||
-                     store_has_fault(&store->common, FAULT_SKIP_PROBES);
+    bool is_outrun = disk->probe_count >= disk->probe_count_needed || PLANTED(SKIP_PROBES);
     if (disk->is_stalled || !is_outrun || disk->waited_beats < STALL_BEATS * factor) return;
     disk->is_stalled = true;
     disk_log(disk, LOG_LEVEL_WARNING,

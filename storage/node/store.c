@@ -17,6 +17,7 @@
 #include "storage/node/store_private.h"
 #include "storage/report/table_sizes.h"
 
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
 #include "storage/feed/feed.h"
@@ -84,10 +85,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     }
     struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
                                 .held_bytes = options->log_held_bytes,
-                                .source = options->source,
-                                .skip_sync = store_has_fault(&store->common, FAULT_SKIP_SYNC),
-                                .skip_dictionary_sync =
-                                    store_has_fault(&store->common, FAULT_UNSYNCED_DICTIONARY)};
+                                .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
     struct checkpoint_options checkpoint = {store->common.redo, options->source,
                                             options->part_bytes, options->checkpoint_log_bytes};
@@ -305,7 +303,7 @@ static void store_keep_for_binlog(struct store *store) {
     uint64_t bytes_max = space_binlog_bytes_max(store->space);
     if (configuration != NULL && binlog_is_on(&configuration->binlog))
         bytes_max = MIN(bytes_max, configuration->binlog.limits.log_bytes);
-    if (store_has_fault(&store->common, FAULT_TRIM_UNRELEASED)) bytes_max = 0;
+    if (PLANTED(TRIM_UNRELEASED)) bytes_max = 0;
     for (uint32_t i = 0; i < store->shard_count; i++) {
         const struct shard *shard = store->shards[i];
         redo_keep(store->common.redo, shard->id, shard_binlog_kept_position(shard), bytes_max);

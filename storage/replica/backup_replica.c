@@ -9,6 +9,7 @@
  */
 #include "storage/replica/backup_replica.h"
 
+#include "base/planted.h"
 #include "storage/log/redo.h"
 #include "storage/state/message.h"
 #include "wire/record.h"
@@ -272,9 +273,9 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
 /* Returns whether this replica may discard confirmed records that its primary lacks. Only
  * `replicated` durability allows a power failure to lose such commits (BACKUP-7). */
 static bool backup_may_lose_commits(const struct shard *shard) {
-    if (store_has_fault(shard->store, FAULT_OVERWRITE_AHEAD)) return true;
+    if (PLANTED(OVERWRITE_AHEAD)) return true;
     return shard->store->configuration->durability == DURABILITY_REPLICATED &&
-           !store_has_fault(shard->store, FAULT_KEEP_LOST_TAIL);
+           !PLANTED(KEEP_LOST_TAIL);
 }
 
 static void backup_refuse_primary(struct shard *shard, uint16_t primary) {

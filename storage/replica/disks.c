@@ -7,6 +7,7 @@
  * A backup with a full disk stays in sync. It then receives the DROP or DELETE that frees its
  * space, and the shard does not silently run with one replica less.
  */
+#include "base/planted.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
 
@@ -17,7 +18,7 @@ static const struct group_disk *disk_of(const struct shard *shard, uint16_t node
 
 static const struct group_disk *fullest_disk(const struct shard *shard) {
     const struct group_disk *fullest = &shard->store->disks.own;
-    if (store_has_fault(shard->store, FAULT_IGNORE_FULL_BACKUP)) return fullest;
+    if (PLANTED(IGNORE_FULL_BACKUP)) return fullest;
     for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
         const struct replica_peer *peer = &shard->replication->peers[i];
         const struct group_disk *disk = disk_of(shard, peer->node, peer->incarnation);
@@ -44,8 +45,7 @@ static void backup_propose_take_over(struct shard *shard, struct effects *out) {
     const struct configuration_shard *configured = &shard->configured;
     const struct group_disk *disk =
         disk_of(shard, configured->primary, configured->primary_incarnation);
-    if (disk == NULL || !disk->is_stalled || store_has_fault(shard->store, FAULT_KEEP_STALLED))
-        return;
+    if (disk == NULL || !disk->is_stalled || PLANTED(KEEP_STALLED)) return;
     struct message *message =
         shard_message(shard, MESSAGE_PROPOSE, shard->store->leader.node, shard->id, out);
     message->propose = (struct propose){PROPOSAL_TAKE_OVER, disk->node, disk->incarnation};

@@ -5,6 +5,7 @@
  */
 #include "storage/replica/durable.h"
 
+#include "base/planted.h"
 #include "storage/log/redo.h"
 #include "storage/replica/replica.h"
 
@@ -41,13 +42,12 @@ void durable_close(struct durable *durable) {
 }
 
 bool durable_covers(const struct shard *shard, uint64_t position) {
-    return position <= shard->replication->durable ||
-           store_has_fault(shard->store, FAULT_TRUST_UNSYNCED);
+    return position <= shard->replication->durable || PLANTED(TRUST_UNSYNCED);
 }
 
 void durable_sync_early(struct shard *shard) {
     if (shard->configured.durability != DURABILITY_REPLICATED) return;
-    if (store_has_fault(shard->store, FAULT_TRUST_UNSYNCED)) return;
+    if (PLANTED(TRUST_UNSYNCED)) return;
     shard->replication->urgent = shard->log.appended;
     redo_sync_early(shard->store->redo, shard->id, shard->log.appended);
 }

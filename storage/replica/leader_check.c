@@ -15,6 +15,7 @@
  */
 #include "storage/replica/leader_check.h"
 
+#include "base/planted.h"
 #include "storage/replica/replica.h"
 #include "storage/state/message.h"
 
@@ -65,7 +66,7 @@ void leader_check_close(struct leader_check *leader_check) {
 
 bool leader_check_is_trivial(struct shard *shard) {
     CHECK(shard_leads(shard));
-    if (store_has_fault(shard->store, FAULT_SERVE_UNCONFIRMED)) return true;
+    if (PLANTED(SERVE_UNCONFIRMED)) return true;
     if (!replica_is_alone(shard)) return false;
     times_raise_fence_checked(&shard->times, shard->times.fence_known);
     return true;
@@ -133,7 +134,7 @@ static uint32_t term_confirmed(const struct shard *shard) {
 void leader_check_publish_term(struct shard *shard, struct effects *out) {
     uint32_t term = term_confirmed(shard);
     if (term == shard->published_term) return;
-    if (term == 0 && store_has_fault(shard->store, FAULT_KEEP_PUBLISHED_TERM)) return;
+    if (term == 0 && PLANTED(KEEP_PUBLISHED_TERM)) return;
     /* The shared page is a file, so a store into it would block on a stalled disk. A backup that
      * has left the in-sync set still knows no later term, so its withdrawal can wait. */
     bool is_still_true = shard->role.state == SHARD_LEARNER && shard->published_term == shard->term;
@@ -145,7 +146,7 @@ void leader_check_publish_term(struct shard *shard, struct effects *out) {
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out) {
     bool is_in_force = message->header.term != 0 && message->header.term == term_confirmed(shard);
-    if (is_in_force || store_has_fault(shard->store, FAULT_FALSE_LEADER_CHECK))
+    if (is_in_force || PLANTED(FALSE_LEADER_CHECK))
         shard_answer(shard, message, MESSAGE_LEADER_CHECKED, out)->leader_checked.round =
             message->check_leader.round;
     else

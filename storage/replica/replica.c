@@ -8,6 +8,7 @@
 #include "storage/replica/replica.h"
 
 #include "base/deadline.h"
+#include "base/planted.h"
 #include "storage/replica/leader_check.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
@@ -172,7 +173,7 @@ void replica_advance(struct shard *shard) {
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         const struct replica_peer *peer = &replication->peers[i];
         if (!replica_is_required(peer)) continue;
-        if (!store_has_fault(shard->store, FAULT_ANSWER_EARLY)) {
+        if (!PLANTED(ANSWER_EARLY)) {
             position = MIN(position, peer->confirmed);
             synced = MIN(synced, peer->synced);
         }

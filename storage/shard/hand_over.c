@@ -2,6 +2,7 @@
  * and the invariants. */
 #include "storage/shard/hand_over.h"
 
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/txn/carry.h"
@@ -136,7 +137,7 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
 /* Returns whether this replica has the row versions of every live snapshot from `from` on (V1). */
 static bool serves_snapshots_from(const struct shard *shard, uint64_t from) {
     uint64_t start = shard->times.history_start;
-    if (start <= from || store_has_fault(shard->store, FAULT_IGNORE_SNAPSHOTS)) return true;
+    if (start <= from || PLANTED(IGNORE_SNAPSHOTS)) return true;
     if (shard->horizon.complete_below < start) return false;
     for (uint32_t i = 0; i < shard->horizon.snapshot_count; i++)
         if (shard->horizon.snapshots[i] >= from) return shard->horizon.snapshots[i] >= start;
@@ -233,7 +234,7 @@ static void on_successor_checked(struct shard *shard, const struct message *mess
     }
     machine_move(&attempt->machine, HAND_OVER_ASKING);
     attempt->deadline_us = shard->store->now_us + DECISION_US;
-    if (is_urgent || store_has_fault(shard->store, FAULT_SKIP_APPROVAL))
+    if (is_urgent || PLANTED(SKIP_APPROVAL))
         attempt_pause(shard, out);
     else
         attempt_propose(shard, out);

@@ -12,6 +12,7 @@
  * Each connection keeps its order, so RECALL follows all of a daemon's requests of the old term.
  * The invariants are in hand_over.h.
  */
+#include "base/planted.h"
 #include "storage/shard/hand_over.h"
 #include "storage/shard/shard.h"
 #include "storage/txn/carry.h"
@@ -94,7 +95,7 @@ void hand_over_take_waiting(struct shard *shard, struct effects *out) {
 static void request_return(struct shard *shard, const struct message *request,
                            struct effects *out) {
     size_t size = message_size(request);
-    if (size > MESSAGE_BYTES_MAX - KIB || store_has_fault(shard->store, FAULT_REFUSE_HELD)) {
+    if (size > MESSAGE_BYTES_MAX - KIB || PLANTED(REFUSE_HELD)) {
         shard_refuse(shard, request, STATUS_WRONG_PRIMARY, out);
         return;
     }

@@ -4,6 +4,7 @@
  * (R3). A PREPARE record is kept as bytes until its COMPLETE record arrives. Its row changes then
  * get the log position of the COMPLETE record, as they do on the primary (T5).
  */
+#include "base/planted.h"
 #include "storage/feed/feed.h"
 #include "storage/move/move.h"
 #include "storage/shard/shard.h"
@@ -96,7 +97,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         if (record->schema.schema_change == SCHEMA_DROP)
             system_drop_sequence(shard, record->schema.table_id);
         if (record->schema.schema_change == SCHEMA_RECLAIM && !shard_is_primary(shard) &&
-            store_has_fault(shard->store, FAULT_KEEP_DROPPED))
+            PLANTED(KEEP_DROPPED))
             return STATUS_OK;
         return schema_apply(&shard->schema, &record->schema);
     case RECORD_LOW_WATERMARK:

@@ -79,9 +79,6 @@ static inline void store_stop(struct store_common *store, enum stop_kind kind, c
     store->stop_kind = kind;
     store->stop_reason = reason;
 }
-static inline bool store_has_fault(const struct store_common *store, enum planted_fault fault) {
-    return store->options.fault == fault;
-}
 /* Returns the node of the shard's primary in the current configuration, or 0 if it has none. */
 uint16_t store_primary_of(const struct store_common *store, uint16_t shard);
 /* store_checkpoint_count returns the number of published checkpoints. store_checkpoint_next returns

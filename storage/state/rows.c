@@ -1,12 +1,12 @@
 /* rows.c: applies the row changes of a log record as committed versions. */
+#include "base/planted.h"
 #include "storage/state/state.h"
 #include "wire/record.h"
 
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
     CHECK(timestamp > 0 && position > 0);
-    bool omits = store_has_fault(shard->store, FAULT_DIVERGE) && position % 256 == 0 &&
-                 shard->role.state == SHARD_BACKUP;
+    bool omits = PLANTED(DIVERGE) && position % 256 == 0 && shard->role.state == SHARD_BACKUP;
     shard->store->client_rows_us = shard->store->now_us;
     struct reader reader = reader_of(omits ? SLICE_EMPTY : ops);
     struct record_op op;

@@ -2,10 +2,11 @@
  * SQL daemons. */
 #include "storage/state/state.h"
 
+#include "base/planted.h"
 #include "storage/log/redo.h"
 
 bool shard_term_is_old(const struct shard *shard, uint32_t term) {
-    return term < shard->term && !store_has_fault(shard->store, FAULT_SKIP_TERM_CHECK);
+    return term < shard->term && !PLANTED(SKIP_TERM_CHECK);
 }
 
 void shard_set_durability(struct shard *shard) {

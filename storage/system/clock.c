@@ -19,6 +19,7 @@
  *       of the system shard itself may take one beyond the confirmed range. That is safe, because
  *       its record follows the record that reserves the next range.
  */
+#include "base/planted.h"
 #include "storage/system/private.h"
 
 #define COUNTER_RANGE   ((uint64_t)1 << 20)
@@ -105,7 +106,8 @@ static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out)
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);
     bool is_time_due = shard->store->now_us >= clock->wall_time_due_us;
-    if (is_time_due || !store_has_fault(shard->store, FAULT_EQUAL_FLOORS)) clock->counter++;
+    /* The second fault needs the first, because only then can dependent commits be tied. */
+    if (is_time_due || !(PLANTED(EQUAL_FLOORS) || PLANTED(TIES_BY_ID))) clock->counter++;
     clock->floor_last = clock->counter;
     horizon_on_time(shard);
     if (!is_time_due) return clock->counter;
@@ -180,8 +182,7 @@ static uint64_t clock_take_snapshot(struct system_clock *clock) {
  * too, until the horizon moves past it. */
 static void clock_end_sharing(struct shard *shard) {
     struct system_shard *system = shard->system;
-    if (!store_has_fault(shard->store, FAULT_REUSE_SNAPSHOT) ||
-        system->horizon.published >= system->clock.shared_snapshot)
+    if (!PLANTED(REUSE_SNAPSHOT) || system->horizon.published >= system->clock.shared_snapshot)
         system->clock.shared_snapshot = 0;
 }
 

@@ -16,6 +16,7 @@
  * named_lock_expel.c frees the locks of dead daemons.
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "storage/system/private.h"
 
 /* A request that waits for its lock, or an answer that waits for the log. */
@@ -119,7 +120,7 @@ enum status named_lock_apply(struct shard *shard, struct slice name, struct name
     struct named_locks *named = &shard->system->named;
     bool is_own_record = system_is_serving(shard);
     if (name.size == 0 || name.size > NAMED_LOCK_BYTES_MAX) return STATUS_CORRUPT;
-    if (!is_own_record && store_has_fault(shard->store, FAULT_FORGET_NAMED_LOCKS)) return STATUS_OK;
+    if (!is_own_record && PLANTED(FORGET_NAMED_LOCKS)) return STATUS_OK;
     struct named_lock_entry *lock = entry_find(named, name);
     if (lock == NULL) lock = entry_add(named, name);
     if (lock == NULL) return STATUS_CORRUPT; /* no primary logs more locks than its table holds */

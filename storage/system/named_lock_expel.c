@@ -11,6 +11,7 @@
  *
  * A shard without a primary is not asked, because its next primary has a later configuration.
  */
+#include "base/planted.h"
 #include "storage/system/private.h"
 
 #define RETRY_US        20000
@@ -54,7 +55,7 @@ static bool shard_is_awaited(const struct named_locks *named,
 
 static bool all_have_revision(const struct shard *shard) {
     const struct cluster_configuration *configuration = shard->store->configuration;
-    if (store_has_fault(shard->store, FAULT_UNFENCED_HOLDER)) return true;
+    if (PLANTED(UNFENCED_HOLDER)) return true;
     for (uint32_t i = 0; i < configuration->shard_count; i++)
         if (shard_is_awaited(&shard->system->named, &configuration->shards[i])) return false;
     return true;

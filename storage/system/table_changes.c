@@ -11,6 +11,7 @@
  *   (TABLE-CHANGES-3) The commits of earlier terms are unknown, because a checkpoint keeps no trace
  *       of deleted rows. Every table therefore counts as changed when this primary began to serve.
  */
+#include "base/planted.h"
 #include "storage/system/private.h"
 #include "wire/pack.h"
 
@@ -20,11 +21,8 @@ static uint64_t table_changed_at(struct shard *shard, uint32_t table_id, uint32_
     if (schema_use(&shard->schema, table_id, schema_version, &table) != STATUS_OK ||
         !table_is_replicated(table->layout->definition))
         return TABLE_GONE;
-    if (fragment_has_undecided(table->fragment) &&
-        !store_has_fault(shard->store, FAULT_IGNORE_UNDECIDED))
-        return 0;
-    uint64_t begun_at =
-        store_has_fault(shard->store, FAULT_FORGET_CHANGES) ? 1 : shard->system->clock.begun_at;
+    if (fragment_has_undecided(table->fragment) && !PLANTED(IGNORE_UNDECIDED)) return 0;
+    uint64_t begun_at = PLANTED(FORGET_CHANGES) ? 1 : shard->system->clock.begun_at;
     return MAX(fragment_changed_at(table->fragment), begun_at);
 }
 

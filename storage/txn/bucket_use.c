@@ -2,6 +2,7 @@
  * holds. The stages and the invariants are in bucket_use.h. */
 #include "storage/txn/bucket_use.h"
 
+#include "base/planted.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/run.h"
@@ -74,7 +75,7 @@ struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket
     struct bucket_set free = *wanted;
     if (use == NULL) return (struct bucket_set){0};
     inherited_range_subtract_buckets(shard, &free);
-    if (store_has_fault(shard->store, FAULT_CEDE_LOCKED)) return free;
+    if (PLANTED(CEDE_LOCKED)) return free;
     bucket_set_subtract(&free, use->old_count > 0 ? &use->all : &use->busy);
     return free;
 }

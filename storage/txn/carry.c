@@ -19,6 +19,7 @@
 #include "storage/txn/carry.h"
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "storage/rows/lock_copy.h"
@@ -153,10 +154,9 @@ static void put_transaction(struct buffer *out, const struct shard *shard,
         pack_u32(out, txn->statements[i].first_request);
     }
     for (uint32_t i = 0; i < txn->table_count; i++) put_entry(out, ENTRY_TABLE, txn->tables[i]);
-    if (!store_has_fault(shard->store, FAULT_FORGET_CARRIED_LOCKS) ||
-        writer_at(shard->writers, txn->slot)->write_count > 0)
+    if (!PLANTED(FORGET_CARRIED_LOCKS) || writer_at(shard->writers, txn->slot)->write_count > 0)
         put_locks(out, shard, txn);
-    if (!store_has_fault(shard->store, FAULT_FORGET_CARRIED_ROWS)) put_versions(out, shard, txn);
+    if (!PLANTED(FORGET_CARRIED_ROWS)) put_versions(out, shard, txn);
 }
 
 /* Lists the transactions that ended without a log record, so that a delayed request cannot restart
@@ -256,7 +256,7 @@ void carried_forget(struct shard *shard) {
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record) {
     struct carried *carried = shard->carried;
     const struct store_common *store = shard->store;
-    if (record->state == PART_VOID && store_has_fault(store, FAULT_RESTORE_VOIDED)) return;
+    if (record->state == PART_VOID && PLANTED(RESTORE_VOIDED)) return;
     if (record->offset == 0) carried_forget(shard);
     bool is_ours = record->node == store->options.node && store->incarnation != 0 &&
                    record->incarnation == store->incarnation;

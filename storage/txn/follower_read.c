@@ -21,6 +21,7 @@
  */
 #include "storage/txn/follower_read.h"
 
+#include "base/planted.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
@@ -80,7 +81,7 @@ static bool replica_covers(const struct shard *shard, uint32_t term) {
 
 /* Returns the oldest undecided transaction that was prepared at or before `position`, or NULL. */
 static const struct shard_txn *undecided_up_to(const struct shard *shard, uint64_t position) {
-    if (store_has_fault(shard->store, FAULT_PASS_PREPARES)) return NULL;
+    if (PLANTED(PASS_PREPARES)) return NULL;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         /* A primary also has transactions that are not prepared, or are already decided. */
@@ -124,7 +125,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
  */
 static bool read_is_covered(struct shard *shard, const struct message *message) {
     const struct read *read = &message->read;
-    if (store_has_fault(shard->store, FAULT_READ_UNCOVERED)) return true;
+    if (PLANTED(READ_UNCOVERED)) return true;
     if (read->snapshot == 0 || read->snapshot > shard->follower_reads->snapshot_covered)
         return false;
     const struct shard_table *table = schema_peek(&shard->schema, read->table_id);
@@ -163,8 +164,7 @@ void follower_read_on_cover(struct shard *shard, const struct message *message,
                             struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
     uint64_t snapshot = message->cover.snapshot;
-    if (store_has_fault(shard->store, FAULT_COVER_AT_ONCE))
-        reads->snapshot_covered = MAX(reads->snapshot_covered, snapshot);
+    if (PLANTED(COVER_AT_ONCE)) reads->snapshot_covered = MAX(reads->snapshot_covered, snapshot);
     if (snapshot > TIMESTAMP_MAX) {
         shard_refuse(shard, message, STATUS_INVALID, out);
     } else if (!replica_covers(shard, message->header.term)) {

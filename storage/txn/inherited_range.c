@@ -9,6 +9,7 @@
  */
 #include "storage/txn/inherited_range.h"
 
+#include "base/planted.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/range_lock.h"
 #include "storage/system/wait_edges.h"
@@ -108,7 +109,7 @@ enum status inherited_range_list(struct shard *shard, size_t bytes_max, struct a
         if (list.size > MIN(bytes_max, INHERITED_BYTES_MAX)) return STATUS_TOO_LARGE;
     }
     shard->inheritances->oversized = (struct writer_id){0};
-    bool is_dropped = store_has_fault(shard->store, FAULT_DROP_RANGES);
+    bool is_dropped = PLANTED(DROP_RANGES);
     *ranges_out = list.size == 0 || is_dropped ? SLICE_EMPTY : buffer_slice(&list);
     return STATUS_OK;
 }

@@ -12,6 +12,7 @@
 #include "storage/txn/lock_report.h"
 
 #include "base/hash.h"
+#include "base/planted.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/hot_keys.h"
 #include "storage/txn/lock_description.h"
@@ -124,7 +125,7 @@ static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
     struct report_item item = {.kind = REPORT_ITEM_HELD_LOCK};
     uint32_t cursor = MEMORY_NONE;
     if (page->cursor.lock_count > 0) {
-        if (store_has_fault(shard->store, FAULT_FORGET_REPORT_CURSOR)) return true;
+        if (PLANTED(FORGET_REPORT_CURSOR)) return true;
         cursor = lock_cursor_at(shard->locks, page->cursor.last, txn->slot);
         /* The lock at the cursor was released, so the listing cannot resume. Mark the report as
          * incomplete, unless the transaction is releasing all of its locks anyway. */

@@ -11,6 +11,7 @@
  */
 #include "storage/txn/orphan_resolver.h"
 
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
@@ -367,10 +368,8 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
 /* Returns whether the reply to an inquiry needs a leader check. Most replies come from confirmed
  * records, so even a deposed primary may give them. The exception is the promise that a prepared XA
  * branch will commit above a timestamp, which exists only in the primary's memory (BRANCH-3). */
-static enum answer_check verdict_leader_check(const struct shard *shard,
-                                              const struct verdict *verdict) {
-    bool is_checked =
-        verdict->is_promise && !store_has_fault(shard->store, FAULT_UNCONFIRMED_PROMISE);
+static enum answer_check verdict_leader_check(const struct verdict *verdict) {
+    bool is_checked = verdict->is_promise && !PLANTED(UNCONFIRMED_PROMISE);
     return is_checked ? ANSWER_AFTER_CHECK : ANSWER_NOW;
 }
 
@@ -387,7 +386,7 @@ static void verdict_send(struct shard *shard, const struct message *request,
                          .state = (uint8_t)verdict->state,
                          .timestamp = verdict->timestamp,
                          .participants = arena_copy(out->arena, verdict->participants)}};
-        durable_send(shard, &answer, verdict->position, verdict_leader_check(shard, verdict), out);
+        durable_send(shard, &answer, verdict->position, verdict_leader_check(verdict), out);
         return;
     }
     struct message answer;

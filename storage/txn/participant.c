@@ -18,6 +18,7 @@
 #include "storage/txn/wait_report.h"
 
 #include "base/grow.h"
+#include "base/planted.h"
 
 #define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
 #define VICTIMS_AT_ONCE 4
@@ -247,8 +248,7 @@ struct run_end participant_on_unlock(struct run *run) {
     if (status != STATUS_OK) return run_done();
     struct lock_table *locks = run->shard->locks;
     uint32_t *left = &run->shard->participants->work_left;
-    bool retracts = unlock->table_id == 0 && unlock->lock_round != 0 &&
-                    !store_has_fault(run->shard->store, FAULT_KEEP_TENTATIVE);
+    bool retracts = unlock->table_id == 0 && unlock->lock_round != 0 && !PLANTED(KEEP_TENTATIVE);
     if (retracts && !lock_retract(locks, run->txn->slot, unlock->lock_round, left))
         return (struct run_end){RUN_AGAIN, WRITER_NONE};
     struct reader hashes = reader_of(unlock->key_hashes);

@@ -26,6 +26,7 @@
  *       for each part, because the parts in flight could otherwise use up the reserve (D6).
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/range_lock.h"
 #include "storage/system/system_shard.h"
@@ -81,8 +82,7 @@ static enum status txn_add_before(const struct shard *shard, struct shard_txn *t
                                  .kind = RECORD_OP_BEFORE,
                                  .row = fragment_written_before(written)};
     if (op.row.size == 0 || txn->is_before_logged) return STATUS_OK;
-    if (store_has_fault(shard->store, FAULT_OMIT_BEFORE_IMAGE) && shard->log.appended % 16 == 0)
-        return STATUS_OK;
+    if (PLANTED(OMIT_BEFORE_IMAGE) && shard->log.appended % 16 == 0) return STATUS_OK;
     enum status status = part_ops_add(part, &op);
     txn->is_before_logged = status == STATUS_OK;
     return status;
@@ -364,7 +364,7 @@ static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_t
 static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->floor = txn->reply.timestamp_seen;
-    bool is_skipped = store_has_fault(shard->store, FAULT_OLD_FLOOR);
+    bool is_skipped = PLANTED(OLD_FLOOR);
     if (shard->system != NULL) {
         if (!is_skipped) txn->floor = MAX(txn->floor, system_floor(shard, out));
         txn_log(shard, txn, out);
@@ -581,8 +581,7 @@ static void on_commit_confirmed(struct shard *shard, struct shard_txn *txn, stru
     /* Raise the max commit timestamp before the locks are released, so that the next writer of
      * these rows cannot commit with a lower timestamp (PARTICIPANT-END-1). */
     times_raise_max_commit(&shard->times, txn->timestamp);
-    if (store_has_fault(shard->store, FAULT_RAISE_TO_COMMIT))
-        times_raise_max_read(&shard->times, txn->timestamp);
+    if (PLANTED(RAISE_TO_COMMIT)) times_raise_max_read(&shard->times, txn->timestamp);
     writer_decide_commit(shard->writers, txn->slot, txn->timestamp, position);
     txn_note_outcome(shard, txn, OUTCOME_KIND_COMMITTED, txn->timestamp);
     txn_reply(shard, txn, STATUS_OK, out);

@@ -13,6 +13,7 @@
  *       A small transaction finishes at once, and a large one shares later steps with other
  *       requests.
  */
+#include "base/planted.h"
 #include "storage/replica/durable.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
@@ -112,7 +113,7 @@ void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum out
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
     /* A dictionary change needs no entry: the stored revision shows whether it has committed. */
     if (txn->dictionary != NULL || outcome_is_over(&shard->outcomes, txn->id)) return;
-    if (store_has_fault(shard->store, FAULT_FORGET_OUTCOME)) return;
+    if (PLANTED(FORGET_OUTCOME)) return;
     struct outcome_entry outcome = {
         .id = txn->id, .kind = kind, .timestamp = timestamp, .position = shard->log.applied};
     if (txn->reply_kind == MESSAGE_WRITTEN) {

@@ -16,6 +16,7 @@
  *       versions.
  */
 #include "base/deadline.h"
+#include "base/planted.h"
 #include "storage/log/checkpoint.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/branch.h"
@@ -56,7 +57,7 @@ enum status participant_apply_prepare(struct shard *shard, const struct record *
     txn->chain = chain_claim(shard->chains, record->position);
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     branch_take_name(txn, prepare->ops);
-    if (store_has_fault(shard->store, FAULT_FORGET_BRANCH_OWNER)) txn->branch_owner = SLICE_EMPTY;
+    if (PLANTED(FORGET_BRANCH_OWNER)) txn->branch_owner = SLICE_EMPTY;
     machine_move(&txn->machine, TXN_PREPARED);
     return STATUS_OK;
 }
@@ -233,8 +234,7 @@ static enum status restore_range(struct shard *shard, struct shard_txn *txn,
         .upper = {op->row, (enum ordered_side)op->key.data[5]},
         .owner = txn->slot,
         .need = MEMORY_APPLY,
-        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE &&
-                       !store_has_fault(shard->store, FAULT_FORGET_ESCALATION)};
+        .covers_rows = op->kind == RECORD_OP_SHARED_RANGE && !PLANTED(FORGET_ESCALATION)};
     txn_note_intention(txn, op->table_id, LOCK_SHARED);
     return range_lock(shard->locks, &range);
 }

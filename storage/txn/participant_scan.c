@@ -22,6 +22,7 @@
  */
 #include "storage/txn/participant_scan.h"
 
+#include "base/planted.h"
 #include "base/work_budget.h"
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
@@ -620,7 +621,7 @@ static enum scan_stop scan_range(struct position_scan *scan, const struct pack_r
 /* Returns whether the scan must lock the range that it has passed (X12). A lookup of a unique key
  * that found its row needs no range, because no second row can have that key. */
 static bool scan_locks_range(const struct position_scan *scan) {
-    if (store_has_fault(scan->run->shard->store, FAULT_OPEN_RANGES)) return false;
+    if (PLANTED(OPEN_RANGES)) return false;
     bool is_asked = scan->lock_mode != LOCK_NONE && (scan->flags & READ_LOCK_RANGES) != 0 &&
                     !scan_is_probe(scan);
     return is_asked && (scan->position_kind == POSITION_RANGES || !scan->has_met);

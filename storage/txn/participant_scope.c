@@ -16,6 +16,7 @@
  *       latest move. It therefore answers BUSY instead of OLD_MAP, and the SQL daemon asks the
  *       primary.
  */
+#include "base/planted.h"
 #include "row/format/shard_key.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/run.h"
@@ -66,8 +67,7 @@ static bool run_has_version(const struct run *run) {
 /* Returns whether the shard owns the buckets or is about to, as far as this request can tell. */
 static bool scope_is_ours(const struct run *run, const struct bucket_set *scope) {
     const struct shard_ownership *ownership = &run->shard->ownership;
-    if (store_has_fault(run->shard->store, FAULT_SERVE_CEDED) && ownership->hint_count > 0)
-        return true;
+    if (PLANTED(SERVE_CEDED) && ownership->hint_count > 0) return true;
     if (run_has_version(run) && !bucket_set_overlaps(scope, &ownership->hidden)) return true;
     struct bucket_set ours = ownership_owned(run->shard);
     bucket_set_unite(&ours, &ownership->arriving);
@@ -142,8 +142,7 @@ static bool scope_add_points(const struct run *run, const struct shard_table *ta
 static struct bucket_set scope_of_version(const struct shard *shard) {
     struct bucket_set scope;
     memset(&scope, 0xff, sizeof scope);
-    if (!store_has_fault(shard->store, FAULT_SHOW_HIDDEN))
-        bucket_set_subtract(&scope, &shard->ownership.hidden);
+    if (!PLANTED(SHOW_HIDDEN)) bucket_set_subtract(&scope, &shard->ownership.hidden);
     return scope;
 }
 
@@ -178,8 +177,7 @@ bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t
         *end_out = scope_refuse(run, status);
         return false;
     }
-    bool shows_hidden =
-        run_has_version(run) && store_has_fault(run->shard->store, FAULT_SHOW_HIDDEN);
+    bool shows_hidden = run_has_version(run) && PLANTED(SHOW_HIDDEN);
     if (!shows_hidden && !scope_admit(run, scope, end_out)) return false;
     *end_out = run_held();
     if (scan_locks_ranges(run, ordinal) && !bucket_use_enter_ranges(run, scope)) return false;

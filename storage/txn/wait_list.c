@@ -6,6 +6,7 @@
  */
 #include "storage/txn/wait_list.h"
 
+#include "base/planted.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/run.h"
@@ -146,8 +147,7 @@ void wait_list_on_request(struct shard *shard, const struct message *message, st
 
 struct slice wait_list_encode(const struct shard *shard, struct wait_clock *clock,
                               struct arena *arena) {
-    if (!names_all_waits(shard) || store_has_fault(shard->store, FAULT_OMIT_WAITS))
-        return SLICE_EMPTY;
+    if (!names_all_waits(shard) || PLANTED(OMIT_WAITS)) return SLICE_EMPTY;
     wait_clock_switch(clock, LISTED_WAIT_NONE, shard->store->now_us);
     const size_t size = ARRAY_COUNT(clock->us) * ENTRY_BYTES_MAX;
     struct writer writer = writer_of(arena_alloc(arena, size), size);

@@ -14,5 +14,9 @@ endforeach
 test('symbols', python, args: [files('symbols.py'), meson.project_build_root()],
     depends: installed_executables, suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
 
+test('planted-faults', python,
+    args: [files('planted_faults.py'), meson.project_build_root(), sim_executable, installed_executables, client_shared],
+    suite: 'lint', priority: 100, workdir: source_root, timeout: 300)
+
 test('clang-tidy', python, args: [files('clang_tidy.py'), meson.project_build_root()],
     depends: installed_executables, suite: ['lint', 'full'], priority: 100, workdir: source_root, timeout: 600)

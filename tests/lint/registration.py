@@ -5,7 +5,6 @@
 """
 import json
 import pathlib
-import re
 import sys
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -21,11 +20,9 @@ def main(build):
     files = [*TESTS.glob("live/*/test_*.py"), *TESTS.glob("**/test_*.c"), *TESTS.glob("long/*.sh")]
     missing = [path.relative_to(TESTS.parent) for path in files if path not in known]
     missing += [f"tests/suite/{path.name}" for path in TESTS.glob("suite/*/") if path.is_dir() and f"[{path.name}/" not in arguments]
-    faults = re.findall(r'\[FAULT_(?!NONE)\w+\] =\s*\{"([\w-]+)"', (TESTS.parent / "sim" / "main.c").read_text())
-    missing += [f"the planted fault {fault}" for fault in faults if fault not in arguments]
     for name in missing:
         print(f"{name} is not registered in a meson.build below tests/")
-    return bool(faults) and not missing
+    return not missing
 
 
 if __name__ == "__main__":

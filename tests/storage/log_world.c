@@ -178,8 +178,7 @@ enum recovery_outcome world_recover(struct log_world *world) {
     sink_forget(world);
     arena_open(&world->node_arena, &world->chunks.source, 0);
     struct redo_options redo = {.segment_bytes = world->segment_bytes,
-                                .source = &world->chunks.source,
-                                .skip_sync = world->skip_sync};
+                                .source = &world->chunks.source};
     world->redo = redo_open(&world->node_arena, &redo);
     struct checkpoint_options checkpoint = {
         .redo = world->redo, .source = &world->chunks.source, .block_bytes = world->block_bytes};

@@ -63,7 +63,6 @@ struct log_world {
     uint64_t now_us, value_next;
     uint32_t segment_bytes;
     uint32_t block_bytes; /* the size of a checkpoint's blocks */
-    bool skip_sync;
     /* If this is not 0, the shards keep that much log for a stream node. With UINT64_MAX, the world
      * checks that all kept records stay readable. */
     uint64_t kept_bytes_max;

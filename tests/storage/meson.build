@@ -26,6 +26,7 @@ log_world_lib = static_library('log_world', 'fake_disk.c', 'log_history.c', 'log
 foreach name : ['checkpoint', 'log_tail', 'record', 'recovery', 'redo']
     test('log/' + name,
         executable('test_log_' + name, 'log/test_' + name + '.c',
+            objects: name == 'recovery' ? planted_redo_objects : [],
             link_with: log_world_lib, dependencies: [storage_dep, criterion_dep]),
         suite: ['unit', 'storage'], timeout: 300)
 endforeach

@@ -97,8 +97,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
                                     .source = &world->chunks,
                                     .log_segment_bytes = world->log_segment_bytes,
                                     .transaction_count = world->transaction_count,
-                                    .table_count = world->table_count,
-                                    .fault = world->fault};
+                                    .table_count = world->table_count};
     node->stopped = NULL;
     node->is_registered = false;
     node->store = store_open(&options, world->now_us, &effects);

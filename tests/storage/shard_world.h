@@ -66,7 +66,6 @@ struct shard_world {
     /* An optional filter that sees each message. It returns true to drop the message. */
     bool (*drops)(struct shard_world *world, const struct message *message);
     void *drops_argument;
-    enum planted_fault fault;
     uint32_t log_segment_bytes;
     size_t memory_bytes, memory_spare_bytes; /* take effect at a node's next start */
     uint32_t table_count, transaction_count; /* take effect at a node's next start */

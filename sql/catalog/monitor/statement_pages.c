@@ -8,6 +8,7 @@
  */
 #include "sql/catalog/monitor/statement_pages.h"
 
+#include "base/planted.h"
 #include "row/text/collation.h"
 #include "sql/catalog/sql_peer.h"
 
@@ -123,7 +124,7 @@ static enum status take_page(const struct collection *collection, struct slice a
     struct waiter *waiter = collection->session->waiter;
     struct reader reader = reader_of(answer);
     *cursor_out = reader_u64(&reader);
-    if (collection->session->server->options.drops_statement_pages) *cursor_out = 0;
+    if (PLANTED(DROP_STATEMENT_PAGES)) *cursor_out = 0;
     enum status status =
         request->on_page(request->context, reader_take(&reader, reader_left(&reader)));
     waiter_count(waiter, answer.size);

@@ -5,6 +5,7 @@
  *       therefore take turns and apply each transaction once, and a commit with an unknown outcome
  *       needs no repair (A1).
  */
+#include "base/planted.h"
 #include "sql/statement/replica/applier_private.h"
 
 static bool has_progress(const struct applier *applier) {
@@ -63,7 +64,7 @@ enum status batch_commit(struct applier *applier) {
     enum status status = rows_apply(applier);
     if (status == STATUS_OK && has_progress(applier) && batch->added_count > 0) {
         const struct replica_state state = batch_state(applier, &batch->arena);
-        status = applier->session->server->options.commits_progress_apart
+        status = PLANTED(PROGRESS_APART)
                      ? commit_apart(applier)
                      : batch_report(applier, applied_gtids_write(&state, &batch->gtids));
     }

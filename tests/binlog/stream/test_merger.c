@@ -17,7 +17,7 @@ static uint32_t log_counts[SHARDS + 1];
 static void open_merger(void) {
     chunks = chunks_open();
     arena_open(&arena, &chunks.source, 0);
-    merger = merger_open(&chunks.source, MERGER_IS_SOUND);
+    merger = merger_open(&chunks.source);
     for (uint16_t shard = 1; shard <= SHARDS; shard++) (void)merger_add_shard(merger, shard);
 }
 static void close_merger(void) {
@@ -116,7 +116,7 @@ static struct slice save(void) {
 static enum status load(struct slice bytes) {
     struct reader reader = reader_of(bytes);
     merger_close(merger);
-    merger = merger_open(&chunks.source, MERGER_IS_SOUND);
+    merger = merger_open(&chunks.source);
     return merger_load(merger, &reader);
 }
 

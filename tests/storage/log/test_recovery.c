@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/codec/crc32c.h"
+#include "sim/core/planted_fault.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
 #include "tests/storage/log_world.h"
@@ -86,10 +87,10 @@ Test(recovery, a_crash_during_recovery_changes_nothing) {
 }
 
 Test(recovery, the_planted_fault_of_a_skipped_sync_is_found) {
+    planted_fault = FAULT_SKIP_SYNC;
     uint32_t found = 0;
     for (uint64_t seed = 1; seed <= 40; seed++) {
         struct log_world *world = world_open(seed, SEGMENT);
-        world->skip_sync = true;
         cr_assert_eq(world_recover(world), RECOVERY_DONE);
         cr_assert(world_verify(world));
         for (int turn = 0; turn < 100; turn++) world_turn(world);
