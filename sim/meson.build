@@ -66,6 +66,7 @@ sim_sources = files(
     'workload/shop_client.c',
     'workload/source_model.c',
     'workload/sql_client.c',
+    'workload/upgrade_client.c',
     'workload/variant_client.c',
     'workload/workload.c',
     'workload/xa_client.c',

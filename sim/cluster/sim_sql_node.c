@@ -8,7 +8,6 @@
  *       Their unfinished commits stay HISTORY_PENDING in the history.
  */
 #include "sim/cluster/sim_cluster_private.h"
-#include "sim/operator/upgrade.h"
 #include "sim/workload/applier_client.h"
 #include "sim/workload/atomicity_client.h"
 #include "sim/workload/cache_client.h"
@@ -16,6 +15,7 @@
 #include "sim/workload/lookup_client.h"
 #include "sim/workload/monitor_client.h"
 #include "sim/workload/replicated_client.h"
+#include "sim/workload/upgrade_client.h"
 
 #define SQL_CLIENTS_MAX 128 /* Enough for all workloads at once. */
 

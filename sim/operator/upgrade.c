@@ -1,15 +1,14 @@
-/* upgrade.c: the actions, the final checks and the client of sim/operator/upgrade.h. */
+/* upgrade.c: the actions and the final checks of sim/operator/upgrade.h. */
 #include "sim/operator/upgrade.h"
 
 #include "sim/fault/outage.h"
 #include "wire/admin_command.h"
 
-#define POLL_US      50000
-#define AWAY_US_MAX  100000
-#define DEAD_US_MAX  800000
-#define FINISH_US    15000000
-#define REFUSE_US    10000000
-#define PAUSE_US_MAX 60000
+#define POLL_US     50000
+#define AWAY_US_MAX 100000
+#define DEAD_US_MAX 800000
+#define FINISH_US   15000000
+#define REFUSE_US   10000000
 
 enum release { PROGRAM_NEW, PROGRAM_OLD };
 
@@ -115,24 +114,4 @@ void upgrades_finish(struct upgrades *upgrades) {
     all_forward(upgrades, UINT32_MAX);
     upgrades->counts.refusals = checker->refusal_count;
     upgrades->counts.new_definitions = checker->new_definition_count;
-}
-
-/* ---- the client ---- */
-
-static void upgrade_turn(struct sql_client *client) {
-    struct sql_client_answer answer = sql_answer_new(client);
-    if (*client->options.common.phase == WORKLOAD_AUDIT) return;
-    if (!client->has_tables)
-        client->has_tables = sql_run(&answer, "CREATE DATABASE IF NOT EXISTS levels");
-    if (sql_run(&answer, "CREATE TABLE levels.serial (id INT AUTO_INCREMENT PRIMARY KEY)"))
-        (void)sql_run(&answer, "INSERT INTO levels.serial VALUES (), ()");
-    else
-        (void)sql_run(&answer, "DROP TABLE levels.serial");
-}
-
-void upgrade_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = upgrade_turn;
-    sql_client_open(client, &own);
 }

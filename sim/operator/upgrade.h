@@ -31,8 +31,4 @@ void upgrades_step(struct upgrades *upgrades);
 /* Completes the upgrade, and checks the result. Call it after the faults have stopped. */
 void upgrades_finish(struct upgrades *upgrades);
 
-/* Starts a client that keeps creating and dropping a table whose definition depends on the level.
- */
-void upgrade_client_open(struct sql_client *client, const struct sql_client_options *options);
-
 #endif
