@@ -76,7 +76,7 @@ void discard_request_erasure(const char *directory) {
 
 /* The shape is fixed by scandir(3). */
 static int is_data(const struct dirent *entry) {
-    return strcmp(entry->d_name, REDO_DIRECTORY) == 0 ||
+    return strcmp(entry->d_name, REDO_DIRECTORY) == 0 || strcmp(entry->d_name, REDO_MARKER) == 0 ||
            strncmp(entry->d_name, CHECKPOINT_PREFIX, strlen(CHECKPOINT_PREFIX)) == 0;
 }
 

@@ -24,7 +24,7 @@ Test(disk_files, unrelated_file_names_are_not_recognized) {
                                         "redo/0-00000000000000000001.redo.new",
                                         "redo/00-00000000000000000001.redo",
                                         "redo/-00000000000000000001.redo",
-                                        "log-0-00000000000000000001",
+                                        "has-redo",
                                         "checkpoint-1-00000000000000000000",
                                         "meta.sqlite"};
     struct disk_file file;
