@@ -65,8 +65,6 @@ RETIRED_NAMES = [
 ]
 
 COMMENT_OR_STRING = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.DOTALL)
-# Code that opens the data directories of earlier releases has to know their file names.
-OLD_FILE_NAME = re.compile(r'\bOLD_\w+_FILE +(?:= )?"\w+"')
 FENCED_BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 C_SUFFIXES = (".c", ".h", ".y", ".def", ".S")
 
@@ -118,7 +116,6 @@ def check_retired(path, text):
         text = blank_matches(COMMENT_OR_STRING, text, keep=lambda found: found[0] == "/")
     elif path == "CHANGELOG.md":  # It has to quote the old name of something that was renamed.
         text = blank_matches(re.compile(r"`[^`\n]*`"), text)
-    text = blank_matches(OLD_FILE_NAME, text)
     lower_text = text.lower()
     for pattern, term in RETIRED.items():
         for match in find_words(pattern, text, lower_text):

@@ -38,9 +38,6 @@
 #include "tool/tool.h"
 
 #define LOCK_FILE "supervisor"
-/* Earlier releases gave the lock file this name. One of their supervisors may still be running
- * after an upgrade, and it would restart a daemon that this release has stopped. */
-#define OLD_LOCK_FILE "keeper"
 
 #define PAUSE_MS_MIN 100
 #define PAUSE_MS_MAX 30000
@@ -224,21 +221,12 @@ static int supervisor_signals(void) {
     return fd;
 }
 
-/* Takes the node's lock file (SUPERVISOR-1). It first removes the lock file of an earlier release,
- * which is possible only if no supervisor holds that one. */
+/* Takes the node's lock file (SUPERVISOR-1). */
 static bool supervisor_lock(struct supervisor *supervisor) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    int old_fd = -1, pid = 0;
-    deployment_path(&supervisor->deployment, &supervisor->node, OLD_LOCK_FILE, path);
-    enum status status = file_exists(path) ? file_lock(path, &old_fd, &pid) : STATUS_OK;
-    if (old_fd >= 0) {
-        (void)unlink(path);
-        file_unlock(old_fd);
-    }
-    if (status == STATUS_OK) {
-        deployment_path(&supervisor->deployment, &supervisor->node, LOCK_FILE, path);
-        status = file_lock(path, &supervisor->lock_fd, &pid);
-    }
+    int pid = 0;
+    deployment_path(&supervisor->deployment, &supervisor->node, LOCK_FILE, path);
+    enum status status = file_lock(path, &supervisor->lock_fd, &pid);
     if (status == STATUS_BUSY)
         log_error("%s already has a supervisor (pid %d). `tessera stop` stops it.",
                   supervisor->node.name, pid);
@@ -293,9 +281,6 @@ int tool_supervise(int argument_count, char **arguments) {
 void supervisor_inspect(const struct deployment *deployment, const struct deployment_node *node,
                         struct supervisor_view *view_out) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, OLD_LOCK_FILE, path);
-    view_out->pid = file_lock_inspect(path, view_out->last_exit);
-    if (view_out->pid != 0) return;
     deployment_path(deployment, node, LOCK_FILE, path);
     view_out->pid = file_lock_inspect(path, view_out->last_exit);
 }

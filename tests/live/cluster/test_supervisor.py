@@ -18,7 +18,6 @@ import pytest
 from live import TOOL, Cluster, promptly
 
 NODES = ["meta1", "store1", "store2", "sql1"]
-OLD_LOCK_FILE = "keeper"
 
 
 @pytest.fixture
@@ -139,32 +138,6 @@ def test_a_daemon_outlives_its_supervisor_and_gets_a_new_one(cluster):
     assert cluster.pid("store2") == pid, "a new supervisor takes it as it is"
     os.kill(pid, signal.SIGKILL)
     within(20, lambda: serves(cluster, "store2", pid), lambda: cluster.tool("status"))
-    within(20, lambda: all_serve(cluster), "all serve")
-
-
-def test_a_supervisor_of_the_previous_release_is_not_duplicated_and_can_be_stopped(cluster):
-    """The previous release had another name for the lock file. A lock belongs to the open file, so
-    renaming the file makes a running supervisor look like one of that release."""
-    directory, pid = os.path.join(cluster.data, "store2"), cluster.pid("store2")
-    os.rename(f"{directory}/supervisor", f"{directory}/{OLD_LOCK_FILE}")
-    assert "already has a supervisor" in run(cluster, "supervise", "store2").stderr
-    assert "already running" in cluster.tool("up", "--background")
-    assert cluster.pid("store2") == pid and not os.path.exists(f"{directory}/supervisor")
-    cluster.tool("stop", "store2")
-    time.sleep(0.5)
-    assert state(cluster, "store2")["state"] == "down", "the old supervisor has restarted the daemon"
-    cluster.tool("start", "store2")
-    assert not os.path.exists(f"{directory}/{OLD_LOCK_FILE}")
-    within(20, lambda: all_serve(cluster), "all serve")
-
-
-def test_the_log_of_the_previous_release_is_continued(cluster):
-    directory = os.path.join(cluster.data, "store2")
-    cluster.tool("stop", "store2")
-    before = log_of(cluster, "store2")
-    os.rename(f"{directory}/tessera.log", f"{directory}/log")
-    cluster.tool("start", "store2")
-    assert log_of(cluster, "store2").startswith(before) and not os.path.exists(f"{directory}/log")
     within(20, lambda: all_serve(cluster), "all serve")
 
 
