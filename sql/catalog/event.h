@@ -113,10 +113,8 @@ struct event_change {
  * dictionary version `how->schema`. */
 MUST_USE enum status event_disable(const struct event_change *how, struct slice database,
                                    const struct stored_routine *event, const char *reason);
-/* Creates the system tables of events, and replaces damaged ones. The caller holds no schema. */
+/* Creates the missing system tables of events. The caller holds no schema. */
 MUST_USE enum status event_tables_make(struct sql_server *server, struct waiter *waiter,
                                        uint32_t wait_s);
-/* Returns true if there are events, and one of their tables is missing or damaged. */
-bool event_tables_need_repair(const struct schema *schema, struct arena *arena);
 
 #endif

@@ -83,28 +83,8 @@ struct table_definition *system_table_definition(enum system_table which, struct
     return definition;
 }
 
-static bool is_intact(const struct table_definition *found, const struct system_table_info *info) {
-    const struct index_definition *primary = table_primary(found);
-    if (found->column_count != info->column_count || found->index_count != 1 ||
-        primary->part_count != info->key_count || found->partitioning != NULL ||
-        found->check_count + found->foreign_key_count != 0)
-        return false;
-    for (uint32_t i = 0; i < info->key_count; i++)
-        if (primary->parts[i].column != i || primary->parts[i].flags != 0) return false;
-    for (uint32_t i = 0; i < info->column_count; i++) {
-        const struct column_definition *column = &found->columns[i];
-        const struct column_type type = type_of(info, i);
-        if (column->type.kind != type.kind || column->type.flags != type.flags ||
-            column->type.scale != type.scale || column->options != 0 ||
-            !slice_equal(column->name, slice_of_text(info->columns[i])))
-            return false;
-    }
-    return true;
-}
-
 const struct table *system_table_find(const struct schema *schema, enum system_table which) {
-    const struct table *table = schema_table(schema, SYSTEM_DATABASE, system_table_name(which));
-    return table != NULL && is_intact(table->definition, &infos[which]) ? table : NULL;
+    return schema_table(schema, SYSTEM_DATABASE, system_table_name(which));
 }
 
 /* ---- protection ---- */

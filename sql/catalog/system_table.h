@@ -20,8 +20,7 @@ struct slice system_table_name(enum system_table which);
  * The two tables of the data dictionary (row/table/dictionary_table.h) count as system tables, and
  * so does the applier's (replica_state.h). */
 bool system_table_is_named(struct slice database, struct slice name);
-/* Returns a system table, or NULL if it is missing or was altered, which earlier releases allowed.
- */
+/* Returns a system table, or NULL if it has not been created yet. */
 const struct table *system_table_find(const struct schema *schema, enum system_table which);
 /* Returns the definition with which a system table is created, in `arena`. */
 struct table_definition *system_table_definition(enum system_table which, struct arena *arena);

@@ -77,7 +77,6 @@ struct event_scheduler {
     /* When the scheduler was turned on. Earlier runs of recurring events are skipped. */
     int64_t since_s;
     struct event_turn turn;
-    bool are_tables_checked;
 };
 
 struct sql_event {
@@ -398,34 +397,11 @@ static enum status sleep_until_due(struct event_scheduler *scheduler, struct wai
     return status;
 }
 
-/* Checks the scheduler's system tables, and repairs them if necessary. No statement can damage
- * them, so one check when the scheduler is first turned on is enough. Returns false if a repair has
- * failed. */
-static bool check_tables(struct event_scheduler *scheduler, struct waiter *waiter) {
-    struct cluster *cluster = scheduler->server->options.cluster;
-    if (scheduler->are_tables_checked || scheduler->since_s == 0) return true;
-    struct schema *schema = schema_hold(cluster);
-    bool is_needed = event_tables_need_repair(schema, &scheduler->request_arena);
-    schema_release(cluster, schema);
-    arena_reset(&scheduler->request_arena);
-    if (is_needed && event_tables_make(scheduler->server, waiter, 0) != STATUS_OK) return false;
-    scheduler->are_tables_checked = true;
-    plan_renew(scheduler);
-    return true;
-}
-
 struct sql_event *sql_event_next(struct sql_server *server, struct waiter *waiter) {
     struct event_scheduler *scheduler = server->events;
     struct sql_event *event = NULL;
     while (event == NULL) {
         plan_renew(scheduler);
-        if (!check_tables(scheduler, waiter)) {
-            uint64_t until_us = waiter->now_us + RETRY_US;
-            if (cluster_wait_change(server->options.cluster, waiter, WAIT_RETRY, until_us) !=
-                STATUS_OK)
-                return NULL;
-            continue;
-        }
         struct deadline *deadline = deadline_pop(&scheduler->due, server->wall_us);
         if (deadline != NULL)
             event = claim_within_quota(scheduler, waiter,

@@ -1,19 +1,17 @@
 """Tests that no outage survives a restart: events that crash the server, oversized definitions,
-damaged system tables, a lost root account, and safe mode."""
+a lost root account, and safe mode."""
 import contextlib
 import glob
 import os
 import re
 import signal
 import socket
-import sqlite3
 import threading
 
 import pymysql
 import pytest
 
 from live import CLIENT_OPTIONS, EMBEDDED, ROOT, Cluster, output_of, wait_until
-from old_directory import old_cluster
 
 RUNS = "SELECT id FROM information_schema.processlist WHERE info LIKE 'IF %'"
 
@@ -167,43 +165,13 @@ def test_extreme_persisted_values_do_not_prevent_a_start(embedded):
     embedded.up()
 
 
-def swap_names(cluster, one, other):
-    """Exchanges two table names of equal length in the dictionary of an unconverted directory."""
-    with contextlib.closing(sqlite3.connect(glob.glob(f"{cluster.data}/*/meta.sqlite")[0])) as store, store:
-        for key, value in store.execute("SELECT key, value FROM pair").fetchall():
-            if key.startswith(b"table/"):
-                value = re.sub(one + b"|" + other, lambda found: other if found[0] == one else one, value)
-                store.execute("UPDATE pair SET value = ? WHERE key = ?", (value, key))
-
-
-@pytest.fixture
-def damaged():
-    """A server whose mysql.event_run has the wrong columns, which older releases allowed."""
-    cluster = old_cluster()
-    swap_names(cluster, b"event_run", b"event_ruX")
-    with cluster:
-        yield cluster
-
-
-def replace_damaged_table(cluster):
-    """Checks that the server replaces mysql.event_run."""
-    await_rows(cluster, "SELECT last_executed IS NOT NULL FROM information_schema.events WHERE event_name = 'often'", ((1,),))
-    assert re.search(r"renamed to mysql\.event_run_damaged_\d+", log_of(cluster)), log_of(cluster)[-1000:]
-    assert run_sql(cluster, status_of("once")) == (("DISABLED",),) and run_sql(cluster, "SELECT * FROM d.rest") == ((1,),), \
-        "it ran twice"
-
-
-def test_a_damaged_system_table_is_replaced(damaged):
-    replace_damaged_table(damaged)
-
-
-def test_a_dump_of_all_databases_can_be_restored(damaged):
-    """The dump includes a system table that was set aside as damaged."""
-    replace_damaged_table(damaged)
-    dump = output_of(["mysqldump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{damaged.port}", "-uroot", "--all-databases", "--events"])
-    run_sql(damaged, "DROP DATABASE d")
-    damaged.mysql(dump)
-    assert run_sql(damaged, status_of("often")) == (("ENABLED",),), "the event is not back"
+def test_a_dump_of_all_databases_can_be_restored(embedded):
+    """The first event creates the system tables, which the dump must leave out."""
+    run_sql(embedded, "CREATE EVENT d.often ON SCHEDULE EVERY 1 SECOND DO DO 1")
+    dump = output_of(["mysqldump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{embedded.port}", "-uroot", "--all-databases", "--events"])
+    run_sql(embedded, "DROP DATABASE d")
+    embedded.mysql(dump)
+    assert run_sql(embedded, status_of("often")) == (("ENABLED",),), "the event is not back"
 
 
 def test_an_oversized_dictionary_change_gets_an_error(cluster):
