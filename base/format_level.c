@@ -5,12 +5,11 @@
 #include "base/format_level.h"
 
 #ifndef FORMAT_LEVEL_MAX
-#define FORMAT_LEVEL_MAX FORMAT_LEVEL_HIGHEST
+#define FORMAT_LEVEL_MAX FORMAT_LEVEL
 #endif
 
-_Static_assert(FORMAT_LEVEL_MAX >= FORMAT_LEVEL_FIRST && FORMAT_LEVEL_MAX <= FORMAT_LEVEL_HIGHEST,
-               "format_level_max must be a level of this release");
+_Static_assert(FORMAT_LEVEL_ARTIFICIAL <= UINT8_MAX, "a level is stored in one byte");
 
 struct format_range format_range_of_program(void) {
-    return (struct format_range){FORMAT_LEVEL_FIRST, FORMAT_LEVEL_MAX};
+    return (struct format_range){FORMAT_LEVEL, FORMAT_LEVEL_MAX};
 }

@@ -10,38 +10,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum format_level {
-    /* A placement, a configuration or a directory that names no level has this one. */
-    FORMAT_LEVEL_FIRST = 1,
-    /* Table definitions may keep runs of ids together (K2), and may have GLOBAL indexes (K3). */
-    FORMAT_LEVEL_ROUTING = 2,
-    /* Buckets move and shards come and go (E3 to E6). Hosts may have zones (E8), and tables may be
-     * fully replicated (E9). */
-    FORMAT_LEVEL_ELASTIC = 3,
-    /* The cluster may have a binlog (S2 to S7), backups (B1) and replication channels (A1). */
-    FORMAT_LEVEL_BINLOG = 4,
-    /* Tables may be declared as for NDB, with any parts of the primary key as their shard key. They
-     * may have a time to live (X17). */
-    FORMAT_LEVEL_KEYS = 5,
-};
-#define FORMAT_LEVEL_HIGHEST FORMAT_LEVEL_KEYS
-
-/* The COLLATION_WEIGHTS_VERSION of a placement or a directory that names none. */
-#define FORMAT_WEIGHTS_FIRST 14
+/* Raise this number with every change of anything that is stored or sent. The programs then refuse
+ * all directories, backups and daemons of other levels. */
+#define FORMAT_LEVEL 10
+/* The level of an imaginary next release, which only the simulator and the programs of tests/newer
+ * read. It adds the field `is_marked` to DDL requests. */
+#define FORMAT_LEVEL_ARTIFICIAL (FORMAT_LEVEL + 1)
 
 struct format_range {
     uint8_t lowest, highest;
 };
 
-/* Returns the levels that this program reads. The build option format_level_max lowers `highest`.
- */
+/* Returns the levels that this program reads. */
 struct format_range format_range_of_program(void);
 
-/* Returns the program's range, but at most up to `level_max` unless that is 0. The simulator and
- * the tests stand in for an older release in this way. */
+/* Returns the program's range, but up to `level_max` unless that is 0. The simulator and
+ * the tests stand in for another release in this way. */
 static inline struct format_range format_range_up_to(uint8_t level_max) {
     struct format_range range = format_range_of_program();
-    if (level_max != 0 && level_max < range.highest) range.highest = level_max;
+    if (level_max != 0) range.highest = level_max;
     return range;
 }
 

@@ -12,6 +12,7 @@ base_sources = files(
     'fiber.c',
     'fiber_switch.S',
     'float_digits.c',
+    'format_level.c',
     'hash.c',
     'hash_index.c',
     'histogram.c',
@@ -51,11 +52,7 @@ base_below = [
 ]
 base_dep = declare_dependency(dependencies: base_below)
 if base_sources.length() > 0
-    # This file has a library of its own, so that the option recompiles nothing else.
-    level_max = get_option('format_level_max')
-    level_lib = static_library('tessera_level', 'format_level.c', dependencies: root_dep,
-        c_args: level_max == 0 ? [] : ['-DFORMAT_LEVEL_MAX=@0@'.format(level_max)])
-    base_lib = static_library('tessera_base', base_sources, float_powers, link_whole: level_lib,
+    base_lib = static_library('tessera_base', base_sources, float_powers,
         c_args: frame_args, dependencies: base_below)
     base_dep = declare_dependency(link_with: base_lib, dependencies: base_below)
 endif

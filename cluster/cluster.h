@@ -64,7 +64,7 @@ struct cluster_options {
     uint32_t batch_rows;
     /* Tests lower the memory for copies of fully replicated tables. 0 selects 64 MiB. */
     uint32_t copy_bytes_max;
-    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
+    uint8_t format_level_max; /* Tests set this to stand in for another release. */
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,
@@ -494,7 +494,7 @@ void txn_set_reads(struct txn *txn, enum statement_reads reads);
 #define NEAREST_AGE_US_MAX 1000000
 /* Lets the non-locking reads of the current statement use a recent snapshot and the replicas of
  * this daemon's zone (E8). The transaction must have a read_floor. The call has no effect if the
- * transaction holds locks or reads uncommitted rows, or below FORMAT_LEVEL_ELASTIC. */
+ * transaction holds locks or reads uncommitted rows. */
 void txn_read_nearest(struct txn *txn);
 /* Returns a timestamp at or above that of every commit which this daemon has completed. */
 uint64_t cluster_timestamp_seen(const struct cluster *cluster);

@@ -342,8 +342,8 @@ static void config_close_database(struct sqlite_store *store) {
 }
 
 /* Makes the database files private to this user. SQLite would create a database that all users can
- * read, and give its write-ahead log the same mode. So the file is created here, and files from an
- * earlier version get a new mode. */
+ * read, and give its write-ahead log the same mode. So the file is created here, and files that
+ * were restored from a copy get a new mode. */
 static enum status config_make_private(const char *path) {
     char log_path[PATH_MAX];
     snprintf(log_path, sizeof log_path, "%s-wal", path);

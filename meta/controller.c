@@ -210,7 +210,6 @@ static enum status placement_load(struct controller *controller,
     struct config_store_done loaded;
     enum status status = placement_store_on_read(controller, done, &loaded);
     if (status != STATUS_OK) return status;
-    dictionary_store_keep_old(controller, done);
     state_clear_placement(&controller->state);
     status = log_floors_on_load(controller, &loaded);
     /* The level comes first, because it explains why another pair cannot be decoded. */
@@ -241,9 +240,9 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     if (status != STATUS_OK) {
         effects_stop_as(controller->out, STOP_REFUSED,
                         placement_store_is_shared(controller)
-                            ? "the placement in etcd is damaged, or a newer release wrote it. Run "
+                            ? "the placement in etcd is damaged, or another release wrote it. Run "
                               "that release, or delete etcd's data and run `tessera recover`."
-                            : "the configuration store meta.sqlite is damaged, or a newer release "
+                            : "the configuration store meta.sqlite is damaged, or another release "
                               "wrote it. Run that release, or move meta.sqlite and meta.sqlite-wal "
                               "away and run `tessera recover`.");
         return;
@@ -353,8 +352,7 @@ static void maps_form(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
-    bool spares_system = proposed->format_level >= FORMAT_LEVEL_ELASTIC &&
-                         proposed->storage_nodes >= SYSTEM_APART_NODES; /* N6 */
+    bool spares_system = proposed->storage_nodes >= SYSTEM_APART_NODES; /* N6 */
     uint32_t owner_count = proposed->shard_count - spares_system;
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
         shards[i] = (uint16_t)(1u + spares_system + i * owner_count / BUCKET_COUNT);

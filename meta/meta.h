@@ -41,7 +41,6 @@ struct controller_options {
      * are spread over the nodes of the group. */
     uint16_t shards_per_group;
     enum durability durability;
-    uint8_t format_level; /* The level of a new cluster. 0 selects the program's highest. */
     /* If file_bytes is not 0, a cluster that has never had a binlog gets one. Only tests set it. */
     struct binlog_limits binlog_limits;
     /* A stream node that is dead for this long is replaced. 0 selects the default of 2 minutes. */
@@ -49,7 +48,7 @@ struct controller_options {
     /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
      * tests set this. */
     bool never_rebalances;
-    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
+    uint8_t format_level_max; /* Tests set this to stand in for another release. */
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;

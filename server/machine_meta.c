@@ -102,7 +102,6 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .replica_count = (uint16_t)options->replicas,
         .shards_per_group = (uint16_t)options->shards_per_group,
         .durability = (enum durability)options->durability,
-        .format_level = (uint8_t)options->format_level,
     };
     host_key_read(daemon->options.certificates, controller_options.host_key);
     recover_request_take(directory, &controller_options);

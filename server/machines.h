@@ -10,7 +10,7 @@
 #include "storage/storage.h"
 
 struct meta_options {
-    uint64_t storage_count, replicas, shards_per_group, durability, format_level;
+    uint64_t storage_count, replicas, shards_per_group, durability;
     const char *node_name;
     uint16_t node;
     bool is_joined;           /* See struct controller_options. */

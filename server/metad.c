@@ -1,6 +1,5 @@
 /* metad.c: the main program of tessera-metad, the cluster controller. */
 #include "server/machines.h"
-#include "server/process/directory_level.h"
 
 static const char usage[] =
     "tessera-metad --data DIR [options]\n"
@@ -12,7 +11,7 @@ static const char usage[] =
     "With --meta, it joins the cluster of those controllers as a standby, which takes over when\n"
     "the leader fails. That needs the placement to be in etcd.";
 
-enum { OWN_SETTING_COUNT = 5 };
+enum { OWN_SETTING_COUNT = 4 };
 
 int main(int argument_count, char **arguments) {
     struct daemon_options options = {.node = NODE_META_FIRST, .name = "meta1"};
@@ -45,7 +44,6 @@ int main(int argument_count, char **arguments) {
          .value = &meta.durability,
          .choices = "sync|replicated",
          .help = DAEMON_DURABILITY_HELP},
-        directory_level_setting(&meta.format_level),
     };
     etcd_options_settings(&meta.etcd, settings + OWN_SETTING_COUNT);
     daemon_settings(&options, settings + OWN_SETTING_COUNT + ETCD_SETTING_COUNT);

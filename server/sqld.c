@@ -10,7 +10,6 @@
 #include "server/front/shared_listener.h"
 #include "server/machine_stream.h"
 #include "server/machines.h"
-#include "server/process/directory_level.h"
 
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
@@ -34,7 +33,7 @@ struct sqld {
     struct daemon_options options;
     char *bind_address, *socket, *tls_directory, *shared_socket;
     uint64_t port, port_fd, shared_port, shared_port_fd, connections_max, connect_timeout_s,
-        durability, format_level, event_scheduler, statement_bytes;
+        durability, event_scheduler, statement_bytes;
     uint64_t redis_port, http_port, shared_redis_port, shared_http_port; /* 0 means none. */
     bool is_embedded, is_ready, skip_networking, is_safe_mode;
     struct daemon daemon;
@@ -293,7 +292,6 @@ static void sqld_open_machines(struct sqld *sqld) {
                                       .replicas = 1,
                                       .shards_per_group = 1,
                                       .durability = sqld->durability,
-                                      .format_level = sqld->format_level,
                                       .node_name = "meta1",
                                       .node = NODE_META_FIRST};
     struct driven *driven;
@@ -413,13 +411,12 @@ int main(int argument_count, char **arguments) {
         .connect_timeout_s = 10,
     };
     struct setting settings[OWN_SETTING_COUNT + SHARED_SETTING_COUNT + DAEMON_SETTING_COUNT +
-                            PORT_SETTING_COUNT + 1];
+                            PORT_SETTING_COUNT];
     sqld_settings(&sqld, settings);
     sqld_shared_settings(&sqld, settings + OWN_SETTING_COUNT);
     struct setting *next = settings + OWN_SETTING_COUNT + SHARED_SETTING_COUNT;
     sqld_port_settings(&sqld, next);
     daemon_settings(&sqld.options, next + PORT_SETTING_COUNT);
-    settings[ARRAY_COUNT(settings) - 1] = directory_level_setting(&sqld.format_level);
     struct program_options program = {.name = "tessera-sqld",
                                       .group = "sqld",
                                       .usage = usage,

@@ -117,7 +117,7 @@ struct totals {
     T(upgrades.back, "restarts into old programs")                                                 \
     T(upgrades.early_finishes, "upgrades finished under faults")                                   \
     T(upgrades.refusals, "old programs refused")                                                   \
-    T(upgrades.new_definitions, "definitions of the new level")                                    \
+    T(upgrades.new_requests, "requests of the new level")                                          \
     T(members.released, "members released")                                                        \
     T(members.erased, "directories erased")                                                        \
     T(members.live_hosts_removed, "live hosts removed")                                            \

@@ -60,7 +60,7 @@ struct store_options {
     uint32_t step_work;
     uint32_t step_rows;       /* rows that a shard may process in one step */
     uint64_t seed;            /* the store's only source of randomness */
-    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
+    uint8_t format_level_max; /* Tests set this to stand in for another release. */
 };
 
 /* Returns the reserve that the caller should map after `memory_bytes`. It stays untouched until

@@ -80,6 +80,8 @@ struct node_call {
     const char *name, *usage;
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;
     struct setting own[CALL_OWN_MAX]; /* The command's own options. Unused entries have no name. */
+    /* The command only observes or stops daemons, so it accepts any format level. */
+    bool takes_any_level;
     /* tool_read_call fills in the remaining fields. */
     char *directory;       /* The value of --data, or NULL. */
     const char *node_name; /* The argument NODE, or NULL. */

@@ -1,6 +1,5 @@
 /* wire/binlog.h: the messages with which SQL daemons read the binlog from a stream node, and those
- * with which the stream nodes copy it and report to the controller (S6). All of them need
- * FORMAT_LEVEL_BINLOG.
+ * with which the stream nodes copy it and report to the controller (S6).
  *
  * The configuration lists the stream nodes (wire/binlog_state.h). They connect to all SQL daemons.
  * Every one that has the files gives the same answers, except that it may lag. A requester thus

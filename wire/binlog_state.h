@@ -1,5 +1,5 @@
 /* wire/binlog_state.h: the controller's decisions about the binlog (S6), which the placement stores
- * and every configuration carries from FORMAT_LEVEL_BINLOG on.
+ * and every configuration carries.
  *
  * A stream is one unbroken history of transactions. Each has a new generation and a new UUID.
  *

@@ -34,16 +34,16 @@
  * that it still owns to the shard `target`. The source moves them in portions that it chooses. The
  * controller repeats the message for as long as it wants the move, and the reply is OWNERSHIP. An
  * order lapses MOVE_ORDER_US after its last repetition, or when another one replaces it. */
-#define MOVE_BUCKETS_FIELDS(F) F(u16, target, 3) F(bytes, buckets, 3)
+#define MOVE_BUCKETS_FIELDS(F) F(u16, target) F(bytes, buckets)
 #define MOVE_ORDER_US          3000000
 
 /* QUERY_OWNERSHIP: controller -> primary. The reply is OWNERSHIP. */
-#define QUERY_OWNERSHIP_FIELDS(F) F(u16, of_shard, 3)
+#define QUERY_OWNERSHIP_FIELDS(F) F(u16, of_shard)
 
 /* ASSIGN_BUCKETS: controller -> primary, only after `tessera recover` (R9). If the shard still has
  * the ownership version `based_on` and imports nothing, it logs that it owns exactly the set
  * `owned`, deletes all other rows, and forgets a CEDE that is not settled. There is no reply. */
-#define ASSIGN_BUCKETS_FIELDS(F) F(u32, based_on, 3) F(bytes, owned, 3)
+#define ASSIGN_BUCKETS_FIELDS(F) F(u32, based_on) F(bytes, owned)
 
 /* The reason why a move makes no progress. */
 enum move_obstacle {
@@ -67,13 +67,13 @@ enum move_obstacle {
  *     is_importing The shard is the target of a move, so it may gain buckets.
  */
 #define OWNERSHIP_FIELDS(F)                                                                        \
-    F(u16, from_shard, 3)                                                                          \
-    F(u32, ownership_version, 3)                                                                   \
-    F(bytes, owned, 3)                                                                             \
-    F(u8, is_settled, 3)                                                                           \
-    F(u8, can_retire, 3)                                                                           \
-    F(u8, obstacle, 3)                                                                             \
-    F(u64, bytes_owned, 3) F(u64, bytes_free, 3) F(u64, bytes_sent, 3) F(u8, is_importing, 3)
+    F(u16, from_shard)                                                                             \
+    F(u32, ownership_version)                                                                      \
+    F(bytes, owned)                                                                                \
+    F(u8, is_settled)                                                                              \
+    F(u8, can_retire)                                                                              \
+    F(u8, obstacle)                                                                                \
+    F(u64, bytes_owned) F(u64, bytes_free) F(u64, bytes_sent) F(u8, is_importing)
 
 MESSAGE_STRUCT(move_buckets, MOVE_BUCKETS_FIELDS)
 MESSAGE_STRUCT(query_ownership, QUERY_OWNERSHIP_FIELDS)

@@ -29,10 +29,10 @@ enum import_step {
 /* IMPORT: source -> target. It is one step of a move. `sequence` numbers the steps from 1, and the
  * target accepts them only in that order. */
 #define IMPORT_FIELDS(F)                                                                           \
-    F(u16, from_shard, 3)                                                                          \
-    F(u64, move_id, 3)                                                                             \
-    F(u64, sequence, 3)                                                                            \
-    F(u8, step, 3) F(bytes, buckets, 3) F(u64, bucket_bytes, 3) F(u64, round, 3) F(bytes, rows, 3)
+    F(u16, from_shard)                                                                             \
+    F(u64, move_id)                                                                                \
+    F(u64, sequence)                                                                               \
+    F(u8, step) F(bytes, buckets) F(u64, bucket_bytes) F(u64, round) F(bytes, rows)
 
 /* How much a shard's clients need its time, which decides the speed of a copy. */
 enum move_pressure {
@@ -50,24 +50,24 @@ enum move_pressure {
  *   FULL, DISK_FULL    The target has no room. It has ended the move, as for any other status.
  */
 #define IMPORTED_FIELDS(F)                                                                         \
-    F(u16, from_shard, 3)                                                                          \
-    F(u64, move_id, 3)                                                                             \
-    F(u8, status, 3)                                                                               \
-    F(u64, accepted, 3)                                                                            \
-    F(u64, stored, 3) F(bytes, buckets, 3) F(u64, ready_position, 3) F(u8, pressure, 3)
+    F(u16, from_shard)                                                                             \
+    F(u64, move_id)                                                                                \
+    F(u8, status)                                                                                  \
+    F(u64, accepted)                                                                               \
+    F(u64, stored) F(bytes, buckets) F(u64, ready_position) F(u8, pressure)
 
 /* CESSION: source -> target. It is the final decision of a round. If is_ceded is set, the other
  * fields repeat the source's CEDE record, and the source sends it until CESSION_TAKEN arrives. */
 #define CESSION_FIELDS(F)                                                                          \
-    F(u16, from_shard, 3)                                                                          \
-    F(u64, round, 3)                                                                               \
-    F(u8, is_ceded, 3)                                                                             \
-    F(u64, ready_position, 3)                                                                      \
-    F(u64, max_commit_timestamp, 3) F(u64, history_start, 3) F(bytes, ranges, 3)
+    F(u16, from_shard)                                                                             \
+    F(u64, round)                                                                                  \
+    F(u8, is_ceded)                                                                                \
+    F(u64, ready_position)                                                                         \
+    F(u64, max_commit_timestamp) F(u64, history_start) F(bytes, ranges)
 
 /* QUERY_CESSION: target -> source. It asks for CESSION, which comes once the round is decided.
  * CESSION_TAKEN: target -> source. The target's OWN record of this round is durable. */
-#define CESSION_ROUND_FIELDS(F) F(u16, from_shard, 3) F(u64, round, 3)
+#define CESSION_ROUND_FIELDS(F) F(u16, from_shard) F(u64, round)
 
 MESSAGE_STRUCT(import, IMPORT_FIELDS)
 MESSAGE_STRUCT(imported, IMPORTED_FIELDS)

@@ -2,12 +2,8 @@
  *
  *   | format u8 | revision u64 | durability u8 | replicas u8 |
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
- *   | nodes | shards | maps | ended | and from format 2 on:
- *   | host count u8 | hosts | whether the placement is shared u8 |
- *   | and in format 3, which format level 1 does not use: | format level u8 |
- *   | and from FORMAT_LEVEL_ELASTIC on, for each shard: | ownership version u32 | stage u8 |
- *   | and then: | highest shard id u16 |
- *   | and from FORMAT_LEVEL_BINLOG on: | cluster id u64 | binlog (wire/binlog_state.c) |
+ *   | nodes | shards | maps | ended | host count u8 | hosts | whether the placement is shared u8 |
+ *   | format level u8 | highest shard id u16 | cluster id u64 | binlog (wire/binlog_state.c) |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -19,7 +15,8 @@
  */
 #include "wire/configuration.h"
 
-#define CONFIGURATION_FORMAT    3
+#include "base/format_level.h"
+
 #define CONFIGURATION_ENDED_MAX 1000000u
 
 /* Returns how many consecutive buckets, starting at `from`, belong to the same shard. */
@@ -41,11 +38,7 @@ static size_t node_size(const struct configuration_node *node) {
 }
 
 static size_t shard_size(const struct configuration_shard *shard) {
-    return 2 + 2 + 4 + 4 + 2 + 4 + 1 + 1 + (size_t)6 * shard->replica_count;
-}
-
-static bool has_level(const struct cluster_configuration *c) {
-    return c->format_level > FORMAT_LEVEL_FIRST;
+    return 2 + 2 + 4 + 4 + 2 + 4 + 1 + 4 + 1 + 1 + (size_t)6 * shard->replica_count;
 }
 
 uint8_t configuration_shard_stage(const struct configuration_shard *shard) {
@@ -65,9 +58,7 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    if (c->format_level >= FORMAT_LEVEL_ELASTIC) size += (size_t)5 * c->shard_count + 2;
-    if (c->format_level >= FORMAT_LEVEL_BINLOG) size += 8 + BINLOG_STATE_BYTES;
-    return size + 2 + has_level(c);
+    return size + 1 + 1 + 1 + 2 + 8 + BINLOG_STATE_BYTES;
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -89,6 +80,8 @@ static void shard_write(struct writer *writer, const struct configuration_shard 
     writer_u16(writer, shard->primary);
     writer_u32(writer, shard->primary_incarnation);
     writer_u8(writer, shard->durability);
+    writer_u32(writer, shard->ownership_version);
+    writer_u8(writer, configuration_shard_stage(shard));
     writer_u8(writer, shard->replica_count);
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         writer_u16(writer, shard->replicas[i].node);
@@ -106,7 +99,7 @@ static void map_write(struct writer *writer, const struct configuration_map *map
 }
 
 void configuration_write(struct writer *writer, const struct cluster_configuration *c) {
-    writer_u8(writer, has_level(c) ? CONFIGURATION_FORMAT : 2);
+    writer_u8(writer, FORMAT_LEVEL);
     writer_u64(writer, c->revision);
     writer_u8(writer, c->durability);
     writer_u8(writer, c->replicas_wanted);
@@ -121,14 +114,8 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     writer_u8(writer, (uint8_t)c->host_count);
     for (uint32_t i = 0; i < c->host_count; i++) host_write(writer, &c->hosts[i]);
     writer_u8(writer, c->is_placement_shared);
-    if (has_level(c)) writer_u8(writer, c->format_level);
-    if (c->format_level < FORMAT_LEVEL_ELASTIC) return;
-    for (uint32_t i = 0; i < c->shard_count; i++) {
-        writer_u32(writer, c->shards[i].ownership_version);
-        writer_u8(writer, configuration_shard_stage(&c->shards[i]));
-    }
+    writer_u8(writer, c->format_level);
     writer_u16(writer, c->shard_id_max);
-    if (c->format_level < FORMAT_LEVEL_BINLOG) return;
     writer_u64(writer, c->cluster_id);
     binlog_state_write(writer, &c->binlog);
 }
@@ -153,6 +140,8 @@ static void shard_read(struct reader *reader, struct configuration_shard *shard)
     shard->primary = reader_u16(reader);
     shard->primary_incarnation = reader_u32(reader);
     shard->durability = reader_u8(reader);
+    shard->ownership_version = reader_u32(reader);
+    if (!configuration_shard_set_stage(shard, reader_u8(reader))) reader_fail(reader);
     shard->replica_count = reader_u8(reader);
     if (shard->durability > DURABILITY_REPLICATED || shard->replica_count > GROUP_NODES_MAX) {
         reader_fail(reader);
@@ -231,34 +220,23 @@ static void hosts_read(struct reader *reader, struct arena *arena,
     c->hosts = hosts;
 }
 
-static void stages_read(struct reader *reader, struct cluster_configuration *c) {
-    for (uint32_t i = 0; i < c->shard_count; i++) {
-        c->shards[i].ownership_version = reader_u32(reader);
-        if (!configuration_shard_set_stage(&c->shards[i], reader_u8(reader))) reader_fail(reader);
-    }
-    c->shard_id_max = reader_u16(reader);
-    if (c->format_level < FORMAT_LEVEL_BINLOG) return;
-    c->cluster_id = reader_u64(reader);
-    binlog_state_read(reader, &c->binlog);
-}
-
 enum status configuration_read(struct slice bytes, struct arena *arena,
                                struct cluster_configuration **configuration_out) {
     struct reader reader = reader_of(bytes);
     struct cluster_configuration *c = arena_new(arena, struct cluster_configuration);
-    uint8_t format = reader_u8(&reader);
-    if (format == 0 || format > CONFIGURATION_FORMAT) return STATUS_CORRUPT;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return STATUS_CORRUPT;
     c->revision = reader_u64(&reader);
     c->durability = reader_u8(&reader);
     c->replicas_wanted = reader_u8(&reader);
     counts_read(&reader, c);
     if (reader.failed) return STATUS_CORRUPT;
     lists_read(&reader, arena, c);
-    if (format >= 2) hosts_read(&reader, arena, c);
-    if (format >= 2) c->is_placement_shared = reader_u8(&reader);
-    c->format_level = format >= 3 ? reader_u8(&reader) : FORMAT_LEVEL_FIRST;
-    if (format >= 3 && !has_level(c)) return STATUS_CORRUPT;
-    if (c->format_level >= FORMAT_LEVEL_ELASTIC) stages_read(&reader, c);
+    hosts_read(&reader, arena, c);
+    c->is_placement_shared = reader_u8(&reader);
+    c->format_level = reader_u8(&reader);
+    c->shard_id_max = reader_u16(&reader);
+    c->cluster_id = reader_u64(&reader);
+    binlog_state_read(&reader, &c->binlog);
     if (c->shard_count > 0)
         c->shard_id_max = MAX(c->shard_id_max, c->shards[c->shard_count - 1].shard);
     if (reader.failed || reader_left(&reader) != 0) return STATUS_CORRUPT;

@@ -92,8 +92,8 @@ struct cluster_configuration {
     uint32_t *ended;
     uint32_t host_count;
     const struct host_record *hosts; /* hosts[i] has the number i + 1. */
-    /* These two are 0 below FORMAT_LEVEL_BINLOG. The id is a random number, from which
-     * binlog_server_id and binlog_server_uuid derive the cluster's identity as a MySQL server. */
+    /* The id is a random number, from which binlog_server_id and binlog_server_uuid derive the
+     * cluster's identity as a MySQL server. */
     uint64_t cluster_id;
     struct binlog_state binlog;
 };

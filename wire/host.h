@@ -54,7 +54,7 @@ struct host_nodes {
     uint16_t controller; /* 1 to HOST_CONTROLLERS_MAX, or 0 if the host runs none. */
     uint16_t storage_first, storage_count;
     uint16_t sql_first, sql_count;
-    /* These are 0 until the host is scaled, and need FORMAT_LEVEL_ELASTIC (HOST-2). */
+    /* These are 0 until the host is scaled (HOST-2). */
     uint16_t storage_unused, sql_unused;
     uint16_t added_count;
     struct host_run added[HOST_ADDED_RUNS_MAX];
@@ -67,7 +67,7 @@ struct host_record {
     uint32_t serial;
     struct slice name;    /* The label that the host's nodes register as their `host`. */
     struct slice address; /* An IP address or a DNS name, without a port or brackets. */
-    /* The label of the host's zone (E8), which needs FORMAT_LEVEL_ELASTIC. A host with an empty
+    /* The label of the host's zone (E8). A host with an empty
      * label is a zone of its own. */
     struct slice zone;
     uint16_t port;                                   /* The first of the host's ports. */

@@ -7,9 +7,7 @@ static uint16_t group_of(const struct cluster_configuration *configuration, uint
 }
 
 bool link_is_on_demand(const struct cluster_configuration *configuration, uint16_t a, uint16_t b) {
-    if (configuration == NULL || configuration->node_count <= LINK_MESH_NODES_MAX ||
-        configuration->format_level < FORMAT_LEVEL_ELASTIC)
-        return false;
+    if (configuration == NULL || configuration->node_count <= LINK_MESH_NODES_MAX) return false;
     if (node_is_sql(a) && node_is_sql(b)) return true;
     const struct configuration_shard *system =
         configuration_shard_find(configuration, SHARD_SYSTEM);

@@ -10,7 +10,7 @@
  *     SQL daemon -- SQL daemon                                     on demand
  *
  * All links are standing ones in a cluster of at most LINK_MESH_NODES_MAX nodes, where they are
- * few, and below FORMAT_LEVEL_ELASTIC, where an older program may expect them.
+ * few.
  */
 #ifndef WIRE_LINK_PLAN_H
 #define WIRE_LINK_PLAN_H

@@ -1,8 +1,8 @@
 /* wire/lock_report.h: the messages by which shards describe their locks to administrators.
  *
- * No decision depends on these messages, so they need no leader check and may be lost. All of them
- * belong to FORMAT_LEVEL_KEYS. A report is a list of items, each a u8 enum report_item_kind and the
- * fields of that kind as `bytes`. A reader skips the kinds that it does not know.
+ * No decision depends on these messages, so they need no leader check and may be lost. A report is
+ * a list of items, each a u8 enum report_item_kind and the fields of that kind as `bytes`. A reader
+ * skips the kinds that it does not know.
  */
 #ifndef WIRE_LOCK_REPORT_H
 #define WIRE_LOCK_REPORT_H
@@ -21,18 +21,17 @@ enum lock_report_topic {
  * the cursor from the previous page, or empty. The report names at most txn_locks_max held locks of
  * a transaction. The reply is LOCK_REPORTED, whose `resume` is empty on the last page, and whose
  * is_cut says that the page omits items. A refusal is a DONE. */
-#define LOCK_REPORT_FIELDS(F)                                                                      \
-    F(u8, topic, 5) F(u32, count_max, 5) F(u32, txn_locks_max, 5) F(bytes, resume, 5)
-#define LOCK_REPORTED_FIELDS(F)                                                                    \
-    F(bytes, items, 5) F(bytes, resume, 5) F(u8, is_cut, 5) F(u32, wait_count, 5)
+#define LOCK_REPORT_FIELDS(F) F(u8, topic) F(u32, count_max) F(u32, txn_locks_max) F(bytes, resume)
+
+#define LOCK_REPORTED_FIELDS(F) F(bytes, items) F(bytes, resume) F(u8, is_cut) F(u32, wait_count)
 
 /* DEADLOCK_SIDE: primary -> SQL daemon. The daemon's request waiting_request_id is on a cycle of
  * lock waits. `items` has its wanted lock and the blocking one. The shard sends the message before
  * it breaks the cycle, so that the daemon can still copy the statement. A cycle through several
  * shards is a deadlock only if one of its sides has is_victim. There is no reply. */
 #define DEADLOCK_SIDE_FIELDS(F)                                                                    \
-    F(u64, deadlock_id, 5)                                                                         \
-    F(u64, waiting_request_id, 5) F(u16, from_shard, 5) F(u8, is_victim, 5) F(bytes, items, 5)
+    F(u64, deadlock_id)                                                                            \
+    F(u64, waiting_request_id) F(u16, from_shard) F(u8, is_victim) F(bytes, items)
 
 enum report_item_kind {
     REPORT_ITEM_TXN = 1,

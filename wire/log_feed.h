@@ -31,7 +31,6 @@
 #ifndef WIRE_LOG_FEED_H
 #define WIRE_LOG_FEED_H
 
-#include "base/format_level.h"
 #include "wire/message_field.h"
 
 #define LOG_FEED_BYTES_MAX (1024 * 1024) /* The largest useful bytes_max. */
@@ -46,10 +45,10 @@
  * up to there, and never waits for new ones. When it answers END, the primary is asked again. If
  * all replicas answer NOT_FOUND, the records are gone. */
 #define LOG_FETCH_FIELDS(F)                                                                        \
-    F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
-    F(u64, position, FORMAT_LEVEL_BINLOG)                                                          \
-    F(u32, bytes_max, FORMAT_LEVEL_BINLOG)                                                         \
-    F(u64, durable_position, FORMAT_LEVEL_BINLOG) F(u32, durable_term, FORMAT_LEVEL_BINLOG)
+    F(u64, binlog_id)                                                                              \
+    F(u64, position)                                                                               \
+    F(u32, bytes_max)                                                                              \
+    F(u64, durable_position) F(u32, durable_term)
 /* LOG_RECORDS: the reply. With the status OK it holds record_count consecutive records from
  * first_position on, which may be none. They exceed bytes_max only if there is just one.
  * durable_position and durable_term describe the last durable record, also with NOT_FOUND.
@@ -58,12 +57,12 @@
  * then stops following the shard, and releases it with LOG_FEED_FINISHED after its next checkpoint.
  * If a shard has left the configuration without that, the stream node has missed records. */
 #define LOG_RECORDS_FIELDS(F)                                                                      \
-    F(u8, status, FORMAT_LEVEL_BINLOG)                                                             \
-    F(u64, first_position, FORMAT_LEVEL_BINLOG)                                                    \
-    F(u32, record_count, FORMAT_LEVEL_BINLOG)                                                      \
-    F(bytes, records, FORMAT_LEVEL_BINLOG)                                                         \
-    F(u64, durable_position, FORMAT_LEVEL_BINLOG)                                                  \
-    F(u32, durable_term, FORMAT_LEVEL_BINLOG) F(u8, is_final, FORMAT_LEVEL_BINLOG)
+    F(u8, status)                                                                                  \
+    F(u64, first_position)                                                                         \
+    F(u32, record_count)                                                                           \
+    F(bytes, records)                                                                              \
+    F(u64, durable_position)                                                                       \
+    F(u32, durable_term) F(u8, is_final)
 
 /* LOG_COVER: stream node -> primary (S2). The primary raises its max read timestamp to `snapshot`,
  * and checks that it leads. The system shard is asked first, with the snapshot 0. It takes a new
@@ -73,12 +72,11 @@
  * LOG_COVERED, the reply, says that every COMMIT or PREPARE after `position`, and every decision of
  * an XA branch that this shard logs there, has a timestamp above the snapshot. The log is durable
  * up to `position`, so this holds in all later terms. */
-#define LOG_COVER_FIELDS(F)                                                                        \
-    F(u64, binlog_id, FORMAT_LEVEL_BINLOG) F(u64, snapshot, FORMAT_LEVEL_BINLOG)
+#define LOG_COVER_FIELDS(F) F(u64, binlog_id) F(u64, snapshot)
 #define LOG_COVERED_FIELDS(F)                                                                      \
-    F(u8, status, FORMAT_LEVEL_BINLOG)                                                             \
-    F(u64, snapshot, FORMAT_LEVEL_BINLOG)                                                          \
-    F(u64, position, FORMAT_LEVEL_BINLOG)
+    F(u8, status)                                                                                  \
+    F(u64, snapshot)                                                                               \
+    F(u64, position)
 
 /* LOG_RELEASE: stream node -> every storage node, with the shard 0 and without a reply. `positions`
  * has a u16 shard and a u64 position for each shard. The position is the first one that the sender
@@ -86,10 +84,9 @@
  *
  * A storage node keeps this only in memory, and releases nothing until it has heard from all stream
  * nodes. The message is therefore repeated every LOG_FEED_RELEASE_US. */
-#define LOG_FEED_RELEASE_US 500000
-#define LOG_FEED_FINISHED   UINT64_MAX
-#define LOG_RELEASE_FIELDS(F)                                                                      \
-    F(u64, binlog_id, FORMAT_LEVEL_BINLOG) F(bytes, positions, FORMAT_LEVEL_BINLOG)
+#define LOG_FEED_RELEASE_US   500000
+#define LOG_FEED_FINISHED     UINT64_MAX
+#define LOG_RELEASE_FIELDS(F) F(u64, binlog_id) F(bytes, positions)
 
 MESSAGE_STRUCT(log_fetch, LOG_FETCH_FIELDS)
 MESSAGE_STRUCT(log_records, LOG_RECORDS_FIELDS)

@@ -11,13 +11,13 @@
 #include "wire/message_field.h"
 
 enum node_role { ROLE_META = 1, ROLE_STORAGE = 2, ROLE_SQL = 3, ROLE_TOOL = 4, ROLE_STREAM = 5 };
-/* Each role has its own node numbers. Those of the storage nodes lie in two ranges, of which the
- * high one needs FORMAT_LEVEL_ELASTIC. Tables of storage nodes use node_storage_index.
+/* Each role has its own node numbers. Those of the storage nodes lie in two ranges. Tables of
+ * storage nodes use node_storage_index.
  *
  *     1 to 7          controllers
  *     11 to 154       store1 to store144
  *     201 to 455      SQL daemons
- *     501 to 755      stream nodes, which need FORMAT_LEVEL_BINLOG. Host N has 500 + N.
+ *     501 to 755      stream nodes. Host N has 500 + N.
  *     901 to 1023     connections of tools
  *     1145 to 1960    store145 to store960
  */
@@ -163,11 +163,10 @@ enum node_action {
     F(u64, memory_bytes)                                                                           \
     F(u64, memory_used)                                                                            \
     F(bytes, led_shards)                                                                           \
-    F(u8, wants_clocks, FORMAT_LEVEL_KEYS)                                                         \
-    F(u64, monotonic_us, FORMAT_LEVEL_KEYS)                                                        \
-    F(u64, wall_offset_us, FORMAT_LEVEL_KEYS)                                                      \
-    F(u64, time_offset_us, FORMAT_LEVEL_KEYS) F(u64, time_error_us, FORMAT_LEVEL_KEYS)             \
-        F(u8, time_has_majority, FORMAT_LEVEL_KEYS)
+    F(u8, wants_clocks)                                                                            \
+    F(u64, monotonic_us)                                                                           \
+    F(u64, wall_offset_us)                                                                         \
+    F(u64, time_offset_us) F(u64, time_error_us) F(u8, time_has_majority)
 
 /* SUSPECT: node -> controller. The sender cannot reach this incarnation of a node. `proof` is 1 if
  * the sender knows for certain that the node is dead. */

@@ -117,7 +117,7 @@ enum status message_decode(struct slice frame, struct message *message_out) {
 uint8_t message_level(const struct message *message) {
     int level = 0;
     switch ((enum message_kind)message->header.kind) { MESSAGE_LIST(CASE_LEVEL) }
-    return (uint8_t)MAX(level, (int)FORMAT_LEVEL_FIRST);
+    return (uint8_t)MAX(level, FORMAT_LEVEL);
 }
 
 void message_print(struct buffer *buffer, const struct message *message) {

@@ -27,9 +27,9 @@
 #include "wire/request.h"
 #include "wire/shard_to_shard.h"
 
-/* A node refuses every frame of another wire version. New kinds and fields do not raise it,
- * because they belong to a format level (wire/message_field.h). */
-#define WIRE_VERSION 9
+/* A node refuses every frame of another wire version. Programs that also read a higher format level
+ * keep this one, so that they can take part in a rolling upgrade (wire/message_field.h). */
+#define WIRE_VERSION FORMAT_LEVEL
 
 /* Each entry is (number on the wire, NAME, name of the struct and of the union member, field list).
  * A number is never reused. The numbers 62, 63 and 85 are retired. */

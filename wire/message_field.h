@@ -10,7 +10,7 @@
  *
  * A later format level appends its fields to a list, with the level as a third argument (E7):
  *
- *     #define VOTE_FIELDS(F) F(u64, txn_number) F(u8, granted) F(u32, weight, 3)
+ *     #define VOTE_FIELDS(F) F(u64, txn_number) F(u8, granted) F(u32, weight, NEW_LEVEL)
  *
  *   (MESSAGE-FIELD-1) The level of a value is the highest level of a field that is not 0 or empty.
  *       The encoding ends after the fields of that level. A sender that leaves the later fields

@@ -100,12 +100,13 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
     F(bytes, owner)                                                                                \
     F(u64, owner_bytes_max)                                                                        \
     F(u64, all_bytes_max)                                                                          \
-    F(u8, only_waits) F(bytes, locked_names) F(bytes, logged, FORMAT_LEVEL_BINLOG)
+    F(u8, only_waits)                                                                              \
+    F(bytes, locked_names) F(bytes, logged) F(u8, is_marked, FORMAT_LEVEL_ARTIFICIAL)
 /* blocked_us is the time for which the request has waited for other sessions. */
 #define DDL_DONE_FIELDS(F)                                                                         \
     F(u8, status)                                                                                  \
     F(u64, nonce)                                                                                  \
-    F(u32, version) F(u32, table_id) F(u64, revision) F(u64, blocked_us, FORMAT_LEVEL_KEYS)
+    F(u32, version) F(u32, table_id) F(u64, revision) F(u64, blocked_us)
 
 /* DICTIONARY_USE: SQL daemon -> controller. It asks how many bytes each account has in the
  * dictionary. Each entry in the reply, DICTIONARY_USED, is a u64 byte count followed by the u16
@@ -211,7 +212,7 @@ enum dictionary_entry {
 #define DICTIONARY_NEXT_FIELDS(F) F(u32, part)
 #define LEARNED_FIELDS(F)                                                                          \
     F(u16, node)                                                                                   \
-    F(u32, version) F(bytes, outdated) F(u32, kept_version, 4) F(u32, kept_table_id_end, 4)
+    F(u32, version) F(bytes, outdated) F(u32, kept_version) F(u32, kept_table_id_end)
 
 /* STATUS_REQUEST: tool or SQL daemon -> any node. STATUS_REPLY holds the node's state as JSON. */
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)

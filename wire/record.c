@@ -182,7 +182,7 @@ void record_encode(struct writer *writer, const struct record *record) {
     writer_u32(writer, (uint32_t)size);
     writer_u32(writer, 0);
     writer_u8(writer, record->kind);
-    writer_u8(writer, RECORD_FORMAT);
+    writer_u8(writer, FORMAT_LEVEL);
     writer_u16(writer, record->shard);
     writer_u32(writer, record->term);
     writer_u64(writer, record->position);
@@ -227,7 +227,7 @@ enum status record_decode(struct slice bytes, struct record *record_out) {
     record_out->position = reader_u64(&reader);
     CHECK(!reader.failed); /* record_frame ensured that the header is complete */
     if (format == 0 || record_out->kind == 0) return STATUS_CORRUPT;
-    if (format > RECORD_FORMAT || !record_body_decode(&reader, record_out))
+    if (format != FORMAT_LEVEL || !record_body_decode(&reader, record_out))
         return STATUS_UNSUPPORTED;
     if (reader.failed) return STATUS_CORRUPT;
     if (reader_left(&reader) != 0) return STATUS_UNSUPPORTED;

@@ -29,7 +29,6 @@
 #include "wire/message_field.h"
 
 #define RECORD_HEADER_BYTES 24
-#define RECORD_FORMAT       1
 #define RECORD_BYTES_MAX    (32 * MIB) /* with header; redo_record_bytes_max may be lower */
 #define RECORD_LOCAL_FIRST  64
 
@@ -44,7 +43,7 @@
     F(u64, timestamp)                                                                              \
     F(u32, matched)                                                                                \
     F(u32, changed)                                                                                \
-    F(u32, schema_version) F(u32, op_count) F(bytes, ops) F(u32, origin, FORMAT_LEVEL_BINLOG)
+    F(u32, schema_version) F(u32, op_count) F(bytes, ops) F(u32, origin)
 /* A transaction with this origin is left out of the binlog (sql_log_bin = 0). */
 #define ORIGIN_UNLOGGED UINT32_MAX
 /* The COMMIT of a change of the data dictionary has this incarnation, which no SQL daemon gets, and
@@ -61,7 +60,7 @@
     F(u64, floor)                                                                                  \
     F(u16, first_shard)                                                                            \
     F(u32, schema_version)                                                                         \
-    F(bytes, participants) F(u32, op_count) F(bytes, ops) F(u32, origin, FORMAT_LEVEL_BINLOG)
+    F(bytes, participants) F(u32, op_count) F(bytes, ops) F(u32, origin)
 /* COMPLETE holds the outcome of a prepared transaction: its commit timestamp, or 0 if it aborted.
  */
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
@@ -120,19 +119,19 @@ enum part_state {
  * (E6). */
 #define RECORD_RANGES_RELEASED_FIELDS(F) F(u32, ownership_version)
 /* IMPORT holds row versions (struct record_row) that another shard has sent for a move (E4). */
-#define RECORD_IMPORT_FIELDS(F) F(bytes, rows, 3)
+#define RECORD_IMPORT_FIELDS(F) F(bytes, rows)
 /* MOVE is a step of a move of buckets (E5). `peer` is the other shard, and `buckets` are those
  * that the step concerns. `owned` and ownership_version describe the shard after the step. The
  * remaining fields are those of the message CESSION, in the steps that need them. */
 #define RECORD_MOVE_FIELDS(F)                                                                      \
-    F(u8, step, 3)                                                                                 \
-    F(u16, peer, 3)                                                                                \
-    F(bytes, buckets, 3)                                                                           \
-    F(u32, ownership_version, 3)                                                                   \
-    F(bytes, owned, 3)                                                                             \
-    F(u64, round, 3)                                                                               \
-    F(u64, ready_position, 3)                                                                      \
-    F(u64, max_commit_timestamp, 3) F(u64, history_start, 3) F(bytes, ranges, 3)
+    F(u8, step)                                                                                    \
+    F(u16, peer)                                                                                   \
+    F(bytes, buckets)                                                                              \
+    F(u32, ownership_version)                                                                      \
+    F(bytes, owned)                                                                                \
+    F(u64, round)                                                                                  \
+    F(u64, ready_position)                                                                         \
+    F(u64, max_commit_timestamp) F(u64, history_start) F(bytes, ranges)
 enum record_move_step {
     MOVE_STEP_BEGIN = 1,   /* The target begins to import the buckets. */
     MOVE_STEP_READY = 2,   /* It promises to keep them until the source has decided `round`. */
@@ -146,9 +145,9 @@ enum record_move_step {
 /* BINLOG tells the stream nodes of the binlog `binlog_id` what the following records mean
  * (wire/log_feed.h). wall_us counts microseconds since 1970, and is 0 outside the system shard. */
 #define RECORD_BINLOG_FIELDS(F)                                                                    \
-    F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
-    F(u8, step, FORMAT_LEVEL_BINLOG)                                                               \
-    F(u64, timestamp, FORMAT_LEVEL_BINLOG) F(u64, wall_us, FORMAT_LEVEL_BINLOG)
+    F(u64, binlog_id)                                                                              \
+    F(u8, step)                                                                                    \
+    F(u64, timestamp) F(u64, wall_us)
 enum record_binlog_step {
     BINLOG_STEP_ON = 1,    /* Transactions that begin to log from here on have before-images. */
     BINLOG_STEP_READY = 2, /* All earlier ones have ended, and none above `timestamp`. */

@@ -7,7 +7,6 @@
 #ifndef WIRE_REPLICATE_H
 #define WIRE_REPLICATE_H
 
-#include "base/format_level.h"
 #include "wire/message_field.h"
 
 /* APPEND: primary -> replica. It carries record_count log records, starting at first_position, and
@@ -65,7 +64,7 @@
 
 /* COVER: SQL daemon -> the nearest in-sync replica, which may be the primary. The reply DONE has
  * the status OK once the replica can answer reads at `snapshot` without any other node (E8). */
-#define COVER_FIELDS(F) F(u64, snapshot, FORMAT_LEVEL_ELASTIC)
+#define COVER_FIELDS(F) F(u64, snapshot)
 
 /* COMPARE: primary -> in-sync backup. It carries the checksums of a range of the shard's rows as of
  * the log position `position` (R11). The range begins in the table first_table, after the key

@@ -33,7 +33,6 @@
 #ifndef WIRE_REQUEST_H
 #define WIRE_REQUEST_H
 
-#include "base/format_level.h"
 #include "wire/message_field.h"
 
 enum lock_mode { LOCK_NONE = 0, LOCK_SHARED = 1, LOCK_EXCLUSIVE = 2 };
@@ -98,8 +97,8 @@ enum read_lock_flags {
 /* The struct expiry_filter of a READ or CHANGE (row/table/expiry.h). The shard treats a row that
  * this filter rejects as absent, before it runs the program (X17). */
 #define EXPIRY_FIELDS(F)                                                                           \
-    F(u8, expiry_kind, FORMAT_LEVEL_KEYS)                                                          \
-    F(u16, expiry_column, FORMAT_LEVEL_KEYS) F(u64, expiry_threshold, FORMAT_LEVEL_KEYS)
+    F(u8, expiry_kind)                                                                             \
+    F(u16, expiry_column) F(u64, expiry_threshold)
 
 /* The reply to a locking READ, a WRITE or a CHANGE has these fields if cache_bytes_max is not 0:
  *
@@ -108,26 +107,18 @@ enum read_lock_flags {
  *                         empty for a WRITE, whose sender knows the rows.
  *     deferred_bytes_max  How much the transaction may write to this shard without a reply (X19).
  */
-#define CACHE_REQUEST_FIELDS(F) F(u32, cache_bytes_max, FORMAT_LEVEL_KEYS)
-#define CACHE_REPLY_FIELDS(F)                                                                      \
-    F(bytes, locked_rows, FORMAT_LEVEL_KEYS) F(u32, deferred_bytes_max, FORMAT_LEVEL_KEYS)
-#define LOCKED_ROW_BYTES_MAX  8192u
-#define LOCKED_ROWS_BYTES_MAX 262144u
+#define CACHE_REQUEST_FIELDS(F) F(u32, cache_bytes_max)
+#define CACHE_REPLY_FIELDS(F)   F(bytes, locked_rows) F(u32, deferred_bytes_max)
+#define LOCKED_ROW_BYTES_MAX    8192u
+#define LOCKED_ROWS_BYTES_MAX   262144u
 
 /* The reply to a request that has waited in the shard tells for what and how long. Each entry of
  * `waits` is a u8 enum listed_wait_kind and a varint of microseconds, and the kinds ascend. */
-#define WAITS_FIELD(F) F(bytes, waits, FORMAT_LEVEL_KEYS)
+#define WAITS_FIELD(F) F(bytes, waits)
 
-/* In the reply to a READ or CHANGE, `examined` is 1 more than the number of rows that the scan has
- * looked at. It is 0 if that is the number of rows returned or matched, so that the reply to a key
- * lookup does not grow. */
-#define EXAMINED_FIELD(F) F(u32, examined, FORMAT_LEVEL_KEYS)
-static inline uint32_t examined_decode(uint32_t examined, uint32_t row_count) {
-    return examined == 0 ? row_count : examined - 1;
-}
-
-/* The fields that READ and CHANGE gain at FORMAT_LEVEL_KEYS. */
-#define LEVEL_KEYS_FIELDS(F) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
+/* In the reply to a READ or CHANGE, `examined` is the number of rows that the scan has looked
+ * at. */
+#define EXAMINED_FIELD(F) F(u32, examined)
 
 /* READ: SQL daemon -> primary. It reads the rows at a list of keys or key ranges of one index.
  *
@@ -164,7 +155,8 @@ static inline uint32_t examined_decode(uint32_t examined, uint32_t row_count) {
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
-    F(bytes, positions) F(bytes, resume) F(bytes, until) F(bytes, buckets, 3) LEVEL_KEYS_FIELDS(F)
+    F(bytes, positions)                                                                            \
+    F(bytes, resume) F(bytes, until) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
@@ -193,8 +185,8 @@ enum rows_more {
     F(u32, row_count)                                                                              \
     F(bytes, rows)                                                                                 \
     F(bytes, resume)                                                                               \
-    F(bytes, owners, 3)                                                                            \
-    CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F) F(u64, expiry_min, FORMAT_LEVEL_KEYS)
+    F(bytes, owners)                                                                               \
+    CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F) F(u64, expiry_min)
 
 enum write_kind {
     WRITE_INSERT = 1, /* Fails with DUPLICATE if the key exists. */
@@ -230,7 +222,7 @@ enum commit_mode {
     F(u32, lock_wait_ms)                                                                           \
     F(u32, lock_round)                                                                             \
     F(u8, commit_mode)                                                                             \
-    F(u32, op_count) F(bytes, ops) F(u8, is_deferred, FORMAT_LEVEL_KEYS) CACHE_REQUEST_FIELDS(F)
+    F(u32, op_count) F(bytes, ops) F(u8, is_deferred) CACHE_REQUEST_FIELDS(F)
 
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
@@ -263,7 +255,7 @@ enum change_kind { CHANGE_UPDATE = 1, CHANGE_DELETE = 2 };
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
-    F(bytes, positions) F(bytes, resume) F(bytes, buckets, 3) LEVEL_KEYS_FIELDS(F)
+    F(bytes, positions) F(bytes, resume) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
 
 /* Whether a refused write has met a range that another transaction has locked (X12). */
 enum met_range {
@@ -286,7 +278,7 @@ enum met_range {
     F(u32, changed)                                                                                \
     F(u8, more)                                                                                    \
     F(u64, timestamp)                                                                              \
-    F(bytes, resume) F(bytes, owners, 3) CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F)
+    F(bytes, resume) F(bytes, owners) CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F)
 
 /* ROLL_BACK: undoes all statements of the transaction from statement_number on. As in InnoDB, their
  * locks stay. Requests of the transaction that still wait in the shard end with CANCELLED, so that
@@ -316,8 +308,7 @@ enum met_range {
  * verifies that the shard's term is unchanged and the locks are still held (X6). The shard must
  * have received exactly request_count requests of the transaction (X2). The reply is DONE, with the
  * commit timestamp. `origin` goes into the log record, here and in PREPARE (A2). */
-#define COMMIT_FIELDS(F)                                                                           \
-    F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(u32, origin, FORMAT_LEVEL_BINLOG)
+#define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(u32, origin)
 
 /* PREPARE: the first phase of a commit across shards (X3). Only the message to first_shard fills
  * `participants`, which lists all shards of the transaction as ascending little-endian u16. The
@@ -334,7 +325,7 @@ enum met_range {
     F(u32, request_count)                                                                          \
     F(u16, first_shard)                                                                            \
     F(bytes, participants)                                                                         \
-    F(bytes, branch) F(bytes, branch_owner) F(u32, origin, FORMAT_LEVEL_BINLOG)
+    F(bytes, branch) F(bytes, branch_owner) F(u32, origin)
 /* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
  * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
 #define PREPARED_FIELDS(F)                                                                         \
@@ -353,7 +344,7 @@ enum met_range {
  * data. A shard may also refuse any other request with a DONE. */
 #define DONE_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
-    F(u64, txn_number) F(u64, timestamp) F(u32, error_detail) F(bytes, owners, 3) WAITS_FIELD(F)
+    F(u64, txn_number) F(u64, timestamp) F(u32, error_detail) F(bytes, owners) WAITS_FIELD(F)
 
 /* QUERY_OUTCOME: SQL daemon -> any participant, when the reply to a commit was lost or was a
  * refusal (X7). If place_abort_marker is set and the shard has no record of the commit, it logs an
@@ -413,8 +404,7 @@ enum listed_wait_kind {
     LISTED_WAIT_HOLDER,  /* The request waits for a row or range lock of open transactions. */
     LISTED_WAIT_RELEASE, /* A holder of that lock is already committing or rolling back. */
     LISTED_WAIT_CHANGE,  /* A DDL request waits for another one, or for the users of its table. */
-    /* The other kinds need FORMAT_LEVEL_KEYS. They are in the order in which a request meets them.
-     */
+    /* The other kinds are in the order in which a request meets them. */
     LISTED_WAIT_FAILOVER,  /* A new primary does not serve yet. */
     LISTED_WAIT_BUCKET,    /* A bucket is changing its owner. */
     LISTED_WAIT_OUTCOME,   /* Another transaction has prepared a row. */
@@ -447,11 +437,11 @@ enum listed_wait_kind {
 #define SNAPSHOT_FIELDS(F)                                                                         \
     F(u32, incarnation)                                                                            \
     F(u32, count)                                                                                  \
-    F(u64, sequence) F(bytes, copies, FORMAT_LEVEL_ELASTIC) F(u8, wants_floor, FORMAT_LEVEL_BINLOG)
+    F(u64, sequence) F(bytes, copies) F(u8, wants_floor)
 #define SNAPSHOT_REPLY_FIELDS(F)                                                                   \
     F(u8, status)                                                                                  \
     F(u64, snapshot)                                                                               \
-    F(u64, fence) F(bytes, changes, FORMAT_LEVEL_ELASTIC) F(u64, time_us, FORMAT_LEVEL_KEYS)
+    F(u64, fence) F(bytes, changes) F(u64, time_us)
 
 /* SEQUENCE: SQL daemon -> system shard. It allocates `count` values of an AUTO_INCREMENT counter,
  * or raises the counter to at_least (X11). The reply, SEQUENCE_REPLY, grants the values from
@@ -518,13 +508,13 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u64, bytes_used)                                                                             \
     F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows) F(u64, backfilled_rows)
 
-/* SIZES: SQL daemon -> primary, from FORMAT_LEVEL_KEYS on. It asks for the memory of the stored
+/* SIZES: SQL daemon -> primary. It asks for the memory of the stored
  * tables whose ids it lists, each as a u32. For each of them in turn, SIZES_REPLY has a u64 count
  * of rows, a u8 count of indexes, and each index's u32 id and u64 bytes. The first index includes
  * the rows. A table that the shard does not know has no rows and no indexes. */
 #define SIZES_TABLES_MAX      1024
-#define SIZES_FIELDS(F)       F(bytes, table_ids, 5)
-#define SIZES_REPLY_FIELDS(F) F(u8, status, 5) F(bytes, sizes, 5)
+#define SIZES_FIELDS(F)       F(bytes, table_ids)
+#define SIZES_REPLY_FIELDS(F) F(u8, status) F(bytes, sizes)
 
 MESSAGE_STRUCT(read, READ_FIELDS)
 MESSAGE_STRUCT(rows, ROWS_FIELDS)

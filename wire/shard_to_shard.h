@@ -35,7 +35,7 @@
 
 /* HORIZON: system shard -> every shard. Below the GC horizon `complete_below`, only the listed
  * snapshots (packed u64) are in use, so shards may remove the row versions that none of them needs
- * (V1). From FORMAT_LEVEL_ELASTIC on, one message for shard 0 serves all shards of a node. */
+ * (V1). One message for shard 0 serves all shards of a node. */
 #define HORIZON_FIELDS(F) F(u64, complete_below) F(bytes, snapshots)
 
 /* FENCE: a new primary -> system shard. It reads the snapshot counter and increments the fence,
@@ -55,9 +55,9 @@
  * one that is undecided in the receiver and belongs to one of `daemons`, which are packed u32
  * incarnations (E10). The reply is UNDECIDED, whose txn_number is 0 if there is none. */
 #define QUERY_UNDECIDED_FIELDS(F)                                                                  \
-    F(u16, from_shard, 3)                                                                          \
-    F(u64, query_id, 3) F(bytes, daemons, 3) F(u32, incarnation, 3) F(u64, txn_number, 3)
-#define UNDECIDED_FIELDS(F) F(u64, query_id, 3) F(u32, incarnation, 3) F(u64, txn_number, 3)
+    F(u16, from_shard)                                                                             \
+    F(u64, query_id) F(bytes, daemons) F(u32, incarnation) F(u64, txn_number)
+#define UNDECIDED_FIELDS(F) F(u64, query_id) F(u32, incarnation) F(u64, txn_number)
 
 MESSAGE_STRUCT(query_undecided, QUERY_UNDECIDED_FIELDS)
 MESSAGE_STRUCT(undecided, UNDECIDED_FIELDS)
@@ -66,9 +66,8 @@ MESSAGE_STRUCT(undecided, UNDECIDED_FIELDS)
  * locks came with the target's ownership version (E6), each as a u32 incarnation and a u64 number.
  * The source replies only if some have ended. RANGE_OWNERS_ENDED lists those in the same order, and
  * its header carries the source's max commit timestamp. */
-#define QUERY_RANGE_OWNERS_FIELDS(F)                                                               \
-    F(u16, from_shard, 3) F(u32, ownership_version, 3) F(bytes, owners, 3)
-#define RANGE_OWNERS_ENDED_FIELDS(F) F(u32, ownership_version, 3) F(bytes, owners, 3)
+#define QUERY_RANGE_OWNERS_FIELDS(F) F(u16, from_shard) F(u32, ownership_version) F(bytes, owners)
+#define RANGE_OWNERS_ENDED_FIELDS(F) F(u32, ownership_version) F(bytes, owners)
 
 MESSAGE_STRUCT(query_range_owners, QUERY_RANGE_OWNERS_FIELDS)
 MESSAGE_STRUCT(range_owners_ended, RANGE_OWNERS_ENDED_FIELDS)

@@ -13,13 +13,14 @@
  *       predecessor is removed after it is published. Only the newest one is ever read.
  */
 #include "base/codec/crc32c.h"
+#include "base/format_level.h"
 #include "base/planted.h"
 #include "binlog/file/private.h"
 
 /* A checkpoint that the other node copies is kept for this long after its last request. */
 #define LEND_US 5000000
 
-enum { FORMAT = 1, HEAD_BYTES = 33 + BINLOG_UUID_BYTES, FILE_BYTES = 40, CHECKSUM_BYTES = 4 };
+enum { HEAD_BYTES = 33 + BINLOG_UUID_BYTES, FILE_BYTES = 40, CHECKSUM_BYTES = 4 };
 
 enum checkpoint_state { IDLE, SYNCING, WRITING, PUBLISHING };
 static const struct machine_state states[] = {
@@ -65,7 +66,7 @@ static void checkpoint_encode(struct binlog_files *files, uint32_t generation, s
     CHECK(bytes != NULL); /* Without this fact, gcc 14 warns of a write to address 0. */
     struct writer writer = writer_of(bytes, size);
     writer_u64(&writer, size);
-    writer_u8(&writer, FORMAT);
+    writer_u8(&writer, FORMAT_LEVEL);
     writer_u32(&writer, generation);
     writer_bytes(&writer, slice_of(files->uuid, BINLOG_UUID_BYTES));
     writer_u64(&writer, table->txn_count);
@@ -93,7 +94,7 @@ enum status checkpoint_decode(struct binlog_files *files) {
     if (bytes.size < HEAD_BYTES + CHECKSUM_BYTES) return STATUS_CORRUPT;
     const struct slice body = slice_part(bytes, 0, bytes.size - CHECKSUM_BYTES);
     reader = reader_of(slice_part(body, sizeof(uint64_t), body.size));
-    if (crc32c(0, body) != load_le32(body.data + body.size) || reader_u8(&reader) != FORMAT)
+    if (crc32c(0, body) != load_le32(body.data + body.size) || reader_u8(&reader) != FORMAT_LEVEL)
         return STATUS_CORRUPT;
     if (reader_u32(&reader) != files->generation ||
         !slice_equal(reader_take(&reader, BINLOG_UUID_BYTES),

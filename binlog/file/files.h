@@ -21,7 +21,6 @@ struct binlog_files_options {
     struct chunk_source *source;
     /* The wall clock minus the clock of events. Only the purge by age uses it. */
     int64_t wall_offset_us;
-    uint8_t format_level_max; /* Tests set this to stand in for an older release. */
     /* The unit of writes and copies. Tests set it, and 0 selects the default. */
     uint32_t piece_bytes;
 };

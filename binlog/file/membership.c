@@ -41,7 +41,7 @@ static void membership_register(struct binlog_files *files) {
                                                     .name = options->node_name,
                                                     .address = options->node_address,
                                                     .host = options->node_host};
-    register_describe_program(&message->register_node, options->format_level_max);
+    register_describe_program(&message->register_node, 0);
     files->membership.register_at_us = files->now_us + REGISTER_US;
 }
 

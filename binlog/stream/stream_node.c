@@ -15,6 +15,7 @@
  */
 #include "binlog/stream/stream_node.h"
 
+#include "base/format_level.h"
 #include "base/machine.h"
 #include "binlog/stream/changes.h"
 #include "binlog/stream/fetcher.h"
@@ -23,7 +24,6 @@
 
 #define WINDOW_BYTES_DEFAULT  (64 * MIB)
 #define CHECKPOINT_US_DEFAULT 1000000
-#define CHECKPOINT_VERSION    1
 /* A larger checkpoint waits until twice its size has been read from the logs, or until
  * CHECKPOINT_PATIENCE intervals have passed. */
 #define CHECKPOINT_SMALL_BYTES MIB
@@ -192,7 +192,7 @@ static void stream_save(struct stream_node *node) {
     struct arena checkpoint_arena;
     arena_open(&checkpoint_arena, node->options.files.source, 0);
     struct buffer bytes = buffer_of(&checkpoint_arena);
-    buffer_append_byte(&bytes, CHECKPOINT_VERSION);
+    buffer_append_byte(&bytes, FORMAT_LEVEL);
     pack_u64(&bytes, stream->begin_timestamp);
     pack_u64(&bytes, 0);
     const size_t schema_at = bytes.size;
@@ -210,7 +210,7 @@ static void stream_save(struct stream_node *node) {
 
 static enum status stream_load(struct stream *stream, struct slice bytes) {
     struct reader reader = reader_of(bytes);
-    if (reader_u8(&reader) != CHECKPOINT_VERSION) return STATUS_CORRUPT;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return STATUS_CORRUPT;
     stream->begin_timestamp = reader_u64(&reader);
     stream->schema_bytes = reader_u64(&reader);
     const struct slice schema = reader_take(&reader, stream->schema_bytes);

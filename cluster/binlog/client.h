@@ -27,7 +27,7 @@ struct server_identity {
     uint32_t id;
     uint8_t uuid[BINLOG_UUID_BYTES];
 };
-/* Returns false if the cluster has no identity yet, as below FORMAT_LEVEL_BINLOG. */
+/* Returns false if the cluster has no identity yet. */
 MUST_USE bool cluster_server_identity(const struct cluster *cluster,
                                       struct server_identity *identity_out);
 

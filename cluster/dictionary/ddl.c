@@ -270,9 +270,9 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .owner = arena_copy(arena, change->quota.owner),
         .owner_bytes_max = change->quota.owner_bytes_max,
         .all_bytes_max = change->quota.all_bytes_max,
+        .logged = arena_copy(arena, change->logged),
+        .is_marked = cluster_format_level(cluster) >= FORMAT_LEVEL_ARTIFICIAL,
     };
-    if (cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG)
-        call.ddl.logged = arena_copy(arena, change->logged);
     if (change->held != NULL) schema_release(cluster, change->held);
     bool is_too_large = call.ddl.definition.size + call.ddl.rename.size > DEFINITION_BYTES_MAX;
     enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);

@@ -27,8 +27,8 @@ struct kept_name {
     uint64_t snapshot;
 };
 
-/* Takes a snapshot at which the dictionary is exactly `schema`, and keeps it for `lease_ms`. The
- * cluster must have FORMAT_LEVEL_BINLOG. Returns
+/* Takes a snapshot at which the dictionary is exactly `schema`, and keeps it for `lease_ms`.
+ * Returns
  *     OLD_SCHEMA  the dictionary has changed; try again with the newest version
  *     BUSY        the daemon keeps KEPT_SNAPSHOTS_MAX snapshots already */
 MUST_USE enum status kept_take(struct cluster *cluster, struct waiter *waiter,

@@ -144,7 +144,6 @@ static void lease_hold(struct kept_lease *lease, struct txn *txn,
 
 enum status kept_take(struct cluster *cluster, struct waiter *waiter, const struct schema *schema,
                       uint32_t lease_ms, struct kept_name *name_out) {
-    CHECK(cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG);
     const struct schema *newest = schema_current(cluster);
     if (newest == NULL || newest->version != schema->version) return STATUS_OLD_SCHEMA;
     struct kept_lease *lease = lease_begin(cluster, schema->version); /* LEASE-1 */
@@ -183,7 +182,6 @@ static enum status reader_join(struct txn *txn, const struct kept_name *name,
 
 enum status kept_renew(struct cluster *cluster, struct waiter *waiter, const struct kept_name *name,
                        uint32_t lease_ms) {
-    CHECK(cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG);
     struct kept_lease *lease = lease_find(cluster, name);
     if (lease != NULL) {
         lease_extend(cluster, lease, lease_ms);

@@ -3,7 +3,6 @@
  * A shard stores each partition, and the entries of each UNIQUE or GLOBAL index, as a table of its
  * own. One request names many such stored tables, and their sizes are added up by index here.
  */
-#include "base/format_level.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
 
@@ -114,7 +113,6 @@ enum status cluster_table_sizes(struct cluster *cluster, struct waiter *waiter,
                                 struct table_size *sizes, uint32_t count, struct arena *arena) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
     if (configuration == NULL || configuration->shard_count == 0) return STATUS_UNAVAILABLE;
-    if (cluster_format_level(cluster) < FORMAT_LEVEL_KEYS) return STATUS_UNSUPPORTED;
     struct round round = {.cluster = cluster,
                           .waiter = waiter,
                           .arena = arena,

@@ -72,8 +72,7 @@ static inline struct index_size *table_size_cell(const struct table_size *size, 
 }
 /* Asks the primaries for the sizes of the tables that the caller has set in sizes[i].table, and
  * fills in the other fields from `arena`. No table may be temporary. A shard has a second to
- * answer. Returns OK, CANCELLED, UNAVAILABLE without a configuration, or UNSUPPORTED below
- * FORMAT_LEVEL_KEYS. */
+ * answer. Returns OK, CANCELLED, or UNAVAILABLE without a configuration. */
 MUST_USE enum status cluster_table_sizes(struct cluster *cluster, struct waiter *waiter,
                                          struct table_size *sizes, uint32_t count,
                                          struct arena *arena);

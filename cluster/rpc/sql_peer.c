@@ -25,7 +25,7 @@ static bool is_sql_peer(const struct cluster *cluster, const struct configuratio
 
 bool sql_peer_is_any(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
-    for (uint32_t i = 0; i < configuration->node_count; i++)
+    for (uint32_t i = 0; configuration != NULL && i < configuration->node_count; i++)
         if (is_sql_peer(cluster, &configuration->nodes[i])) return true;
     return false;
 }

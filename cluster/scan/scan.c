@@ -715,8 +715,7 @@ static enum status part_absorb(struct scan_part *part) {
     part->row_count = rows->row_count;
     scan->txn->read_bytes += rows->rows.size;
     expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
-    if (scan->entries_of == NULL)
-        scan_note_examined(scan, examined_decode(rows->examined, rows->row_count));
+    if (scan->entries_of == NULL) scan_note_examined(scan, rows->examined);
     part->has_more =
         rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
     if (scan->spec.resume_out != NULL && part->has_more) {

@@ -9,10 +9,9 @@
  * A hash of the branch's name selects a bucket. Its owner is the branch's first shard, which
  * records the outcome, and the bucket does not move until the branch has ended (E3a). Two
  * transactions with the same name therefore collide in that shard. A search by name starts there
- * and goes on in all other shards, because older format levels chose the shard by another rule. Any
+ * and goes on in all other shards, because this daemon's bucket map may be out of date. Any
  * SQL daemon can decide a branch, even one that has never seen it.
  */
-#include "base/hash.h"
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/txn/committer.h"
@@ -25,8 +24,6 @@
 /* Returns the shard that records the outcome of a new XA branch with this name. */
 static uint16_t shard_of_name(const struct cluster *cluster, struct slice name) {
     const struct route *route = &cluster->route;
-    if (cluster_format_level(cluster) < FORMAT_LEVEL_ELASTIC)
-        return route->shards[hash_bytes(name) % route->configuration->shard_count].shard;
     const struct route_map *map = route->maps[MAP_DEFAULT];
     return map->shards[map->place_of_bucket[key_bucket(name)]];
 }
@@ -239,7 +236,7 @@ static enum status decided_status(const struct rpc *rpc, enum branch_decision de
 static enum status branch_raise_floor(struct cluster *cluster, struct waiter *waiter) {
     const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ};
     struct txn *txn = txn_open(cluster, waiter, &options);
-    txn->pending_snapshot.wants_floor = cluster_format_level(cluster) >= FORMAT_LEVEL_BINLOG;
+    txn->pending_snapshot.wants_floor = true;
     enum status status = txn_take_snapshot(txn);
     uint64_t floor;
     txn_rollback(txn, &floor);

@@ -215,9 +215,8 @@ static enum status part_absorb(struct table_change *change, struct change_part *
         return change_fail(change, part, STATUS_CORRUPT);
     struct txn_shard *entry = txn_shard_find(change->txn, part->split.shard);
     if (entry != NULL) entry->is_answered = true;
-    change_count_rows(change,
-                      (struct change_result){written->matched, written->changed,
-                                             examined_decode(written->examined, written->matched)});
+    change_count_rows(
+        change, (struct change_result){written->matched, written->changed, written->examined});
     row_cache_absorb(change->txn, change->spec->table, part->split.partition, &change->cache,
                      &part->rpc);
     part->resume = written->resume;

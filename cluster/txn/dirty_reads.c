@@ -47,8 +47,7 @@ enum status dirty_reads_admit(struct txn *txn) {
     struct cluster *cluster = txn->cluster;
     /* One read renews the lease early, so that the others need not wait for it. */
     while (lease_left_us(cluster) < LEASE_US / 2) {
-        if (cluster_format_level(cluster) < FORMAT_LEVEL_KEYS || !sql_peer_is_any(cluster))
-            return STATUS_OK;
+        if (!sql_peer_is_any(cluster)) return STATUS_OK;
         if (!cluster->deferred.is_renewing) return lease_renew(cluster, txn->waiter);
         if (lease_left_us(cluster) > 0) return STATUS_OK;
         const enum status status =

@@ -88,7 +88,7 @@ enum status cluster_lock_report(struct cluster *cluster, struct waiter *waiter,
                                 enum lock_report_topic topic, struct arena *arena,
                                 struct lock_reports *reports_out) {
     *reports_out = (struct lock_reports){0};
-    if (cluster_format_level(cluster) < FORMAT_LEVEL_KEYS) return STATUS_UNSUPPORTED;
+    if (cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     const uint32_t count = cluster->route.configuration->shard_count, divisor = MAX(count, 1u);
     struct collection collection = {
         .cluster = cluster,

@@ -20,8 +20,8 @@ struct lock_reports {
     uint32_t page_count;
 };
 /* Collects the reports of all shards in `arena`, up to about 16 MiB. It suspends the fiber, and
- * waits at most a second for each page. Returns OK, CANCELLED, or UNSUPPORTED while the cluster is
- * below FORMAT_LEVEL_KEYS. */
+ * waits at most a second for each page. Returns OK, CANCELLED, or UNAVAILABLE without a
+ * configuration. */
 MUST_USE enum status cluster_lock_report(struct cluster *cluster, struct waiter *waiter,
                                          enum lock_report_topic topic, struct arena *arena,
                                          struct lock_reports *reports_out);

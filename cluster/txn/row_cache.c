@@ -28,9 +28,8 @@ struct cached_table {
 
 /* The entries of index tables and the rows of a shadow table are written without passing through
  * this cache. */
-static bool table_is_cacheable(const struct txn *txn, const struct table *table) {
-    return table->definition->shadow == NULL && !schema_table_of(table)->is_index_table &&
-           cluster_format_level(txn->cluster) >= FORMAT_LEVEL_KEYS;
+static bool table_is_cacheable(const struct table *table) {
+    return table->definition->shadow == NULL && !schema_table_of(table)->is_index_table;
 }
 
 static struct cached_table *table_find(const struct row_cache *cache, const struct table *table) {
@@ -86,7 +85,7 @@ static void table_put(struct txn *txn, struct cached_table *cached, const struct
 
 struct cache_request row_cache_request(struct txn *txn, const struct table *table,
                                        uint32_t bytes_max) {
-    if (bytes_max == 0 || !table_is_cacheable(txn, table)) return (struct cache_request){0};
+    if (bytes_max == 0 || !table_is_cacheable(table)) return (struct cache_request){0};
     if (txn->row_cache.bytes > TXN_BYTES_MAX / 2) row_cache_clear(txn);
     if (txn->cluster->row_cache_bytes + bytes_max > DAEMON_BYTES_MAX) bytes_max = 0;
     return (struct cache_request){bytes_max, txn->row_cache.change_count};

@@ -231,14 +231,11 @@ void txn_read_nearest(struct txn *txn) {
     CHECK(txn->options.read_floor != NULL);
     /* Under READ COMMITTED, a statement must not go back before the transaction's earlier ones. */
     if (txn->has_seen_newest) txn_raise_read_floor(txn, txn->cluster->timestamp_seen);
-    txn->reads_nearest = txn->shard_count == 0 && !txn_reads_dirty(txn) &&
-                         cluster_format_level(txn->cluster) >= FORMAT_LEVEL_ELASTIC;
+    txn->reads_nearest =
+        txn->shard_count == 0 && !txn_reads_dirty(txn) && txn->cluster->route.configuration != NULL;
 }
 
-void txn_set_origin(struct txn *txn, uint32_t server_id) {
-    /* Below this format level, the cluster has no binlog that could tell origins apart (E7). */
-    if (cluster_format_level(txn->cluster) >= FORMAT_LEVEL_BINLOG) txn->origin = server_id;
-}
+void txn_set_origin(struct txn *txn, uint32_t server_id) { txn->origin = server_id; }
 
 enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
 

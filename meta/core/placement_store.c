@@ -33,9 +33,7 @@ bool placement_store_is_shared(const struct controller *controller) {
 }
 
 bool placement_store_predates_move(const struct placement *placement, uint64_t number) {
-    /* A placement that an earlier build has moved may be below the floor. */
-    return placement->is_shared && placement->incarnation_last >= PLACEMENT_MIGRATED_FLOOR &&
-           number < PLACEMENT_MIGRATED_FLOOR;
+    return placement->is_shared && number < PLACEMENT_MIGRATED_FLOOR;
 }
 
 const char *placement_store_name(const struct controller *controller) {
@@ -73,21 +71,6 @@ static struct reader pairs_of(struct slice value) {
     return reader_of(slice_part(value, MIN(value.size, (size_t)1), value.size));
 }
 
-/* Packs the pairs that an older release has stored, and remembers their keys. */
-static void value_convert(struct placement_store *store, const struct config_store_done *done) {
-    store->old_keys = arena_array(&store->value_arena, struct slice, done->pair_count);
-    struct buffer packed = buffer_of(&store->value_arena);
-    buffer_append_byte(&packed, PLACEMENT_PACKED);
-    for (uint32_t i = 0; i < done->pair_count; i++) {
-        const struct config_store_pair *pair = &done->pairs[i];
-        if (!state_key_is_placement(pair->key)) continue;
-        pair_pack(&packed, pair);
-        if (!slice_equal(pair->key, KEY))
-            store->old_keys[store->old_key_count++] = arena_copy(&store->value_arena, pair->key);
-    }
-    store->value = buffer_slice(&packed);
-}
-
 static enum status value_unpack(struct placement_store *store,
                                 struct config_store_done *loaded_out) {
     struct config_store_pair pair;
@@ -113,7 +96,6 @@ static struct slice value_merge(struct controller *controller, const struct deci
     buffer_append_byte(&packed, PLACEMENT_PACKED);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         struct config_store_pair *pair = &decision->pairs[i];
-        if (!state_key_is_placement(pair->key)) continue;
         (void)slice_map_put(&changed, pair->key, pair);
         if (pair->value.size > 0) pair_pack(&packed, pair);
     }
@@ -165,12 +147,9 @@ enum status placement_store_on_read(struct controller *controller,
     if (!store->is_write_due) store->failing_since_us = NEVER_US;
     arena_reset(&store->value_arena);
     store->is_copy_due = false;
-    store->old_key_count = 0;
     store->revision = found == NULL ? 0 : found->revision;
-    if (found != NULL && found->value.size > 0 && found->value.data[0] == PLACEMENT_PACKED)
-        store->value = arena_copy(&store->value_arena, found->value);
-    else
-        value_convert(store, done);
+    store->value = found == NULL ? SLICE_EMPTY : arena_copy(&store->value_arena, found->value);
+    if (store->value.size > 0 && store->value.data[0] != PLACEMENT_PACKED) return STATUS_CORRUPT;
     return value_unpack(store, loaded_out);
 }
 
@@ -182,21 +161,10 @@ void placement_store_write(struct controller *controller, const struct decision 
         store->place = STORE_SHARED;
         store->revision = 0;
     }
-    struct config_store_pair *pairs = arena_array(arena, struct config_store_pair,
-                                                  1 + store->old_key_count + decision->pair_count);
-    uint32_t count = 0;
-    pairs[count++] =
-        (struct config_store_pair){KEY, arena_copy(arena, store->next_value), store->revision};
-    for (uint32_t i = 0; i < store->old_key_count; i++)
-        pairs[count++] = (struct config_store_pair){arena_copy(arena, store->old_keys[i]),
-                                                    SLICE_EMPTY, REVISION_ANY};
-    /* The remaining pairs delete the dictionary of an old store. */
-    for (uint32_t i = 0; i < decision->pair_count; i++)
-        if (!state_key_is_placement(decision->pairs[i].key))
-            pairs[count++] = (struct config_store_pair){arena_copy(arena, decision->pairs[i].key),
-                                                        SLICE_EMPTY, REVISION_ANY};
-    operation_begin(controller, (struct config_store_op){
-                                    .kind = STORE_CHANGE, .pairs = pairs, .pair_count = count});
+    struct config_store_pair *pair = arena_new(arena, struct config_store_pair);
+    *pair = (struct config_store_pair){KEY, arena_copy(arena, store->next_value), store->revision};
+    operation_begin(controller,
+                    (struct config_store_op){.kind = STORE_CHANGE, .pairs = pair, .pair_count = 1});
 }
 
 void placement_store_on_written(struct controller *controller,
@@ -211,7 +179,6 @@ void placement_store_on_written(struct controller *controller,
     store->next_arena = unused;
     store->value = store->next_value;
     store->revision = done->revision;
-    store->old_key_count = 0;
     store->is_write_due = false;
     store->written_us = controller->now_us;
 }
@@ -233,7 +200,6 @@ static bool placement_may_migrate(const struct controller *controller) {
     for (uint32_t i = 0; i < placement->node_count; i++)
         live_count += placement->nodes[i].role == ROLE_META && placement->nodes[i].is_live &&
                       placement->nodes[i].departure == DEPARTURE_NONE;
-    /* An old dictionary in the own store would be left behind. */
     return !placement_store_is_shared(controller) && placement->has_dictionary &&
            live_count >= VOTER_COUNT;
 }

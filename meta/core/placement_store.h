@@ -5,9 +5,6 @@
  *
  *     | u8 PLACEMENT_PACKED | key, value | key, value | ..        each with a varint length
  *
- * An older release stored each pair under its own key. Its value of `cluster` begins with a small
- * format number, so it refuses a packed one. The first write converts such a store.
- *
  * The placement moves from the first controller's own store to the shared one in three steps:
  *
  *     find the shared store empty -> mark the own value as moved -> copy it if it is absent
@@ -39,9 +36,6 @@ struct placement_store {
     struct arena value_arena, next_arena;
     struct slice value, next_value;
     uint64_t revision; /* The store's revision of `value`, or 0 if the key is absent. */
-    /* The keys under which an older release has stored the placement, in value_arena. */
-    struct slice *old_keys;
-    uint32_t old_key_count;
     bool is_copy_due;  /* `value` is marked, and has not been seen in the shared store. */
     bool is_write_due; /* The next decision is written even if it is empty. */
     /* Since when the store has failed or not answered, or UINT64_MAX. */

@@ -63,6 +63,4 @@ void ddl_answer(struct controller *controller, const struct message_header *requ
     message->header.request_id = request->request_id;
     message->ddl_done = *done;
     message->ddl_done.revision = controller->state.placement.revision;
-    if (controller->state.placement.format_level < FORMAT_LEVEL_KEYS)
-        message->ddl_done.blocked_us = 0;
 }

@@ -378,6 +378,9 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     const struct ddl *ddl = &pending_request->message->ddl;
     uint32_t refused = 0;
     uint32_t pairs_before = decision->by_key.count;
+    if (ddl->is_marked)
+        effects_log(controller->out, LOG_LEVEL_INFO,
+                    SLICE_LITERAL("a DDL request uses the artificial format level"));
     enum status status = request_decide(controller, decision, pending_request->message, &refused);
     pending_request->done = (struct ddl_done){
         .status = (uint8_t)status, .nonce = ddl->nonce, .version = decision->dictionary_version};

@@ -2,12 +2,12 @@
  *
  *     waiting -> claiming -> reading -> marking -> ready <-> writing -> fencing -> ready
  *                             ^   |
- *                            copying            a write that finds another revision: to claiming
+ *                            creating           a write that finds another revision: to claiming
  *
  *     waiting    for the configuration store to commit this controller's epoch
  *     claiming   writes the epoch into the dictionary, which ends the writes of earlier controllers
  *     reading    loads the rows in pieces
- *     copying    writes the first dictionary, or the one from an old configuration store
+ *     creating   writes the empty dictionary of a new cluster
  *     marking    waits for the configuration store to record that the system shard has it
  *     writing    commits a decision
  *     fencing    commits an empty write after a refused one
@@ -20,10 +20,7 @@
  *       needs no reload, and no request sees an unknown outcome because of it.
  *   (DICTIONARY-STORE-2) A delayed copy of a refused write could still commit. The refusal is
  *       therefore passed on only after an empty write has taken the revision away.
- *   (DICTIONARY-STORE-3) A conversion copies the pair `dictionary` last. Without that pair, it
- *       starts over, which is harmless because the old pairs no longer change. With it, the shard's
- *       dictionary is the true one, and the configuration store's is only deleted.
- *   (DICTIONARY-STORE-4) The controller stops, and changes nothing, if the shard's dictionary has
+ *   (DICTIONARY-STORE-3) The controller stops, and changes nothing, if the shard's dictionary has
  *       another id or a later epoch, or is missing although the configuration store has the mark.
  *       With a shared store, a later epoch only deposes it (ELECTION-6).
  */
@@ -45,16 +42,13 @@
 /* The limits of one message, which the shard handles in one step. */
 #define PART_PIECES_MAX (STEP_ROWS_MAX / 4)
 #define PART_BYTES_MAX  (256 * KIB)
-/* A transaction of a conversion ends with the pair that reaches one of these limits. */
-#define COPY_PAIRS_MAX 4096
-#define COPY_BYTES_MAX (4 * MIB)
 
-enum { WAITING, CLAIMING, READING, COPYING, MARKING, READY, WRITING, FENCING };
+enum { WAITING, CLAIMING, READING, CREATING, MARKING, READY, WRITING, FENCING };
 static const struct machine_state states[] = {
     [WAITING] = {"waiting", TO(CLAIMING)},
     [CLAIMING] = {"claiming", TO(READING)},
-    [READING] = {"reading", TO(COPYING) | TO(MARKING) | TO(CLAIMING)},
-    [COPYING] = {"copying", TO(READING) | TO(CLAIMING)},
+    [READING] = {"reading", TO(CREATING) | TO(MARKING) | TO(CLAIMING)},
+    [CREATING] = {"creating", TO(READING) | TO(CLAIMING)},
     [MARKING] = {"marking", TO(READY)},
     [READY] = {"ready", TO(WRITING)},
     [WRITING] = {"writing", TO(READY) | TO(FENCING) | TO(CLAIMING)},
@@ -65,13 +59,11 @@ void dictionary_store_open(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     machine_open(&store->machine, states, WAITING);
     arena_open(&store->decision_arena, controller->options.source, 0);
-    arena_open(&store->old_arena, controller->options.source, 0);
     dictionary_store_on_claim(controller);
 }
 
 void dictionary_store_close(struct controller *controller) {
     arena_close(&controller->dictionary_store->decision_arena);
-    arena_close(&controller->dictionary_store->old_arena);
 }
 
 void dictionary_store_on_claim(struct controller *controller) {
@@ -85,10 +77,7 @@ bool dictionary_store_is_loaded(const struct controller *controller) {
 bool dictionary_store_knows_empty(const struct controller *controller, uint16_t shard) {
     if (dictionary_store_is_loaded(controller))
         return shard != SHARD_SYSTEM && controller->state.dictionary.next_table_id == 1;
-    if (controller->state.placement.has_dictionary) return false;
-    struct reader counters = reader_of(controller->dictionary_store->old_counters.value);
-    (void)reader_u32(&counters);
-    return reader_u32(&counters) <= 1; /* This is the next table id. */
+    return !controller->state.placement.has_dictionary;
 }
 
 static void store_log(struct controller *controller, enum log_level level, const char *text) {
@@ -188,41 +177,16 @@ void dictionary_store_on_peer(struct controller *controller, const struct peer *
         store->again_us = controller->now_us;
 }
 
-/* ---- converting an old configuration store (DICTIONARY-STORE-3) ---- */
+/* ---- a new cluster ---- */
 
-void dictionary_store_keep_old(struct controller *controller,
-                               const struct config_store_done *done) {
-    static const uint8_t first_counters[8] = {1, 0, 0, 0, 1, 0, 0, 0};
-    struct dictionary_store *store = controller->dictionary_store;
-    struct arena *arena = &store->old_arena;
-    /* The old pairs never change, so a later read has nothing to add. */
-    if (store->old_pairs != NULL) return;
-    store->old_pairs = arena_array(arena, struct config_store_pair, done->pair_count + 1);
-    store->old_counters = (struct config_store_pair){
-        STATE_KEY_DICTIONARY, slice_of(first_counters, sizeof first_counters), UINT64_MAX};
-    for (uint32_t i = 0; i < done->pair_count; i++) {
-        const struct config_store_pair *pair = &done->pairs[i];
-        if (state_key_is_placement(pair->key)) continue;
-        const struct config_store_pair copy = {arena_copy(arena, pair->key),
-                                               arena_copy(arena, pair->value), UINT64_MAX};
-        if (slice_equal(pair->key, STATE_KEY_DICTIONARY))
-            store->old_counters = copy;
-        else
-            store->old_pairs[store->old_count++] = copy;
-    }
-}
-
-static void copy_next(struct controller *controller) {
-    struct dictionary_store *store = controller->dictionary_store;
-    struct store_write write = {.pairs = store->old_pairs + store->copied_count};
-    for (size_t bytes = 0; bytes < COPY_BYTES_MAX && write.pair_count < COPY_PAIRS_MAX &&
-                           store->copied_count < store->old_count;) {
-        bytes += write.pairs[write.pair_count++].value.size;
-        store->copied_count++;
-    }
-    if (write.pair_count == 0)
-        write = (struct store_write){.pairs = &store->old_counters, .pair_count = 1};
-    write_begin(controller, COPYING, write);
+/* Writes the pair `dictionary`, with 1 as the version and as the next table id. */
+static void create_begin(struct controller *controller) {
+    static const uint8_t counters[8] = {1, 0, 0, 0, 1, 0, 0, 0};
+    struct config_store_pair *pair =
+        arena_new(&controller->dictionary_store->decision_arena, struct config_store_pair);
+    *pair = (struct config_store_pair){STATE_KEY_DICTIONARY, slice_of(counters, sizeof counters),
+                                       REVISION_ANY};
+    write_begin(controller, CREATING, (struct store_write){.pairs = pair, .pair_count = 1});
 }
 
 void dictionary_store_decide_placement(struct controller *controller, struct decision *decision) {
@@ -234,9 +198,6 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
     }
     if (store->machine.state != MARKING || proposed->has_dictionary) return;
     proposed->has_dictionary = decision->is_placement_changed = true;
-    decision_drop_old_pair(decision, STATE_KEY_DICTIONARY);
-    for (uint32_t i = 0; i < store->old_count; i++)
-        decision_drop_old_pair(decision, arena_copy(decision->arena, store->old_pairs[i].key));
 }
 
 /* ---- loading ---- */
@@ -282,8 +243,7 @@ static void read_end(struct controller *controller) {
             "had one. Its files are older than the placement or from another cluster. "
             "Restore all files of the cluster from the same backup.");
     } else {
-        store->copied_count = 0;
-        copy_next(controller);
+        create_begin(controller);
     }
 }
 
@@ -310,12 +270,6 @@ static void on_dictionary_rows(struct controller *controller, const struct dicti
 /* Begins to serve, once the configuration store has the mark. */
 static void load_finish(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
-    if (store->old_count > 0)
-        store_log(controller, LOG_LEVEL_INFO,
-                  "the data dictionary was moved from meta.sqlite into the system shard");
-    store->old_count = 0;
-    arena_reset(&store->old_arena);
-    store->old_counters = (struct config_store_pair){0};
     if (PLANTED(FORGET_ENTRY_OWNERS)) {
         owner_ledger_close(&controller->state);
         owner_ledger_open(&controller->state);
@@ -396,8 +350,6 @@ static void on_committed(struct controller *controller) {
         decision_apply(controller);
     else if (state == FENCING)
         decision_discard(controller);
-    else if (state == COPYING && store->write.pairs != &store->old_counters)
-        copy_next(controller);
     else
         read_begin(controller);
 }
@@ -413,8 +365,8 @@ static void on_refused(struct controller *controller, enum status status) {
         store->again_us = controller->now_us + FULL_US;
     } else {
         effects_stop_as(controller->out, STOP_REFUSED,
-                        "the system shard refuses an entry of the data dictionary in meta.sqlite, "
-                        "which is probably damaged. Restore the cluster from a backup.");
+                        "the system shard refuses the first write of the data dictionary, so its "
+                        "files are probably damaged. Restore the cluster from a backup.");
     }
 }
 
@@ -426,7 +378,7 @@ static void on_done(struct controller *controller, enum status status) {
         on_committed(controller);
     else if (status == STATUS_OLD_SCHEMA)
         claim_begin(controller);
-    else if (status == STATUS_DENIED) /* DICTIONARY-STORE-4 */
+    else if (status == STATUS_DENIED) /* DICTIONARY-STORE-3 */
         effects_stop_as(
             controller->out, STOP_REFUSED,
             arena_printf(&controller->controller_arena,

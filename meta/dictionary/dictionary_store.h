@@ -46,21 +46,14 @@ struct dictionary_store {
     uint64_t again_us;
     uint64_t stalled_at_us; /* When to stop the waits of DDL requests, unless the shard answers. */
     bool is_full;           /* The log says that the shard has no memory for the dictionary. */
-    /* The dictionary of an old configuration store, until the system shard has it. */
-    struct arena old_arena;
-    struct config_store_pair *old_pairs;
-    uint32_t old_count, copied_count;
-    struct config_store_pair old_counters; /* The pair `dictionary`, which is copied last. */
 };
 
 void dictionary_store_open(struct controller *controller);
 void dictionary_store_close(struct controller *controller);
 /* Starts the time for which DDL requests wait for the dictionary to be loaded. */
 void dictionary_store_on_claim(struct controller *controller);
-/* Keeps the dictionary pairs among the results of a read of the configuration store. */
-void dictionary_store_keep_old(struct controller *controller, const struct config_store_done *done);
 /* Adds to a placement decision what the dictionary needs in the configuration store: its id, and
- * later the mark that the system shard has it, together with the removal of the old pairs. */
+ * later the mark that the system shard has it. */
 void dictionary_store_decide_placement(struct controller *controller, struct decision *decision);
 /* Sends the request that is due, or makes the next dictionary decision. */
 void dictionary_store_work(struct controller *controller);

@@ -344,24 +344,12 @@ static bool kind_concerns_children(uint8_t kind) {
            kind == DDL_EXCHANGE_PARTITION;
 }
 
-/* Returns whether the request has a table definition that some nodes may be unable to read (E7). */
-static bool ddl_exceeds_level(const struct decision *decision, const struct ddl *ddl) {
-    struct table_definition *definition;
-    uint8_t level = decision->state->placement.format_level;
-    bool has_table = ddl->ddl_kind == DDL_CREATE_TABLE || ddl->ddl_kind == DDL_ALTER_TABLE ||
-                     ddl->ddl_kind == DDL_REBUILD_TABLE;
-    return has_table && level < FORMAT_LEVEL_HIGHEST &&
-           table_decode(ddl->definition, decision->arena, &definition) == STATUS_OK &&
-           table_format_level(definition) > level;
-}
-
 static enum status ddl_carry_out(struct decision *decision, const struct message *request,
                                  uint32_t *refused_out) {
     const struct ddl *ddl = &request->ddl;
     const struct ddl_run run = {decision, &decision->state->dictionary, ddl,
                                 ddl->ddl_kind == DDL_RENAME_TABLE ? ddl->definition : ddl->rename,
                                 refused_out};
-    if (ddl_exceeds_level(decision, ddl)) return STATUS_UNSUPPORTED;
     if (kind_concerns_children(run.ddl->ddl_kind) && foreign_keys_are_newer(decision, run.ddl))
         return STATUS_OLD_SCHEMA;
     switch ((enum ddl_kind)request->ddl.ddl_kind) {

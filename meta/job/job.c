@@ -93,14 +93,11 @@ static void job_decode(struct slice bytes, uint16_t slot, struct schema_job *job
     job_out->partition = reader_u16(&reader);
     job_out->partitioned = reader_slice(&reader);
     job_out->first_index_id = reader_u32(&reader);
-    /* A job that an older release stored lacks these fields. */
-    if (reader_left(&reader) > 0) job_out->holds_lock = reader_u8(&reader);
-    if (reader_left(&reader) > 0) {
-        job_out->confirms = reader_u8(&reader);
-        job_out->is_committed = reader_u8(&reader);
-        job_out->rename = reader_slice(&reader);
-    }
-    if (reader_left(&reader) > 0) job_out->owner_hash = reader_u64(&reader);
+    job_out->holds_lock = reader_u8(&reader);
+    job_out->confirms = reader_u8(&reader);
+    job_out->is_committed = reader_u8(&reader);
+    job_out->rename = reader_slice(&reader);
+    job_out->owner_hash = reader_u64(&reader);
     CHECK(!reader.failed); /* The controller encoded the job itself. */
 }
 

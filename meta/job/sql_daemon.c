@@ -57,7 +57,6 @@ bool sql_daemons_have_released(struct controller *controller, uint32_t version,
 
 bool sql_daemons_keep(struct controller *controller, const struct meta_drop *drop) {
     const struct placement *placement = &controller->state.placement;
-    if (placement->format_level < FORMAT_LEVEL_BINLOG) return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->role != ROLE_SQL || !node->is_live) continue;

@@ -22,8 +22,7 @@
 #define URGENT_CHANGE_US 1000
 
 static bool clocks_are_compared(const struct controller *controller) {
-    return controller->state.placement.format_level >= FORMAT_LEVEL_KEYS &&
-           controller->clocks->own.wall_offset_us != 0;
+    return controller->clocks->own.wall_offset_us != 0;
 }
 
 /* ---- voting ---- */

@@ -239,11 +239,11 @@ static struct host_run node_numbers_choose(const struct placement *placement, st
     return longest;
 }
 
-/* Prefers the low range of numbers, because the high one needs FORMAT_LEVEL_ELASTIC. */
+/* Prefers the low range of numbers, so that the daemons get the lowest names. */
 static struct host_run storage_numbers_choose(const struct placement *placement, uint16_t wanted) {
     const struct host_run low = node_numbers_choose(
         placement, (struct host_run){NODE_STORAGE_FIRST, NODE_STORAGE_LOW_COUNT}, wanted);
-    if (low.count == wanted || placement->format_level < FORMAT_LEVEL_ELASTIC) return low;
+    if (low.count == wanted) return low;
     const struct host_run high = node_numbers_choose(
         placement, (struct host_run){NODE_STORAGE_HIGH_FIRST, NODE_STORAGE_HIGH_COUNT}, wanted);
     return high.count > low.count ? high : low;
@@ -382,7 +382,7 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
-    if (!zones_check_label(proposed, pending_request, request.host.zone)) return;
+    if (!zones_check_label(pending_request, request.host.zone)) return;
     if (known != NULL && !PLANTED(FORGET_KEYS)) { /* HOSTS-1 */
         if (!known_host_check(decision, pending_request, known, &request.host)) return;
         struct host_record host = *known;
@@ -434,7 +434,6 @@ static const char *nodes_resize(const struct placement *placement, struct host_n
 static const char *host_resize(const struct placement *placement, struct host_record *host,
                                uint16_t storage_count, uint16_t sql_count) {
     const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
-    if (placement->format_level < FORMAT_LEVEL_ELASTIC) return "the format level is too low";
     if (host->is_witness) return "it is a witness";
     if (first != NULL && first->departure != DEPARTURE_NONE) return "it is leaving the cluster";
     const char *obstacle = nodes_resize(placement, &host->nodes, ROLE_STORAGE, storage_count);

@@ -20,16 +20,12 @@
 #include "meta/member/departure.h"
 #include "meta/member/membership.h"
 
-static bool node_is_expected(const struct placement *placement, const struct register_node *node) {
-    bool has_high_numbers = placement->format_level >= FORMAT_LEVEL_ELASTIC;
+static bool node_is_expected(const struct register_node *node) {
     switch ((enum node_role)node->role) {
-    case ROLE_STORAGE:
-        return node_storage_index(node->node) <
-               (has_high_numbers ? NODES_MAX : NODE_STORAGE_LOW_COUNT);
+    case ROLE_STORAGE: return node_storage_index(node->node) < NODES_MAX;
     case ROLE_SQL: return node_is_sql(node->node);
     case ROLE_META: return node->node >= NODE_META_FIRST && node->node < NODE_STORAGE_FIRST;
-    case ROLE_STREAM:
-        return node_is_stream(node->node) && placement->format_level >= FORMAT_LEVEL_BINLOG;
+    case ROLE_STREAM: return node_is_stream(node->node);
     case ROLE_TOOL: return false;
     }
     return false;
@@ -87,7 +83,7 @@ void registration_decide_own(struct controller *controller, struct decision *dec
                                           .name = options->node_name,
                                           .address = options->node_address,
                                           .host = options->node_host};
-    CHECK(node_is_expected(proposed, &request));
+    CHECK(node_is_expected(&request));
     if (incarnation_decide(decision, &request) != STATUS_OK) return;
     proposed->leader = options->node;
     proposed->epoch = proposed->incarnation_last;
@@ -153,9 +149,7 @@ void registration_decide(struct controller *controller, struct decision *decisio
         "the controller refuses to register this daemon. Check that --node is one of the cluster's "
         "nodes, and that --meta names the controller of this cluster.";
     pending_request->status = STATUS_DENIED;
-    if (!node_is_expected(&decision->proposed, request) ||
-        !departure_admit(decision, pending_request))
-        return;
+    if (!node_is_expected(request) || !departure_admit(decision, pending_request)) return;
     if (!upgrade_admit(&decision->proposed, pending_request)) return;
     pending_request->status = STATUS_INVALID;
     if (is_storage && !directory_check(controller, decision, pending_request)) return;

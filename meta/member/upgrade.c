@@ -12,9 +12,8 @@ enum { RELEASE_BYTES_MAX = 40, RESTARTER_BYTES_MAX = 120, NAMES_BYTES_MAX = 300 
 /* ---- the level of a placement ---- */
 
 void upgrade_form(struct controller *controller, struct decision *decision) {
-    struct format_range range = format_range_up_to(controller->options.format_level_max);
-    uint8_t level = controller->options.format_level;
-    decision->proposed.format_level = format_range_has(range, level) ? level : range.highest;
+    decision->proposed.format_level =
+        format_range_up_to(controller->options.format_level_max).highest;
     decision->proposed.weights_version = COLLATION_WEIGHTS_VERSION;
     decision_put_level(decision);
 }
@@ -47,13 +46,13 @@ static const char *program_obstacle(const struct placement *placement,
                         placement->format_level, release, levels.lowest, levels.highest,
                         placement->format_level > levels.highest
                             ? "Install the newer release again, and run `tessera start`."
-                            : "Install the previous release, and run `tessera upgrade --finish`.");
+                            : "Install the release that the cluster has run.");
 }
 
 const char *upgrade_own_obstacle(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     struct register_node own = {0};
-    if (!placement->is_formed && placement->format_level == FORMAT_LEVEL_FIRST) return NULL;
+    if (!placement->is_formed && placement->format_level == FORMAT_LEVEL) return NULL;
     register_describe_program(&own, controller->options.format_level_max);
     return program_obstacle(placement, &own, &controller->process_arena);
 }

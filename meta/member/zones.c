@@ -14,24 +14,19 @@
 
 /* ---- commands ---- */
 
-bool zones_check_label(const struct placement *placement, struct pending_request *pending_request,
-                       struct slice zone) {
+bool zones_check_label(struct pending_request *pending_request, struct slice zone) {
     if (zone.size == 0) return true;
     if (!host_name_is_valid(zone))
         admin_refuse(pending_request, STATUS_INVALID,
                      "a zone's name has at most %d letters, digits and characters of . : _ -",
                      HOST_NAME_BYTES_MAX);
-    else if (placement->format_level < FORMAT_LEVEL_ELASTIC)
-        admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "zones need the format level %d. Run `tessera upgrade --finish` first.",
-                     FORMAT_LEVEL_ELASTIC);
     return pending_request->status == STATUS_OK;
 }
 
 void zones_decide_label(struct decision *decision, struct pending_request *pending_request) {
     const struct placement *proposed = &decision->proposed;
     const struct admin *request = &pending_request->message->admin;
-    if (!zones_check_label(proposed, pending_request, request->payload)) return;
+    if (!zones_check_label(pending_request, request->payload)) return;
     const struct host_record *host =
         host_named(proposed->hosts, proposed->host_count, request->name);
     if (host == NULL) {
@@ -58,7 +53,7 @@ static bool zone_has_storage(const struct placement *placement, struct slice zon
 void zones_decide_preference(struct decision *decision, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
     struct slice zone = pending_request->message->admin.name;
-    if (!zones_check_label(proposed, pending_request, zone)) return;
+    if (!zones_check_label(pending_request, zone)) return;
     if (slice_equal(proposed->primary_zone, zone)) return;
     if (zone.size > 0 && !zone_has_storage(proposed, zone)) {
         admin_refuse(pending_request, STATUS_NOT_FOUND,

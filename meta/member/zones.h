@@ -30,10 +30,8 @@ struct zones {
 /* These decide ADMIN_LABEL_ZONE and ADMIN_PREFER_ZONE. */
 void zones_decide_label(struct decision *decision, struct pending_request *pending_request);
 void zones_decide_preference(struct decision *decision, struct pending_request *pending_request);
-/* Returns false after refusing a zone that is malformed, or that the format level does not allow.
- */
-bool zones_check_label(const struct placement *placement, struct pending_request *pending_request,
-                       struct slice zone);
+/* Returns false after refusing a zone that is malformed. */
+bool zones_check_label(struct pending_request *pending_request, struct slice zone);
 
 /* Moves a vote to another zone if that is due (ZONES-1). */
 void zones_decide_voters(struct controller *controller, struct decision *decision);

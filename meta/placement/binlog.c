@@ -53,13 +53,8 @@ void binlog_decide_on(struct controller *controller, struct decision *decision,
     struct binlog_limits given = {0};
     if (reader_left(&reader) > 0) binlog_limits_read(&reader, &given);
     const struct binlog_limits limits = limits_merge(&given, &binlog->limits);
-    if (decision->proposed.format_level < FORMAT_LEVEL_BINLOG) {
-        admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "the binlog needs format level %u. Run `tessera upgrade --finish` first.",
-                     FORMAT_LEVEL_BINLOG);
-    } else if (reader.failed || reader_left(&reader) > 0 ||
-               limits.file_bytes < BINLOG_FILE_BYTES_MIN ||
-               limits.file_bytes > BINLOG_FILE_BYTES_MAX) {
+    if (reader.failed || reader_left(&reader) > 0 || limits.file_bytes < BINLOG_FILE_BYTES_MIN ||
+        limits.file_bytes > BINLOG_FILE_BYTES_MAX) {
         admin_refuse(pending_request, STATUS_INVALID, "the size of a file must be from 4K to 1G.");
     } else if (binlog_is_on(binlog) && limits.file_bytes != binlog->limits.file_bytes) {
         admin_refuse(pending_request, STATUS_INVALID, /* BINLOG-STATE-3 */
@@ -274,7 +269,7 @@ void binlog_decide(struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     struct binlog_state *binlog = &proposed->binlog;
     if (binlog->generation == 0 && controller->options.binlog_limits.file_bytes != 0 &&
-        proposed->format_level >= FORMAT_LEVEL_BINLOG && proposed->dictionary_id != 0) {
+        proposed->dictionary_id != 0) {
         binlog->limits = limits_merge(&controller->options.binlog_limits, &binlog->limits);
         stream_begin(controller, decision);
     }

@@ -39,7 +39,7 @@ void bucket_map_on_report(struct controller *controller, const struct message *m
     const struct ownership *ownership = &message->ownership;
     const struct configuration_shard *shard = placement_shard(placement, ownership->from_shard);
     struct bucket_set owned;
-    if (controller->is_recovering || placement->format_level < FORMAT_LEVEL_ELASTIC) return;
+    if (controller->is_recovering) return;
     if (shard == NULL || report_is_late(controller, shard, message)) return;
     if (bucket_set_decode(ownership->owned, &owned) != STATUS_OK) return;
     struct shard_report *report = report_take(controller, shard->shard);
@@ -54,8 +54,7 @@ void bucket_map_on_report(struct controller *controller, const struct message *m
 
 void bucket_map_on_beat(struct controller *controller, const struct message *message) {
     const struct placement *placement = &controller->state.placement;
-    if (placement->format_level < FORMAT_LEVEL_ELASTIC || message->beat.led_shards.size == 0)
-        return;
+    if (message->beat.led_shards.size == 0) return;
     struct member *member = member_of(controller, message->header.from_node);
     if (member == NULL || !member->is_registered) return;
     bool is_due = controller->now_us >= member->storage.queried_us + QUERY_US;

@@ -159,11 +159,6 @@ void bucket_orders_decide_move(struct decision *decision, struct pending_request
     struct placement *proposed = &decision->proposed;
     const struct admin *request = &pending_request->message->admin;
     struct bucket_set buckets;
-    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) {
-        admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "buckets cannot move at this format level. Run `tessera upgrade --finish`.");
-        return;
-    }
     if (proposed->is_repair_due) {
         admin_refuse(pending_request, STATUS_BUSY, "the cluster is still recovering");
         return;

@@ -101,11 +101,10 @@ static void groups_form(struct decision *decision) {
     struct meta_node **nodes =
         arena_array(decision->arena, struct meta_node *, proposed->node_count);
     uint32_t grouped, count = nodes_by_host(decision, nodes, &grouped);
-    if (count < proposed->storage_nodes || grouped == count) return;
+    if (count < proposed->storage_nodes || grouped > 0) return;
     /* Normally a group of replicas is spread over the hosts. But nodes with consecutive numbers
-     * form a group if there is only one host, or if an earlier release has already formed some
-     * groups that way. */
-    bool is_by_number = grouped > 0 || slice_equal(nodes[0]->host, nodes[count - 1]->host);
+     * form a group if there is only one host. */
+    bool is_by_number = slice_equal(nodes[0]->host, nodes[count - 1]->host);
     uint32_t group_count = count / proposed->replicas_wanted;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t place = node_storage_index(nodes[i]->node);

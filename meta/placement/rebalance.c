@@ -11,8 +11,7 @@
 #define REPLAN_US 5000000
 
 bool rebalance_may_change(const struct controller *controller, const struct placement *placement) {
-    return placement->format_level >= FORMAT_LEVEL_ELASTIC && !placement->is_paused &&
-           !controller->options.never_rebalances;
+    return !placement->is_paused && !controller->options.never_rebalances;
 }
 
 uint32_t rebalance_count_loading(const struct placement *placement) {
@@ -29,11 +28,6 @@ void rebalance_want_plan(struct decision *decision) {
 
 void rebalance_decide_pause(struct decision *decision, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
-    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) {
-        admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "nothing is rebalanced at this format level. Run `tessera upgrade --finish`.");
-        return;
-    }
     proposed->is_paused = pending_request->message->admin.command == ADMIN_PAUSE_REBALANCING;
     proposed->is_plan_due = !proposed->is_paused;
     decision_put_rebalance(decision);
@@ -267,7 +261,6 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
                       const struct planner_facts *facts) {
     const struct placement *proposed = &decision->proposed;
     bool is_quiet = spares_are_quiet(controller, facts) && !members_are_changing(controller);
-    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
     displaced_review(decision);
     bool has_draining = placement_has_draining(proposed);
     bool knows_sizes = rebalance_plan_knows_sizes(facts);

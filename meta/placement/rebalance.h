@@ -39,7 +39,7 @@ struct rebalance {
 
 /* ---- rebalance.c ---- */
 
-/* Returns whether the format level allows rebalancing, and the operator has not paused it. */
+/* Returns whether rebalancing is enabled and not paused. */
 bool rebalance_may_change(const struct controller *controller, const struct placement *placement);
 /* Adds the next change of the groups or of the wanted map. Call it after the planner of members. */
 void rebalance_decide(struct controller *controller, struct decision *decision,

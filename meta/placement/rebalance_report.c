@@ -119,9 +119,6 @@ static const char *idle_text(const struct controller *controller) {
         return "Rebalancing is paused. Run `tessera scale --resume` to go on.";
     if (spare_count < placement->replicas_wanted || placement_group_count(placement) == 0)
         return NULL;
-    if (placement->format_level < FORMAT_LEVEL_ELASTIC)
-        return "The spare storage daemons get a share of the rows after `tessera upgrade "
-               "--finish`.";
     if (!rebalance_may_change(controller, placement) || !controller_is_balanced(controller))
         return NULL;
     if (!replica_plan_is_complete(placement))

@@ -219,7 +219,6 @@ static void orphans_note(struct decision *decision, const struct register_node *
 static void buckets_rebuild(struct decision *decision, const struct recover_inventory *inventory) {
     struct placement *proposed = &decision->proposed;
     const struct cluster_configuration *newest = inventory->newest;
-    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) return;
     uint16_t *wanted = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     memcpy(wanted, newest->maps[MAP_DEFAULT].shard_of_bucket, BUCKET_COUNT * sizeof *wanted);
     for (uint32_t i = 0; i < newest->shard_count; i++) {

@@ -265,8 +265,7 @@ static bool shard_is_empty(const struct cluster_configuration *newest,
                            const struct configuration_shard *shard) {
     const struct bucket_set owned =
         bucket_set_of_shard(newest->maps[MAP_DEFAULT].shard_of_bucket, shard->shard);
-    return shard->shard != SHARD_SYSTEM && newest->format_level >= FORMAT_LEVEL_ELASTIC &&
-           bucket_set_is_empty(&owned);
+    return shard->shard != SHARD_SYSTEM && bucket_set_is_empty(&owned);
 }
 
 /* Plans to go on without an empty shard. The map may lag behind its log (RECOVER-5), so it is only

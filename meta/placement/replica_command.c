@@ -23,9 +23,7 @@ static void shortage_refuse(const struct controller *controller, const struct pl
     uint32_t needed = shortage->needed_count;
     const char *pause = "";
     if (needed > proposed->replicas_wanted && !rebalance_may_change(controller, proposed))
-        pause = proposed->format_level < FORMAT_LEVEL_ELASTIC
-                    ? " After `tessera upgrade --finish`, the rows could move to fewer daemons."
-                    : " After `tessera scale --resume`, the rows could move to fewer daemons.";
+        pause = " After `tessera scale --resume`, the rows could move to fewer daemons.";
     if (shortage->small_node != 0) {
         admin_refuse(pending_request, STATUS_FULL,
                      "the spare %.*s has too little memory for the rows. It needs %llu MiB. "
@@ -303,12 +301,6 @@ void replica_moves_decide_stay(struct decision *decision, struct pending_request
 static bool *nodes_read(struct decision *decision, struct pending_request *pending_request) {
     const struct placement *proposed = &decision->proposed;
     bool *is_listed = arena_array(decision->arena, bool, proposed->node_count);
-    if (proposed->format_level < FORMAT_LEVEL_ELASTIC) {
-        admin_refuse(pending_request, STATUS_UNSUPPORTED,
-                     "single daemons cannot leave at this format level. Run `tessera upgrade "
-                     "--finish` first.");
-        return NULL;
-    }
     struct reader reader = reader_of(pending_request->message->admin.payload);
     while (reader_left(&reader) > 0) {
         uint16_t number = reader_u16(&reader);

@@ -44,7 +44,7 @@ struct planner_facts {
     const struct placement *placement;
     const struct planner_node *nodes;   /* One for each node of the placement. */
     const struct planner_shard *shards; /* One for each shard of the placement. */
-    bool may_rebalance; /* The format level allows rebalancing, and it is not paused. */
+    bool may_rebalance;                 /* Rebalancing is not paused. */
 };
 
 enum replica_move_kind {

@@ -77,7 +77,7 @@ void stream_on_done(struct decision *decision, const struct meta_done *done) {
     const struct logged logged = logged_find(decision, done->nonce);
     bool has_succeeded = done->status == STATUS_OK;
     if (logged.state == 0) {
-        /* The request is older than the cluster's format level, or its text was too long. */
+        /* The request has no event, for example because its text was too long. */
         if (has_succeeded) publish(decision, STREAM_STATEMENT_LOST, SLICE_EMPTY);
         return;
     }

@@ -112,15 +112,10 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     pack_u32(&value, node->recorded_incarnation);
     pack_u64(&value, node->recorded_nonce);
     pack_u64(&value, node->revision_max);
-    bool has_flags = node->leaves_alone || node->is_displaced;
-    if (node->departure != DEPARTURE_NONE || node->left_group != 0 || has_flags) {
-        put_u8(&value, (uint8_t)node->departure);
-        pack_u16(&value, node->left_group);
-    }
-    if (has_flags) {
-        put_u8(&value, node->leaves_alone);
-        put_u8(&value, node->is_displaced);
-    }
+    put_u8(&value, (uint8_t)node->departure);
+    pack_u16(&value, node->left_group);
+    put_u8(&value, node->leaves_alone);
+    put_u8(&value, node->is_displaced);
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
@@ -139,10 +134,8 @@ void decision_put_shard(struct decision *decision, const struct configuration_sh
         pack_u16(&value, shard->replicas[i].node);
         pack_u32(&value, shard->replicas[i].incarnation);
     }
-    if (shard->ownership_version != 0 || configuration_shard_stage(shard) != 0) {
-        pack_u32(&value, shard->ownership_version);
-        put_u8(&value, configuration_shard_stage(shard));
-    }
+    pack_u32(&value, shard->ownership_version);
+    put_u8(&value, configuration_shard_stage(shard));
     decision_put(decision, key_numbered(decision, "shard/%05" PRIu64, shard->shard),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
@@ -185,7 +178,6 @@ void decision_put_wanted(struct decision *decision) {
 
 void decision_put_rebalance(struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
-    CHECK(proposed->format_level >= FORMAT_LEVEL_ELASTIC);
     struct buffer value = buffer_of(decision->arena);
     pack_u16(&value, proposed->shard_id_max);
     put_u8(&value, proposed->is_paused);
@@ -246,7 +238,6 @@ void decision_put_primary_zone(struct decision *decision) {
 }
 
 void decision_put_binlog(struct decision *decision) {
-    CHECK(decision->proposed.format_level >= FORMAT_LEVEL_BINLOG);
     struct writer writer =
         writer_of(arena_alloc(decision->arena, BINLOG_STATE_BYTES), BINLOG_STATE_BYTES);
     binlog_state_write(&writer, &decision->proposed.binlog);
@@ -377,10 +368,7 @@ void decision_put_owner(struct decision *decision, struct slice key, struct slic
 }
 
 void decision_put_job(struct decision *decision, uint16_t slot, struct slice job) {
-    struct buffer key = buffer_of(decision->arena);
-    buffer_append(&key, SLICE_LITERAL("job"));
-    if (slot > 0) buffer_printf(&key, "/%05u", (unsigned)slot);
-    decision_put(decision, buffer_slice(&key), job);
+    decision_put(decision, key_numbered(decision, "job/%05" PRIu64, slot), job);
     decision->is_dictionary_changed = true;
 }
 
@@ -439,10 +427,6 @@ static void statement_end(struct decision *decision, const struct meta_done *don
     decision_put(decision, key, SLICE_EMPTY);
 }
 
-void decision_drop_old_pair(struct decision *decision, struct slice key) {
-    decision_put(decision, key, SLICE_EMPTY);
-}
-
 void decision_put_done(struct decision *decision, const struct meta_done *done) {
     statement_end(decision, done);
     uint64_t sequence = decision->state->dictionary.done_sequence;
@@ -471,11 +455,9 @@ static void put_cluster(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     struct buffer value = buffer_of(decision->arena);
     proposed->revision++;
-    put_u8(&value, CLUSTER_FORMAT);
     put_u8(&value, proposed->durability);
     put_u8(&value, proposed->replicas_wanted);
     pack_u16(&value, proposed->storage_nodes);
-    pack_u16(&value, 0); /* The stored format has two unused bytes here. */
     pack_u32(&value, proposed->incarnation_last);
     pack_u64(&value, proposed->revision);
     pack_u64(&value, proposed->dictionary_id);

@@ -16,8 +16,7 @@
  *   (OWNER-4) While a schema change job runs, its table costs at least as much as the definition
  *       that the job will publish. Jobs that run side by side thus cannot exceed a quota together.
  *
- * Entries that the server creates for itself, and those from releases without this ledger, have no
- * owner and are not counted.
+ * Entries that the server creates for itself have no owner and are not counted.
  */
 #ifndef META_STATE_OWNER_H
 #define META_STATE_OWNER_H

@@ -6,16 +6,17 @@
  */
 #include "meta/state/state.h"
 #include "row/table/dictionary_table.h"
+#include "row/text/collation.h"
 
-#define DONE_BYTES ((META_DONE_MAX + META_OLD_DONE_MAX) * sizeof(struct meta_done))
+#define DONE_BYTES (META_DONE_MAX * sizeof(struct meta_done))
 
 static void placement_open(struct meta_state *state) {
     struct placement *placement = &state->placement;
     struct arena *arena = &state->state_arena;
     state->map_entries = arena_array(arena, uint16_t, (size_t)(META_MAPS + 1) * BUCKET_COUNT);
     *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX,
-                                    .format_level = FORMAT_LEVEL_FIRST,
-                                    .weights_version = FORMAT_WEIGHTS_FIRST};
+                                    .format_level = FORMAT_LEVEL,
+                                    .weights_version = COLLATION_WEIGHTS_VERSION};
     placement->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
     placement->shards = arena_array(arena, struct configuration_shard, SHARDS_TOTAL_MAX);
     placement->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
@@ -130,19 +131,14 @@ static enum status read_end(const struct reader *reader) {
 
 static enum status apply_cluster(struct meta_state *state, struct reader *reader) {
     struct placement *placement = &state->placement;
-    uint8_t format = reader_u8(reader);
-    if (format == 0 || format > CLUSTER_FORMAT) return STATUS_CORRUPT;
     placement->is_formed = true;
     placement->durability = reader_u8(reader);
     placement->replicas_wanted = reader_u8(reader);
     placement->storage_nodes = reader_u16(reader);
-    reader_u16(reader); /* The stored format has two unused bytes here. */
     placement->incarnation_last = reader_u32(reader);
     placement->revision = reader_u64(reader);
-    if (format == 1) return read_end(reader);
     placement->dictionary_id = reader_u64(reader);
     placement->has_dictionary = reader_u8(reader) != 0;
-    if (format == 2) return read_end(reader);
     placement->timestamp_floor = reader_u64(reader);
     placement->table_id_floor = reader_u32(reader);
     return read_end(reader);
@@ -216,20 +212,13 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     keep_text(state, &node->address, reader_slice(reader));
     keep_text(state, &node->host, reader_slice(reader));
     node_derive_zone(&state->placement, node);
-    node->revision_max = REVISION_ANY;
-    node->departure = DEPARTURE_NONE;
-    node->left_group = 0;
-    node->leaves_alone = node->is_displaced = false;
-    if (reader_left(reader) == 0) return read_end(reader); /* An older release wrote the value. */
     node->recorded_incarnation = reader_u32(reader);
     node->recorded_nonce = reader_u64(reader);
     node->revision_max = reader_u64(reader);
-    if (reader_left(reader) == 0) return read_end(reader);
     uint8_t departure = reader_u8(reader);
     if (departure > DEPARTURE_REMOVED) return STATUS_CORRUPT;
     node->departure = (enum departure)departure;
     node->left_group = reader_u16(reader);
-    if (reader_left(reader) == 0) return read_end(reader);
     node->leaves_alone = reader_u8(reader) != 0;
     node->is_displaced = reader_u8(reader) != 0;
     return read_end(reader);
@@ -282,10 +271,8 @@ static enum status apply_shard(struct meta_state *state, uint64_t number, struct
         shard->replicas[i].node = reader_u16(reader);
         shard->replicas[i].incarnation = reader_u32(reader);
     }
-    bool has_stage = reader_left(reader) > 0;
-    shard->ownership_version = has_stage ? reader_u32(reader) : 0;
-    if (!configuration_shard_set_stage(shard, has_stage ? reader_u8(reader) : 0))
-        return STATUS_CORRUPT;
+    shard->ownership_version = reader_u32(reader);
+    if (!configuration_shard_set_stage(shard, reader_u8(reader))) return STATUS_CORRUPT;
     return read_end(reader);
 }
 
@@ -525,12 +512,6 @@ static enum status apply_done(struct meta_state *state, struct reader *reader) {
     return read_end(reader);
 }
 
-static enum status apply_old_done(struct meta_state *state, struct reader *reader) {
-    for (uint32_t i = 0; i < META_OLD_DONE_MAX && reader_left(reader) > 0; i++)
-        done_read(&state->dictionary, META_DONE_MAX + i, reader);
-    return read_end(reader);
-}
-
 static bool key_after(struct slice key, const char *prefix, struct slice *rest_out) {
     size_t size = strlen(prefix);
     if (key.size < size || memcmp(key.data, prefix, size) != 0) return false;
@@ -581,10 +562,8 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
         dictionary->next_table_id = reader_u32(&reader);
         return read_end(&reader);
     }
-    if (slice_equal(pair->key, SLICE_LITERAL("job"))) return apply_job(state, 0, pair->value);
     if (key_after(pair->key, "job/", &rest)) return apply_job(state, key_number(rest), pair->value);
     if (slice_equal(pair->key, SLICE_LITERAL("ended"))) return apply_ended(state, &reader);
-    if (slice_equal(pair->key, SLICE_LITERAL("done"))) return apply_old_done(state, &reader);
     if (key_after(pair->key, "done/", &rest)) return apply_done(state, &reader);
     if (key_after(pair->key, "node/", &rest)) return apply_node(state, key_number(rest), &reader);
     if (key_after(pair->key, "shard/", &rest)) return apply_shard(state, key_number(rest), &reader);

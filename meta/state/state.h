@@ -4,18 +4,16 @@
  * (meta/core/placement_store.h):
  *
  *     key                 value (little endian; a string has a varint length)
- *     cluster             u8 format, u8 durability, u8 replicas per shard, u16 storage nodes,
- *                         u16 unused, u32 last incarnation, u64 revision, and from format 2 on
- *                         u64 dictionary id, u8 whether the system shard has the dictionary,
- *                         and from format 3 on u64 timestamp floor, u32 table id floor
- *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name,
- *                         address, host, and from format 3 on u32 recorded incarnation, u64 its
- *                         nonce, u64 highest revision that the node can have seen, and unless both
- *                         are 0, u8 departure, u16 group that the node has left, and if one is
- *                         set, u8 whether it leaves alone, u8 whether it is displaced
+ *     cluster             u8 durability, u8 replicas per shard, u16 storage nodes, u32 last
+ *                         incarnation, u64 revision, u64 dictionary id, u8 whether the system shard
+ *                         has the dictionary, u64 timestamp floor, u32 table id floor
+ *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name, address,
+ *                         host, u32 recorded incarnation, u64 its nonce, u64 highest revision that
+ *                         the node can have seen, u8 departure, u16 group that the node has left,
+ *                         u8 whether it leaves alone, u8 whether it is displaced
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..,
- *                         and unless both are 0, u32 ownership version, u8 stage
+ *                         u32 ownership version, u8 stage
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
  *     wanted              the bucket map that the moves work towards, in the same form
  *     shape               u16 highest shard id, u8 is paused, u8 plan is due, u8 repair is due
@@ -30,7 +28,7 @@
  *     binlog              the stream and its nodes (wire/binlog_state.c)
  *     floor/00011         how far the node's logs have been (meta/member/log_floor.c)
  *
- * The dictionary is a table of the system shard (V7). Format 1 had it in the configuration store.
+ * The dictionary is a table of the system shard (V7).
  *
  *     epoch               written by the shard (storage/txn/dictionary.c)
  *     statement/NONCE     the database and text of a running job's statement, for the history
@@ -41,12 +39,11 @@
  *     table/0000000017    u32 version, u32 next index id, definition (row/table/table.h)
  *     object/DB\0NAME     u32 version, bytes
  *     owner/KIND KEY      the account that is charged for that entry (meta/state/owner.h)
- *     job, job/00001      the schema changes in progress in slots 0, 1, .. (meta/job/job.c)
+ *     job/00001           the schema change in progress in that slot (meta/job/job.c)
  *     drop/0000000017     u32 first version without the table, u32 id of an index table ..
  *                         or: u32 first version without some of the table's columns, u8 1
  *     done/00017          a recent DDL result: u64 sequence number, u64 nonce, u8 status,
  *                         u32 version, u32 table
- *     done                the results that an older release has stored, without sequence numbers
  *
  *   (STATE-1) A decision changes either the placement or the dictionary. The former compares the
  *       revision of the stored value, and the latter the dictionary's epoch and revision. So two
@@ -68,11 +65,9 @@
 #define META_NODES_STORED_MAX (META_NODES_MAX + NODES_MAX + SQL_NODES_MAX + NODE_STREAM_COUNT)
 #define META_ENDED_MAX        4096
 #define META_DONE_MAX         4096
-#define META_OLD_DONE_MAX     32
 #define META_JOBS_MAX         64
 #define JOIN_TOKENS_MAX       16
 #define META_MAPS             2
-#define CLUSTER_FORMAT        3
 #define REVISION_ANY          UINT64_MAX
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 #define STATE_KEY_LEVEL       SLICE_LITERAL("level")
@@ -338,8 +333,6 @@ void decision_put_statement(struct decision *decision, const struct ddl *ddl);
 void decision_put_done(struct decision *decision, const struct meta_done *done);
 /* Adds or replaces the pair for a key. An empty value deletes it. Both slices are borrowed. */
 void decision_put(struct decision *decision, struct slice key, struct slice value);
-/* Deletes a dictionary pair of format 1 from the configuration store. */
-void decision_drop_old_pair(struct decision *decision, struct slice key);
 /* Adds the pair `cluster` or `dictionary`, and fills in `pairs`. Call it exactly once, before the
  * decision is written. Returns false if there is nothing to write. */
 bool decision_finish(struct decision *decision);

@@ -11,12 +11,11 @@
 #ifndef ROW_PROGRAM_PRIVATE_H
 #define ROW_PROGRAM_PRIVATE_H
 
+#include "base/format_level.h"
 #include "base/work_budget.h"
 #include "row/format/row_parts.h"
 #include "row/program/program.h"
 #include "row/text/collation.h"
-
-#define PROGRAM_VERSION 1
 
 struct program_code {
     uint8_t op;  /* enum program_op */

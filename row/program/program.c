@@ -31,7 +31,7 @@ struct lists { /* the parsed but still unverified lists that struct program does
 
 static bool read_program(struct reader *reader, struct program *program, struct lists *lists,
                          struct arena *arena) {
-    if (reader_u8(reader) != PROGRAM_VERSION || reader_u8(reader) != 0) return false;
+    if (reader_u8(reader) != FORMAT_LEVEL || reader_u8(reader) != 0) return false;
     program->register_count = reader_u16(reader);
     program->param_count = reader_u16(reader);
     program->filter = reader_u16(reader);

@@ -5,7 +5,6 @@
  */
 #include "row/table/table.h"
 
-#include "base/format_level.h"
 #include "row/table/expiry.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
@@ -92,24 +91,6 @@ bool table_may_have_runs(const struct table_definition *table) {
     const uint16_t column = table_shard_key_part(table, 0)->column;
     return table->partition_part_count == 1 &&
            column_kind_is_integer(table->columns[column].type.kind);
-}
-
-static bool has_ndb_attributes(const struct table_definition *table) {
-    for (uint32_t i = 0; i < table->column_count; i++)
-        if (table->columns[i].hints != 0) return true;
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].names_hash) return true;
-    return table->is_ndb || table->skipped_key_parts != 0 || table->shard_clause != NULL;
-}
-
-uint32_t table_format_level(const struct table_definition *table) {
-    if (has_ndb_attributes(table) || (table->options & TABLE_EXPIRES) != 0)
-        return FORMAT_LEVEL_KEYS;
-    if (table_is_replicated(table)) return FORMAT_LEVEL_ELASTIC;
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].is_global) return FORMAT_LEVEL_ROUTING;
-    return table->shard_run_bits != 0 || table->names_run_length ? FORMAT_LEVEL_ROUTING
-                                                                 : FORMAT_LEVEL_FIRST;
 }
 
 uint32_t table_visible_column_count(const struct table_definition *table) {

@@ -497,9 +497,6 @@ static inline const struct index_definition *table_primary(const struct table_de
 const struct index_part *table_shard_key_part(const struct table_definition *table, uint32_t part);
 /* Returns whether the shard key is one integer column, which shard_run_bits requires. */
 bool table_may_have_runs(const struct table_definition *table);
-/* Returns the lowest format level of a cluster that may store this definition (E7).
- * base/format_level.h lists the features of each level. */
-uint32_t table_format_level(const struct table_definition *table);
 /* Returns the number of columns that are not COLUMN_HIDDEN. They come first in `columns`, and
  * include INVISIBLE ones. */
 uint32_t table_visible_column_count(const struct table_definition *table);

@@ -4,18 +4,11 @@
  *
  * Numbers are LEB128 varints, and strings and values carry their sizes. The decoder is safe on
  * untrusted bytes. It never reads past the end, it bounds every count before allocating memory, and
- * it returns only definitions that pass table_check. A change that adds fields raises the format
- * number and keeps reading the older formats.
+ * it returns only definitions that pass table_check.
  */
 #include "base/format_level.h"
 #include "row/format/row_private.h"
 
-/* The newest format number. Format 5 added storage options. Format 6 added the run length of the
- * shard key and GLOBAL indexes. Format 7 added what NDB tables declare. A table is written in the
- * oldest format that can hold it, so that the programs of an earlier format level can read every
- * table that uses nothing newer (E7). */
-#define TABLE_FORMAT        7
-#define TABLE_FORMAT_OLDEST 4
 /* This bit in the serialised table options says that the physical order of the columns follows
  * them (struct table_slots). */
 #define HAS_SLOTS (1u << 24)
@@ -168,15 +161,8 @@ static void put_expiry(struct buffer *out, const struct table_definition *table)
     put_varint(out, table->expiry_column);
 }
 
-static uint32_t format_of(const struct table_definition *table) {
-    const uint32_t level = table_format_level(table);
-    if (level >= FORMAT_LEVEL_ROUTING) return level >= FORMAT_LEVEL_KEYS ? 7 : 6;
-    return table->storage_options.size > 0 ? 5 : TABLE_FORMAT_OLDEST;
-}
-
 void table_encode(const struct table_definition *table, struct buffer *out) {
-    const uint32_t format = format_of(table);
-    put_varint(out, format);
+    put_varint(out, FORMAT_LEVEL);
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
     put_varint(out, table->creation_version);
@@ -185,7 +171,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_text(out, table->database);
     put_text(out, table->name);
     put_text(out, table->comment);
-    if (format >= 5) put_text(out, table->storage_options);
+    put_text(out, table->storage_options);
     put_varint(out, table->auto_increment);
     put_varint(out, table->created_epoch_s);
     put_varint(out, table->options | (table->slots != NULL ? HAS_SLOTS : 0) |
@@ -193,7 +179,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->collation);
     put_varint(out, table->collation_weights_version);
     put_varint(out, table->partition_part_count);
-    if (format >= 6) put_varint(out, 2u * table->shard_run_bits + table->names_run_length);
+    put_varint(out, 2u * table->shard_run_bits + table->names_run_length);
     put_constraints(out, table);
     put_varint(out, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) put_column(out, &table->columns[i]);
@@ -202,10 +188,10 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     for (uint32_t i = 0; i < table->index_count; i++) put_index(out, &table->indexes[i]);
     for (uint32_t i = 0; i < table->spatial_key_count; i++) put_index(out, &table->spatial_keys[i]);
     put_partitioning(out, table);
-    if (format >= 7) put_ndb(out, table);
+    put_ndb(out, table);
     put_shadow(out, table->shadow);
     put_expiry(out, table);
-    if (table->auto_id_cache != 0) put_varint(out, table->auto_id_cache);
+    put_varint(out, table->auto_id_cache);
 }
 
 /* --- reading --- */
@@ -441,15 +427,8 @@ static void take_expiry(struct decoder *decoder, struct table_definition *table)
     table->expiry_column = (uint16_t)take_number(decoder, UINT16_MAX);
 }
 
-/* Reads the optional AUTO_ID_CACHE field. It comes last and is written only if it is not 0, so it
- * does not change the encoding of other tables. */
-static void take_auto_id_cache(struct decoder *decoder, struct table_definition *table) {
-    if (reader_left(&decoder->reader) == 0) return;
-    table->auto_id_cache = (uint32_t)take_number(decoder, UINT32_MAX);
-    if (table->auto_id_cache == 0) reader_fail(&decoder->reader);
-}
-
-static void take_head(struct decoder *decoder, struct table_definition *table, uint64_t format) {
+static void take_head(struct decoder *decoder, struct table_definition *table) {
+    if (reader_varint(&decoder->reader) != FORMAT_LEVEL) reader_fail(&decoder->reader);
     table->id = take_number(decoder, UINT64_MAX);
     table->schema_version = take_number(decoder, UINT64_MAX);
     table->creation_version = take_number(decoder, UINT64_MAX);
@@ -458,14 +437,13 @@ static void take_head(struct decoder *decoder, struct table_definition *table, u
     table->database = take_text(decoder);
     table->name = take_text(decoder);
     table->comment = take_text(decoder);
-    if (format >= 5) table->storage_options = take_text(decoder);
+    table->storage_options = take_text(decoder);
     table->auto_increment = take_number(decoder, UINT64_MAX);
     table->created_epoch_s = take_number(decoder, UINT64_MAX);
     table->options = (uint32_t)take_number(decoder, UINT32_MAX);
     table->collation = (uint16_t)take_number(decoder, UINT16_MAX);
     table->collation_weights_version = (uint16_t)take_number(decoder, UINT16_MAX);
     table->partition_part_count = (uint16_t)take_number(decoder, INDEX_PART_COUNT_MAX);
-    if (format < 6) return;
     uint64_t runs = take_number(decoder, UINT8_MAX);
     table->shard_run_bits = (uint8_t)(runs / 2);
     table->names_run_length = (uint8_t)(runs % 2);
@@ -473,20 +451,18 @@ static void take_head(struct decoder *decoder, struct table_definition *table, u
 
 enum status table_read_head(struct slice bytes, struct table_head *head_out) {
     struct reader reader = reader_of(bytes);
-    uint64_t format = reader_varint(&reader);
-    if (reader.failed || format < TABLE_FORMAT_OLDEST || format > TABLE_FORMAT)
-        return STATUS_CORRUPT;
+    if (reader_varint(&reader) != FORMAT_LEVEL) return STATUS_CORRUPT;
     head_out->id = reader_varint(&reader);
     for (int skipped = 4; skipped > 0; skipped--) (void)reader_varint(&reader);
     head_out->database = reader_slice(&reader);
     head_out->name = reader_slice(&reader);
-    (void)reader_slice(&reader);                  /* skip the table's comment */
-    if (format >= 5) (void)reader_slice(&reader); /* skip the table's storage options */
+    (void)reader_slice(&reader); /* skip the table's comment */
+    (void)reader_slice(&reader); /* skip the table's storage options */
     (void)reader_varint(&reader);
     (void)reader_varint(&reader);
     head_out->options = (uint32_t)reader_varint(&reader) & ~HAS_SLOTS;
     for (int skipped = 3; skipped > 0; skipped--) (void)reader_varint(&reader);
-    if (format >= 6) (void)reader_varint(&reader); /* skip the run length */
+    (void)reader_varint(&reader); /* skip the run length */
     head_out->check_count = (uint32_t)reader_varint(&reader);
     head_out->foreign_key_count = (uint32_t)reader_varint(&reader);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
@@ -496,9 +472,7 @@ enum status table_read_constraints(struct slice bytes, struct arena *arena,
                                    struct table_definition *out) {
     struct decoder decoder = {reader_of(bytes), arena};
     *out = (struct table_definition){0};
-    uint64_t format = take_number(&decoder, TABLE_FORMAT);
-    if (format < TABLE_FORMAT_OLDEST) return STATUS_CORRUPT;
-    take_head(&decoder, out, format);
+    take_head(&decoder, out);
     out->options &= ~HAS_SLOTS;
     take_constraints(&decoder, out);
     return decoder.reader.failed ? STATUS_CORRUPT : STATUS_OK;
@@ -508,9 +482,7 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     struct decoder decoder = {reader_of(bytes), arena};
     struct table_definition *table = arena_new(arena, struct table_definition);
     *out = NULL;
-    uint64_t format = take_number(&decoder, UINT8_MAX);
-    if (format < TABLE_FORMAT_OLDEST || format > TABLE_FORMAT) return STATUS_CORRUPT;
-    take_head(&decoder, table, format);
+    take_head(&decoder, table);
     take_constraints(&decoder, table);
     table->column_count = take_count(&decoder, TABLE_COLUMN_COUNT_MAX);
     struct column_definition *columns =
@@ -533,12 +505,12 @@ enum status table_decode(struct slice bytes, struct arena *arena, struct table_d
     table->indexes = indexes;
     table->spatial_keys = indexes + table->index_count;
     take_partitioning(&decoder, table);
-    if (format >= 7) take_ndb(&decoder, table);
+    take_ndb(&decoder, table);
     take_shadow(&decoder, table);
     take_expiry(&decoder, table);
-    take_auto_id_cache(&decoder, table);
+    table->auto_id_cache = (uint32_t)take_number(&decoder, UINT32_MAX);
     if (decoder.reader.failed || reader_left(&decoder.reader) > 0) return STATUS_CORRUPT;
-    if (table_check(table) != STATUS_OK || format != format_of(table)) return STATUS_CORRUPT;
+    if (table_check(table) != STATUS_OK) return STATUS_CORRUPT;
     *out = table;
     return STATUS_OK;
 }

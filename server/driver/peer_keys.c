@@ -9,12 +9,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/format_level.h"
+
 #define RELOAD_US      (3600 * UINT64_C(1000000))
 #define RETRY_US       (60 * UINT64_C(1000000))
 #define JOB_POLL_US    100000
 #define FILE_BYTES_MAX ((size_t)HOSTS_MAX * 1024)
 
-enum { FILE_FORMAT = 1, COUNT_OFFSET = 9, LOCK_TIMEOUT_MS = 10000 };
+enum { COUNT_OFFSET = 9, LOCK_TIMEOUT_MS = 10000 };
 
 static_assert(HOST_FINGERPRINT_BYTES == CERTIFICATE_FINGERPRINT_BYTES, "they are the same digest");
 
@@ -57,7 +59,7 @@ static struct admitted *admitted_decode(struct slice bytes) {
     struct admitted *admitted = calloc(1, sizeof *admitted);
     if (admitted == NULL) die_no_memory("the host records");
     struct reader reader = reader_of(bytes);
-    bool is_known = reader_u8(&reader) == FILE_FORMAT;
+    bool is_known = reader_u8(&reader) == FORMAT_LEVEL;
     admitted->bytes = bytes;
     admitted->revision = reader_u64(&reader);
     admitted->count = reader_u16(&reader);
@@ -75,7 +77,7 @@ static struct admitted *admitted_make(uint64_t revision, const struct host_recor
     uint8_t *bytes = malloc(size);
     if (bytes == NULL) die_no_memory("the host records");
     struct writer writer = writer_of(bytes, size);
-    writer_u8(&writer, FILE_FORMAT);
+    writer_u8(&writer, FORMAT_LEVEL);
     writer_u64(&writer, revision);
     writer_u16(&writer, (uint16_t)count);
     for (uint32_t i = 0; i < count; i++) host_write(&writer, &hosts[i]);

@@ -145,6 +145,14 @@ static void daemon_claim_directory(const struct daemon *daemon) {
     if (!ownership_check_entries(directory)) _exit(EXIT_FAILED);
 }
 
+/* Exits if the directory has another format level, and gives a new directory the lowest one. */
+static void daemon_claim_level(struct daemon *daemon) {
+    if (!directory_level_check(daemon->options.data, &daemon->recorded_level)) _exit(EXIT_REFUSED);
+    if (daemon->recorded_level != 0) return;
+    if (!directory_level_record(daemon->options.data, FORMAT_LEVEL)) _exit(EXIT_FAILED);
+    daemon->recorded_level = FORMAT_LEVEL;
+}
+
 /* Locks the pid file, or exits if another process holds it (DAEMON-1). */
 static void daemon_lock(struct daemon *daemon) {
     char path[4096];
@@ -329,7 +337,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
      */
     descriptors_raise(CONNECTIONS_MAX + SPARE_DESCRIPTORS);
     daemon_claim_directory(daemon);
-    daemon->recorded_level = directory_level_check(options->data);
+    daemon_claim_level(daemon);
     reserve_release_for_start(options->data);
     daemon_lock(daemon);
     log_file_rotate_in(options->data);

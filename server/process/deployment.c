@@ -22,6 +22,7 @@
 #include "base/hash.h"
 #include "meta/meta.h"
 #include "server/process/daemon.h"
+#include "server/process/directory_level.h"
 #include "server/process/process.h"
 #include "server/process/secret.h"
 
@@ -246,9 +247,7 @@ void deployment_client_socket(const struct deployment *deployment,
 }
 
 /* Daemons that share the MySQL port also share the Redis port. They share the HTTP port only on
- * request, because the programs of format level 4 give each daemon its own, and a rolling upgrade
- * cannot move a port that another daemon holds (E7). Each daemon always has an HTTP port of its
- * own, so that it can be checked by itself. */
+ * request. Each daemon always has an HTTP port of its own, so that it can be checked by itself. */
 struct optional_ports deployment_optional_ports(const struct deployment *deployment,
                                                 const struct deployment_node *node) {
     const uint64_t redis = deployment->clients.redis_port, http = deployment->clients.http_port;
@@ -554,6 +553,20 @@ static bool deployment_check_node_directories(const struct deployment *deploymen
     return true;
 }
 
+bool deployment_check_level(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    if (!directory_level_accept(deployment->directory, deployment->format_level)) return false;
+    /* The split of an embedded server records the levels after it has moved the files. */
+    if (deployment->scaling.is_splitting) return true;
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;) {
+        uint8_t level;
+        deployment_path(deployment, NULL, nodes[i].name, path);
+        if (!directory_level_check(path, &level)) return false;
+    }
+    return true;
+}
+
 bool deployment_check_for_start(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
@@ -619,8 +632,10 @@ enum status deployment_read(const char *directory, struct deployment *deployment
                     deployment_is_complete(deployment_out) &&
                     ports_parse(deployment_out, ports == NULL ? "" : ports);
     setting_close(&program);
-    /* Earlier releases did not store the number of shards. */
-    if (deployment_out->shards == 0) deployment_out->shards = deployment_out->replicas;
+    /* The level is the file's first option, and it explains why a later one is unknown. */
+    const uint64_t level = deployment_out->format_level;
+    if (!is_right && level != 0 && !directory_level_accept(deployment_out->directory, level))
+        return STATUS_DENIED;
     if (!is_right) return STATUS_INVALID;
     return deployment_check_node_directories(deployment_out) ? STATUS_OK : STATUS_DENIED;
 }
@@ -634,10 +649,11 @@ enum status deployment_write(const struct deployment *deployment) {
     }
     snprintf(text, sizeof text,
              "# The nodes of this cluster. `tessera up` writes this file.\n"
-             "[cluster]\nstorage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
+             "[cluster]\nformat-level = %d\n"
+             "storage = %lu\nreplicas = %lu\nshards = %lu\nmeta = %lu\nsql = %lu\n"
              "hosts = %lu\nembedded = %s\n"
              "bind = %s\ndurability = %s\nmemory = %lu\nport = %lu\n%s%s\n",
-             (unsigned long)deployment->storage, (unsigned long)deployment->replicas,
+             FORMAT_LEVEL, (unsigned long)deployment->storage, (unsigned long)deployment->replicas,
              (unsigned long)deployment->shards, (unsigned long)deployment->meta,
              (unsigned long)deployment->sql, (unsigned long)deployment->hosts,
              deployment->is_embedded ? "on" : "off", deployment->is_bound ? "on" : "off",
@@ -648,11 +664,6 @@ enum status deployment_write(const struct deployment *deployment) {
         size_t size = strlen(text);
         snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
                  (unsigned long)deployment->batch_rows);
-    }
-    if (deployment->format_level != 0) {
-        size_t size = strlen(text);
-        snprintf(text + size, sizeof text - size, "format-level = %lu\n",
-                 (unsigned long)deployment->format_level);
     }
     optional_lines_write(deployment, text, sizeof text);
     etcd_options_write(deployment->etcd, text, sizeof text);

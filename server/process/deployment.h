@@ -59,9 +59,8 @@ struct deployment_scaling {
 struct deployment {
     char directory[DEPLOYMENT_PATH_BYTES_MAX]; /* The absolute path of the cluster's directory. */
     uint64_t storage, replicas, meta, sql, durability, memory_bytes;
-    uint64_t shards; /* The number of shards in each node group. */
-    uint64_t
-        format_level; /* The format level with which the cluster began, or 0 for the highest. */
+    uint64_t shards;       /* The number of shards in each node group. */
+    uint64_t format_level; /* The level that cluster.conf records, or 0 if it has none. */
     bool is_embedded;
     bool is_bound;     /* Each daemon is pinned to a core, if there are enough cores (layout.h). */
     bool is_safe_mode; /* Start SQL daemons in safe mode. This is not stored in cluster.conf. */
@@ -144,6 +143,9 @@ MUST_USE enum status deployment_set_directory(struct deployment *deployment, con
  * if the file is damaged. Returns STATUS_DENIED after printing a message if the file or a node's
  * directory has unsafe permissions (io/ownership.h). */
 MUST_USE enum status deployment_read(const char *directory, struct deployment *deployment_out);
+/* Returns whether this program reads the format levels of cluster.conf and of all daemons'
+ * directories. If not, it logs what to do. It writes nothing (E7). */
+bool deployment_check_level(const struct deployment *deployment);
 MUST_USE enum status deployment_write(const struct deployment *deployment);
 
 /* Checks all entries of the directory, the secret, and the directory of the sockets. If one is

@@ -1,49 +1,81 @@
 /* directory_level.c: reads and writes the file that records the format level of a directory. */
 #include "server/process/directory_level.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/format_level.h"
 #include "base/version.h"
+#include "io/io.h"
 #include "row/text/collation.h"
 
 enum { FILE_BYTES_MAX = 256 };
 
 static void level_path(const char *directory, char path_out[PATH_MAX]) {
-    snprintf(path_out, PATH_MAX, "%.4000s/" DIRECTORY_LEVEL_FILE, directory);
+    snprintf(path_out, PATH_MAX, "%.4000s/format-level", directory);
 }
 
-uint8_t directory_level_check(const char *directory) {
+bool directory_level_accept(const char *directory, uint64_t level) {
+    const struct format_range range = format_range_of_program();
+    char found[48] = "records no format level";
+    if (format_range_has(range, level)) return true;
+    if (level != 0) snprintf(found, sizeof found, "has format level %lu", (unsigned long)level);
+    if (level > range.highest)
+        log_error("%s was written by a newer version of Tessera. It %s, and these programs read "
+                  "none above %u. Nothing was changed. Install the programs that wrote it.",
+                  directory, found, range.highest);
+    else
+        log_error("%s was written by an older version of Tessera. It %s, and these programs need "
+                  "level %u. Nothing was changed. To keep the data, start the programs that wrote "
+                  "it, and copy it into a new cluster with mysqldump. Otherwise choose another "
+                  "--data, or delete the directory.",
+                  directory, found, range.lowest);
+    return false;
+}
+
+/* Returns whether a daemon has run in the directory. A new one need not be empty, because the
+ * operator or the supervisor may have put files there. */
+static bool directory_is_used(const char *directory) {
+    static const char used[] = "@(pid|meta.sqlite|store|redo|checkpoint-*|log-0-*)";
+    DIR *entries = opendir(directory);
+    bool is_used = false;
+    if (entries == NULL) return false;
+    for (struct dirent *entry; !is_used && (entry = readdir(entries)) != NULL;)
+        is_used = fnmatch(used, entry->d_name, FNM_EXTMATCH) == 0;
+    closedir(entries);
+    return is_used;
+}
+
+bool directory_level_check(const char *directory, uint8_t *level_out) {
     char path[PATH_MAX], *rest = NULL;
     struct slice text;
-    struct format_range range = format_range_of_program();
+    *level_out = 0;
     level_path(directory, path);
+    /* This comes first, because a starting daemon writes the level before its other files. */
+    const bool is_used = directory_is_used(directory);
+    if (!file_exists(path)) return !is_used || directory_level_accept(directory, 0);
     enum status status = file_read_owned(path, FILE_BYTES_MAX, &text);
-    if (status == STATUS_NOT_FOUND) return FORMAT_LEVEL_FIRST;
     if (status != STATUS_OK) die("cannot read %s: %s", path, file_status_text(status));
     unsigned long level = strtoul((const char *)text.data, &rest, 10);
     unsigned long weights = strtoul(rest, NULL, 10);
     free((void *)(uintptr_t)text.data);
-    if (format_range_has(range, level) && weights == COLLATION_WEIGHTS_VERSION)
-        return (uint8_t)level;
-    if (level == 0 || weights == 0)
-        log_print(LOG_LEVEL_FATAL, "%s is damaged. Delete it, and run `tessera start`.", path);
-    else if (!format_range_has(range, level))
-        log_print(LOG_LEVEL_FATAL,
-                  "%s has format level %lu, but this release " TESSERA_VERSION " reads only the "
-                  "levels %u to %u. Nothing was changed. Install a release that reads level %lu, "
-                  "and run `tessera start`.",
-                  directory, level, range.lowest, range.highest, level);
-    else
-        log_print(LOG_LEVEL_FATAL,
-                  "the keys in %s are built with version %lu of the collation weights, but this "
-                  "release " TESSERA_VERSION " has version %u. Nothing was changed. Install the "
-                  "release that wrote them, and run `tessera start`.",
-                  directory, weights, COLLATION_WEIGHTS_VERSION);
-    _exit(EXIT_REFUSED);
+    if (level == 0 || weights == 0) {
+        log_error("%s is damaged. Copy it from another daemon's directory. If these programs wrote "
+                  "it, it held \"%d %d\".",
+                  path, FORMAT_LEVEL, COLLATION_WEIGHTS_VERSION);
+        return false;
+    }
+    if (!directory_level_accept(directory, level)) return false;
+    *level_out = (uint8_t)level;
+    if (weights == COLLATION_WEIGHTS_VERSION) return true;
+    log_error("the keys in %s are built with version %lu of the collation weights, but this "
+              "release " TESSERA_VERSION " has version %u. Nothing was changed. Install the "
+              "release that wrote them, and run `tessera start`.",
+              directory, weights, COLLATION_WEIGHTS_VERSION);
+    return false;
 }
 
 bool directory_level_record(const char *directory, uint8_t level) {
@@ -53,15 +85,4 @@ bool directory_level_record(const char *directory, uint8_t level) {
     enum status status = file_write(path, slice_of_text(text));
     if (status != STATUS_OK) log_warning("cannot write %s: %s", path, file_status_text(status));
     return status == STATUS_OK;
-}
-
-struct setting directory_level_setting(uint64_t *value) {
-    return (struct setting){.name = "format-level",
-                            .kind = SETTING_NUMBER,
-                            .value = value,
-                            .least = FORMAT_LEVEL_FIRST,
-                            .greatest = format_range_of_program().highest,
-                            .what = "NUMBER",
-                            .help = "Create the cluster with a lower format level, so that an "
-                                    "older release can run it too. Default: the highest."};
 }

@@ -105,11 +105,6 @@ static void arguments_of_clients(const struct client_options *clients,
         argument_add(arguments, "--connect-timeout=%lu", (unsigned long)clients->connect_timeout_s);
 }
 
-static void arguments_of_level(const struct deployment *deployment, struct arguments *arguments) {
-    if (deployment->format_level != 0)
-        argument_add(arguments, "--format-level=%lu", (unsigned long)deployment->format_level);
-}
-
 static void arguments_of_sql(const struct deployment *deployment,
                              const struct deployment_node *node, struct arguments *arguments) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
@@ -129,7 +124,6 @@ static void arguments_of_sql(const struct deployment *deployment,
     if (deployment->is_safe_mode) argument_add(arguments, SAFE_MODE_OPTION);
     if (!deployment->is_embedded) return;
     argument_add(arguments, "--embedded");
-    arguments_of_level(deployment, arguments);
     argument_add(arguments, "--durability=%s", deployment->durability == 0 ? "sync" : "replicated");
 }
 
@@ -149,7 +143,6 @@ static void arguments_of_etcd(struct etcd_options options, struct arguments *arg
 static void arguments_of_meta(const struct deployment *deployment, struct arguments *arguments) {
     arguments_of_etcd(deployment->etcd, arguments);
     if (deployment->host.is_joined) return; /* Only the first host forms the cluster. */
-    arguments_of_level(deployment, arguments);
     /* These options matter only for a new cluster. A scaled one may have any number of daemons. */
     const uint64_t group_count = MAX(deployment->storage / deployment->replicas, (uint64_t)1);
     argument_add(arguments, "--storage=%lu", (unsigned long)(group_count * deployment->replicas));
@@ -296,16 +289,6 @@ int process_start(const struct deployment *deployment, const struct deployment_n
     return pid;
 }
 
-/* Earlier releases called the text log "log". The rename keeps the node's history in one file. It
- * fails harmlessly if there is no old log, or if the new one exists. */
-static void log_rename_old(const struct deployment *deployment,
-                           const struct deployment_node *node) {
-    char old_path[DEPLOYMENT_PATH_BYTES_MAX], new_path[DEPLOYMENT_PATH_BYTES_MAX];
-    deployment_path(deployment, node, "log", old_path);
-    deployment_path(deployment, node, LOG_FILE_NAME, new_path);
-    (void)renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE);
-}
-
 static void arguments_of_supervisor(const struct deployment *deployment,
                                     const struct deployment_node *node,
                                     struct arguments *arguments) {
@@ -342,7 +325,6 @@ int process_start_supervisor(const struct deployment *deployment,
         return -1;
     }
     if (!ownership_check_entries(path)) return -1;
-    log_rename_old(deployment, node);
     program_path("tessera", program);
     if (access(program, X_OK) != 0) {
         log_error("uid %u, the owner of %s, may not run %s. Install the programs where that user "

@@ -1,14 +1,12 @@
 /* level_checker.c: the checks of sim/checker/level_checker.h. */
 #include "sim/checker/level_checker.h"
 
-#include "row/table/table.h"
-
 uint8_t level_checker_on_start(struct level_checker *checker, uint16_t node) {
     struct level_node *known = &checker->nodes[node];
     known->runs_old = known->has_old_installed;
     known->is_admitted = false;
     known->nonce = 0;
-    return known->runs_old ? FORMAT_LEVEL_FIRST : 0;
+    return known->runs_old || checker->history == NULL ? FORMAT_LEVEL : FORMAT_LEVEL_ARTIFICIAL;
 }
 
 void level_checker_on_configuration(struct level_checker *checker,
@@ -30,47 +28,17 @@ void level_checker_on_configuration(struct level_checker *checker,
                               configuration->nodes[i].node);
 }
 
-static uint32_t definition_level(struct slice bytes, struct arena *arena) {
-    struct table_definition *definition;
-    if (table_decode(bytes, arena, &definition) != STATUS_OK) return FORMAT_LEVEL_FIRST;
-    return table_format_level(definition);
-}
-
-static uint32_t entries_level(struct slice entries, struct arena *arena) {
-    uint32_t level = FORMAT_LEVEL_FIRST;
-    for (struct reader reader = reader_of(entries); reader_left(&reader) > 0 && !reader.failed;) {
-        uint8_t kind = reader_u8(&reader);
-        (void)reader_slice(&reader);
-        (void)reader_slice(&reader);
-        struct slice bytes = reader_slice(&reader);
-        uint32_t own = kind == DICTIONARY_TABLE ? definition_level(bytes, arena) : level;
-        level = MAX(level, own);
-    }
-    return level;
-}
-
-/* Returns the level of the formats inside a message. A definition reaches a log or a checkpoint
- * only through a SCHEMA message. */
-static uint32_t nested_level(const struct message *message, struct arena *arena) {
-    struct cluster_configuration *configuration;
-    switch (message->header.kind) {
-    case MESSAGE_DDL: return definition_level(message->ddl.definition, arena);
-    case MESSAGE_SCHEMA: return definition_level(message->put_schema.definition, arena);
-    case MESSAGE_DICTIONARY: return entries_level(message->dictionary.entries, arena);
-    case MESSAGE_CONFIGURATION:
-        CHECK(configuration_read(message->configuration.configuration, arena, &configuration) ==
-              STATUS_OK);
-        return configuration->format_level;
-    }
-    return FORMAT_LEVEL_FIRST;
-}
-
 static uint32_t level_of(struct level_checker *checker, const struct message *message) {
+    if (message->header.kind != MESSAGE_CONFIGURATION) return message_level(message);
+    struct cluster_configuration *configuration;
     struct arena arena;
     arena_open(&arena, &checker->source, 0);
-    uint32_t nested = nested_level(message, &arena), own = message_level(message);
+    enum status status =
+        configuration_read(message->configuration.configuration, &arena, &configuration);
+    CHECK(status == STATUS_OK);
+    const uint32_t level = configuration->format_level;
     arena_close(&arena);
-    return MAX(nested, own);
+    return level;
 }
 
 static void check_received(struct level_checker *checker, uint16_t node,
@@ -80,8 +48,8 @@ static void check_received(struct level_checker *checker, uint16_t node,
                           message->registered.nonce == known->nonce &&
                           message->registered.incarnation != 0;
     uint32_t level = level_of(checker, message);
-    if (level == FORMAT_LEVEL_FIRST) return;
-    checker->new_definition_count += message->header.kind == MESSAGE_SCHEMA;
+    if (level == FORMAT_LEVEL) return;
+    checker->new_request_count += message->header.kind == MESSAGE_DDL;
     if (level > checker->level || (known->runs_old && known->is_admitted))
         history_violation(checker->history, FOUND_LEVEL,
                           "node %u with %s program receives %s of level %u at level %u", node,
@@ -101,7 +69,7 @@ bool level_checker_observe(struct level_checker *checker, uint16_t node,
             if (sent->header.kind == MESSAGE_REGISTER) known->nonce = sent->register_node.nonce;
             known->is_admitted |= sent->header.controller_epoch != 0;
             if (known->runs_old && sent->header.controller_epoch != 0 &&
-                level_of(checker, sent) > FORMAT_LEVEL_FIRST)
+                level_of(checker, sent) > FORMAT_LEVEL)
                 history_violation(checker->history, FOUND_LEVEL,
                                   "controller %u leads with an old program", node);
         }

@@ -1,7 +1,8 @@
 /* sim/checker/level_checker.h: the programs that the simulated nodes run, and the checks of the
- * format level (E7). An old program reads only FORMAT_LEVEL_FIRST.
+ * format level (E7). An old program reads only FORMAT_LEVEL, and a new one also
+ * FORMAT_LEVEL_ARTIFICIAL.
  *
- *   (LEVEL-CHECKER-1) No node receives a message, a table definition or a configuration of a higher
+ *   (LEVEL-CHECKER-1) No node receives a message or a configuration of a higher
  *       level than the cluster has.
  *   (LEVEL-CHECKER-2) An old program that has got an incarnation receives nothing of a higher level
  *       than it reads, and leads no cluster of such a level.
@@ -27,7 +28,7 @@ struct level_checker {
     struct level_node nodes[NODE_TOOL_FIRST]; /* Indexed by node number. */
     uint8_t level;     /* The level of the newest configuration, or 0 before the first. */
     uint64_t revision; /* The revision of that configuration. */
-    uint64_t refusal_count, new_definition_count;
+    uint64_t refusal_count, new_request_count;
 };
 
 /* Notes the start of a node. Returns its option format_level_max. */

@@ -97,14 +97,14 @@ void upgrades_step(struct upgrades *upgrades) {
 void upgrades_finish(struct upgrades *upgrades) {
     struct level_checker *checker = upgrades->checker;
     if (checker->history == NULL) return;
-    upgrades->counts.early_finishes = checker->level == FORMAT_LEVEL_HIGHEST;
+    upgrades->counts.early_finishes = checker->level == FORMAT_LEVEL_ARTIFICIAL;
     uint64_t end_us = sim_now(upgrades->sim) + FINISH_US;
     do {
         all_forward(upgrades, UINT32_MAX);
         finish_send(upgrades);
         outage_wait(upgrades->sim_cluster, POLL_US);
-    } while (checker->level != FORMAT_LEVEL_HIGHEST && sim_now(upgrades->sim) < end_us);
-    if (checker->level != FORMAT_LEVEL_HIGHEST)
+    } while (checker->level != FORMAT_LEVEL_ARTIFICIAL && sim_now(upgrades->sim) < end_us);
+    if (checker->level != FORMAT_LEVEL_ARTIFICIAL)
         history_violation(checker->history, FOUND_PROGRESS, "the upgrade cannot be finished");
     uint32_t process = (uint32_t)random_below(&upgrades->random, process_count(upgrades));
     process_install(upgrades, process, PROGRAM_OLD);
@@ -113,5 +113,5 @@ void upgrades_finish(struct upgrades *upgrades) {
         history_violation(checker->history, FOUND_LEVEL, "process %u runs an old program", process);
     all_forward(upgrades, UINT32_MAX);
     upgrades->counts.refusals = checker->refusal_count;
-    upgrades->counts.new_definitions = checker->new_definition_count;
+    upgrades->counts.new_requests = checker->new_request_count;
 }

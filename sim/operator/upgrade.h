@@ -12,7 +12,7 @@
 #include "sim/cluster/sim_cluster.h"
 
 struct upgrade_counts {
-    uint64_t forward, back, early_finishes, refusals, new_definitions;
+    uint64_t forward, back, early_finishes, refusals, new_requests;
 };
 
 struct upgrades {

@@ -6,25 +6,17 @@
  *       matches.
  *   (ACCOUNT-2) The list has its own arena, and is rebuilt from scratch for each newer dictionary
  *       version.
- *   (ACCOUNT-3) Fields that were added to the format later follow in groups. An older entry simply
- *       ends before the groups that it lacks.
- *   (ACCOUNT-4) In earlier releases a definer could run, alter and drop its routines without a
- *       grant. So that these routines keep working, the list adds the grants to each entry that
- *       such a release wrote. The next change of the account stores them, because it starts from
- *       the list's copy. From then on they are ordinary grants, so REVOKE works on them.
  */
 #include "sql/catalog/account.h"
 
 #include <stdlib.h>
 
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/hash.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
-
-#define ACCOUNT_FORMAT 1
-/* An account's dictionary object is named by this prefix, the user name, '@' and the host. */
 
 struct account_list {
     struct arena arena; /* It is reset whenever the list is rebuilt (ACCOUNT-2). */
@@ -75,25 +67,16 @@ static void put_role(struct buffer *out, const struct account_role *role) {
     buffer_append_byte(out, role->flags);
 }
 
-/* Converts global privileges to or from their stored form, so the function is its own inverse. The
- * bit of ALLOW_NONEXISTENT_DEFINER is stored XORed with that of SET_ANY_DEFINER. These two
- * privileges replaced SET_USER_ID, whose bit SET_ANY_DEFINER took over. An account that was stored
- * with SET_USER_ID therefore holds both, as after an upgrade of MySQL. */
-static uint64_t recode_global(uint64_t privileges) {
-    bool sets_definers = (privileges & PRIVILEGE(SET_ANY_DEFINER)) != 0;
-    return sets_definers ? privileges ^ PRIVILEGE(ALLOW_NONEXISTENT_DEFINER) : privileges;
-}
-
 void account_encode(const struct account *account, struct buffer *out) {
     const struct slice texts[] = {account->user,   account->host,    account->plugin,
                                   account->stored, account->comment, account->attribute};
-    buffer_append_byte(out, ACCOUNT_FORMAT);
+    buffer_append_byte(out, FORMAT_LEVEL);
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) put_slice(out, texts[i]);
     buffer_append_byte(out, account->is_locked);
     buffer_append_byte(out, account->is_expired);
     buffer_append_byte(out, account->is_role);
     buffer_append_byte(out, account->tls);
-    put_u64(out, recode_global(account->global));
+    put_u64(out, account->global);
     put_u64(out, account->database_count);
     for (uint32_t i = 0; i < account->database_count; i++) {
         put_slice(out, account->databases[i].pattern);
@@ -105,7 +88,6 @@ void account_encode(const struct account *account, struct buffer *out) {
     for (uint32_t i = 0; i < account->routine_count; i++) put_routine(out, &account->routines[i]);
     put_u64(out, account->role_count);
     for (uint32_t i = 0; i < account->role_count; i++) put_role(out, &account->roles[i]);
-    put_u64(out, ACCOUNT_NUMBER_COUNT);
     for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++) put_u64(out, account->numbers[i]);
     put_slice(out, account->second);
     put_u64(out, account->past_count);
@@ -142,10 +124,7 @@ static void take_table(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* Reads the grants on routines. An account that an earlier release stored may end before them
- * (ACCOUNT-3). */
 static void take_routines(struct reader *reader, struct arena *arena, struct account *out) {
-    if (reader->failed || reader_left(reader) == 0) return;
     out->routine_count = take_count(reader, 17);
     out->routines = arena_array(arena, struct account_routine, out->routine_count);
     for (uint32_t i = 0; i < out->routine_count; i++) {
@@ -157,9 +136,7 @@ static void take_routines(struct reader *reader, struct arena *arena, struct acc
     }
 }
 
-/* Reads the roles. An account that an earlier release stored may end before them (ACCOUNT-3). */
 static void take_roles(struct reader *reader, struct arena *arena, struct account *out) {
-    if (reader->failed || reader_left(reader) == 0) return;
     out->role_count = take_count(reader, 9);
     out->roles = arena_array(arena, struct account_role, out->role_count);
     for (uint32_t i = 0; i < out->role_count; i++) {
@@ -169,15 +146,9 @@ static void take_roles(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
-/* Reads the numeric attributes and the password history. An account that an earlier release stored
- * may end before them (ACCOUNT-3). Returns how many numeric attributes were stored. */
-static uint32_t take_policy(struct reader *reader, struct arena *arena, struct account *out) {
-    if (reader->failed || reader_left(reader) == 0) return 0;
-    uint32_t count = take_count(reader, 8);
-    for (uint32_t i = 0; i < count; i++) {
-        uint64_t number = reader_u64(reader);
-        if (i < ACCOUNT_NUMBER_COUNT) out->numbers[i] = number;
-    }
+/* Reads the numeric attributes and the password history. */
+static void take_policy(struct reader *reader, struct arena *arena, struct account *out) {
+    for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++) out->numbers[i] = reader_u64(reader);
     out->second = take_slice(reader, arena);
     out->past_count = take_count(reader, 12);
     out->past = arena_array(arena, struct account_password, out->past_count);
@@ -185,16 +156,12 @@ static uint32_t take_policy(struct reader *reader, struct arena *arena, struct a
         out->past[i].stored = take_slice(reader, arena);
         out->past[i].set_us = reader_u64(reader);
     }
-    return count;
 }
 
-/* Decodes an account. Sets *is_old_out if it has no ACCOUNT_ID, which means that an earlier release
- * stored it. Such an account needs implicit grants on the routines that it defined (ACCOUNT-4). */
-static enum status decode(struct slice bytes, struct arena *arena, struct account *out,
-                          bool *is_old_out) {
+enum status account_decode(struct slice bytes, struct arena *arena, struct account *out) {
     struct reader reader = reader_of(bytes);
     *out = (struct account){0};
-    if (reader_u8(&reader) != ACCOUNT_FORMAT) return STATUS_CORRUPT;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return STATUS_CORRUPT;
     struct slice *texts[] = {&out->user,   &out->host,    &out->plugin,
                              &out->stored, &out->comment, &out->attribute};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) *texts[i] = take_slice(&reader, arena);
@@ -202,7 +169,7 @@ static enum status decode(struct slice bytes, struct arena *arena, struct accoun
     out->is_expired = reader_u8(&reader);
     out->is_role = reader_u8(&reader);
     out->tls = reader_u8(&reader);
-    out->global = recode_global(reader_u64(&reader));
+    out->global = reader_u64(&reader);
     out->database_count = take_count(&reader, 12);
     out->databases = arena_array(arena, struct account_database, out->database_count);
     for (uint32_t i = 0; i < out->database_count; i++) {
@@ -214,13 +181,8 @@ static enum status decode(struct slice bytes, struct arena *arena, struct accoun
     for (uint32_t i = 0; i < out->table_count; i++) take_table(&reader, arena, &out->tables[i]);
     take_routines(&reader, arena, out);
     take_roles(&reader, arena, out);
-    *is_old_out = take_policy(&reader, arena, out) <= ACCOUNT_ID;
+    take_policy(&reader, arena, out);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
-}
-
-enum status account_decode(struct slice bytes, struct arena *arena, struct account *out) {
-    bool is_old;
-    return decode(bytes, arena, out, &is_old);
 }
 
 struct slice account_object_name(struct slice user, struct slice host, struct arena *arena) {
@@ -234,7 +196,7 @@ struct slice account_object_name(struct slice user, struct slice host, struct ar
 
 /* Returns all dynamic privileges if the account has the global GRANT OPTION, and otherwise none.
  * Each dynamic privilege has its own GRANT OPTION, but only the exceptions from this default are
- * stored, because accounts from earlier releases have just the global one. */
+ * stored. */
 static uint64_t grantable_by_default(const struct account *account) {
     return (account->global & PRIVILEGE(GRANT)) != 0 ? PRIVILEGES_DYNAMIC : 0;
 }
@@ -466,90 +428,6 @@ static void list_link(struct account_list *list) {
     }
 }
 
-/* ---- implicit grants (ACCOUNT-4) ---- */
-
-#define IMPLICIT_PRIVILEGES (PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE))
-
-/* An account that an earlier release stored, while it is given implicit grants: EXECUTE and ALTER
- * ROUTINE on the routines that it defined. */
-struct old_account {
-    struct account *account;
-    /* The account as it was before any implicit grant was added. Searches for an existing grant use
-     * this copy, so they skip the added ones. */
-    struct account stored;
-    uint32_t routine_capacity;
-    struct old_account *next;
-};
-
-/* Returns whether the account's database grants already give it EXECUTE and ALTER ROUTINE on
- * `database`. A privilege check uses only one of the patterns that match a database, so to be safe
- * every matching pattern must have both. */
-static bool holds_implicit_privileges(const struct account *account, struct slice database) {
-    bool has_match = false;
-    for (uint32_t i = 0; i < account->database_count; i++) {
-        const struct account_database *entry = &account->databases[i];
-        if (!collation_like(COLLATION_UTF8MB4_BIN, database, entry->pattern, '\\')) continue;
-        if ((IMPLICIT_PRIVILEGES & ~entry->privileges) != 0) return false;
-        has_match = true;
-    }
-    return has_match;
-}
-
-static void add_implicit_grant(struct old_account *old, struct slice database,
-                               const struct stored_routine *routine, struct arena *arena) {
-    struct account *account = old->account;
-    if (holds_implicit_privileges(account, database)) return;
-    const struct account_routine *stored =
-        account_routine_find(&old->stored, database, routine->kind, routine->name);
-    if (stored != NULL) {
-        account->routines[stored - old->stored.routines].privileges |= IMPLICIT_PRIVILEGES;
-        return;
-    }
-    account->routines = array_grow(arena, account->routines, account->routine_count,
-                                   &old->routine_capacity, sizeof *account->routines);
-    account->routines[account->routine_count++] =
-        (struct account_routine){.database = arena_copy(arena, database),
-                                 .name = arena_copy(arena, routine->name),
-                                 .kind = routine->kind,
-                                 .privileges = IMPLICIT_PRIVILEGES};
-}
-
-/* Grants EXECUTE and ALTER ROUTINE on the routines of one database to their definers, if an earlier
- * release stored the definer's account. `by_place` has an item for each account of the list, which
- * is NULL for all other accounts. */
-static void add_implicit_grants_in(struct account_list *list, const struct schema *schema,
-                                   struct slice database, struct old_account **by_place) {
-    struct schema_cursor cursor = {0};
-    struct slice key, bytes;
-    while (schema_next_object(schema, database, &cursor, &key, &bytes)) {
-        struct stored_routine routine;
-        if (!routine_peek(key, bytes, &routine) || !routine.has_implicit_grant) continue;
-        const struct account *definer =
-            account_list_find(list, routine.definer.user, routine.definer.host);
-        if (definer != NULL && by_place[definer->place] != NULL)
-            add_implicit_grant(by_place[definer->place], database, &routine, &list->arena);
-    }
-}
-
-static void add_implicit_grants(struct account_list *list, const struct schema *schema,
-                                struct old_account *first) {
-    struct old_account **by_place =
-        arena_alloc_zeroed(&list->arena, list->count * sizeof *by_place);
-    for (struct old_account *old = first; old != NULL; old = old->next)
-        by_place[old->account->place] = old;
-    struct schema_cursor cursor = {0};
-    struct slice database;
-    while (schema_next_database(schema, &cursor, &database))
-        add_implicit_grants_in(list, schema, database, by_place);
-}
-
-static struct old_account *old_account_new(struct account *account, struct old_account *next,
-                                           struct arena *arena) {
-    struct old_account *old = arena_new(arena, struct old_account);
-    *old = (struct old_account){account, *account, account->routine_count, next};
-    return old;
-}
-
 /* ---- reading the list ---- */
 
 static bool has_prefix(struct slice name) {
@@ -569,20 +447,15 @@ void account_list_renew(struct account_list *list, const struct schema *schema) 
     list->has_password = list->has_lost_roles = false;
     list->version = schema_version(schema);
     cursor = (struct schema_cursor){0};
-    struct old_account *old_accounts = NULL;
     while (schema_next_object(schema, database, &cursor, &name, &bytes)) {
         struct account *account = arena_new(&list->arena, struct account);
-        bool is_old;
-        if (!has_prefix(name) || decode(bytes, &list->arena, account, &is_old) != STATUS_OK)
+        if (!has_prefix(name) || account_decode(bytes, &list->arena, account) != STATUS_OK)
             continue;
-        if (is_old && (IMPLICIT_PRIVILEGES & ~account->global) != 0)
-            old_accounts = old_account_new(account, old_accounts, &list->arena);
         list->accounts[list->count++] = account;
         list->has_password |= account->stored.size > 0;
     }
     if (list->count > 0) qsort(list->accounts, list->count, sizeof *list->accounts, by_rank);
     list_link(list);
-    if (old_accounts != NULL) add_implicit_grants(list, schema, old_accounts);
 }
 
 const struct account *account_list_at(const struct account_list *list, uint32_t place) {

@@ -103,7 +103,7 @@ struct account {
 };
 
 /* Returns an id that distinguishes the account from earlier and later ones of the same name. It is
- * never 0, not even for an account that was created before ids were stored. */
+ * never 0. */
 static inline uint64_t account_id(const struct account *account) {
     return account->numbers[ACCOUNT_ID] | 1;
 }

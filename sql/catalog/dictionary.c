@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/catalog.h"
 
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "base/planted.h"
 #include "row/table/dictionary_table.h"
@@ -15,11 +16,9 @@
 #include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
 
-#define DATABASE_FORMAT 1
-
 struct slice database_options_encode(struct session *session, uint16_t collation) {
     uint8_t *bytes = arena_alloc(session->frame->arena, 3);
-    bytes[0] = DATABASE_FORMAT;
+    bytes[0] = FORMAT_LEVEL;
     store_le16(bytes + 1, collation);
     return slice_of(bytes, 3);
 }
@@ -28,7 +27,7 @@ uint16_t database_collation(struct session *session, struct slice database) {
     struct slice bytes;
     if (catalog_is_virtual(database)) return COLLATION_UTF8MB3_GENERAL_CI;
     if (!schema_object(session->schema, database, SLICE_EMPTY, &bytes)) return COLLATION_DEFAULT;
-    if (bytes.size != 3 || bytes.data[0] != DATABASE_FORMAT) return COLLATION_DEFAULT;
+    if (bytes.size != 3 || bytes.data[0] != FORMAT_LEVEL) return COLLATION_DEFAULT;
     uint16_t collation = load_le16(bytes.data + 1);
     return collation_find(collation) != NULL ? collation : COLLATION_DEFAULT;
 }

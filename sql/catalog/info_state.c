@@ -285,7 +285,7 @@ static uint64_t counter_named(const struct counter *counters, uint32_t count, co
 }
 
 /* Emits the counters of row locks that are no sums over the SQL daemons. Only the shards know the
- * current waits, and they cannot tell below FORMAT_LEVEL_KEYS. */
+ * current waits. */
 static enum status rows_of_row_locks(struct info_row *row, const struct counter *sums,
                                      uint32_t sum_count, enum storage_health *health_io) {
     const uint64_t wait_count = counter_named(sums, sum_count, "Innodb_row_lock_waits");

@@ -16,12 +16,12 @@
  */
 #include "sql/catalog/persisted.h"
 
+#include "base/format_level.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/common/quote.h"
 
-#define PERSISTED_FORMAT 1
 #define PERSISTED_PREFIX SLICE_LITERAL("variable/")
 
 struct persisted_list {
@@ -71,7 +71,7 @@ bool persisted_is_legal(struct sql_server *server, enum variable variable,
 static struct slice encode(const struct persisted *persisted, struct arena *arena) {
     const struct value *value = &persisted->value;
     struct buffer out = buffer_of(arena);
-    uint8_t head[19] = {PERSISTED_FORMAT, (uint8_t)persisted->from, (uint8_t)value->kind};
+    uint8_t head[19] = {FORMAT_LEVEL, (uint8_t)persisted->from, (uint8_t)value->kind};
     bool is_text = value->kind == VALUE_STRING;
     store_le64(head + 3, is_text || value_is_null(value) ? 0 : value->u);
     store_le64(head + 11, persisted->stamp);
@@ -95,7 +95,7 @@ static bool fits(enum variable variable, const struct value *value) {
 
 static bool decode(struct slice bytes, enum variable variable, struct persisted *out) {
     struct reader reader = reader_of(bytes);
-    if (reader_u8(&reader) != PERSISTED_FORMAT) return false;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return false;
     out->from =
         reader_u8(&reader) == PERSISTED_FROM_NOW ? PERSISTED_FROM_NOW : PERSISTED_FROM_START;
     uint8_t kind = reader_u8(&reader);

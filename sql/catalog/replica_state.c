@@ -9,7 +9,6 @@
 #include "base/format_level.h"
 #include "row/table/dictionary_table.h"
 
-#define GTIDS_FORMAT   1
 #define NAME_BYTES_MAX 1024
 
 enum { STATE_NAME, STATE_VALUE, STATE_COLUMN_COUNT };
@@ -23,16 +22,8 @@ static const struct column_type name_type = {.kind = COLUMN_VARBINARY,
 static const struct column_type value_type = {
     .kind = COLUMN_LONGBLOB, .flags = COLUMN_NOT_NULL, .collation = COLLATION_BINARY};
 
-/* Returns NULL also for a table of that name which an earlier release has let a user create. */
 static const struct table *table_of(const struct session *session) {
-    const struct table *table =
-        schema_table(session->schema, SYSTEM_DATABASE, REPLICA_STATE_TABLE_NAME);
-    const struct table_definition *found = table == NULL ? NULL : table->definition;
-    bool is_ours = found != NULL && found->column_count == STATE_COLUMN_COUNT &&
-                   found->index_count == 1 && table_primary(found)->part_count == 1 &&
-                   found->columns[STATE_NAME].type.kind == name_type.kind &&
-                   found->columns[STATE_VALUE].type.kind == value_type.kind;
-    return is_ours ? table : NULL;
+    return schema_table(session->schema, SYSTEM_DATABASE, REPLICA_STATE_TABLE_NAME);
 }
 
 static enum status create_table(struct session *session) {
@@ -64,8 +55,6 @@ static enum status create_table(struct session *session) {
 enum status replica_state_create(struct session *session) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (table_of(session) != NULL) return STATUS_OK;
-    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG)
-        return diagnostics_unsupported(diagnostics, "replication before tessera upgrade has ended");
     enum status status = create_table(session);
     session_renew_schema(session);
     if (table_of(session) != NULL) return STATUS_OK;
@@ -223,7 +212,7 @@ enum status applied_gtids_read(const struct replica_state *state, struct slice n
     struct reader reader = reader_of(gtids_out->entry.value);
     uint8_t format = reader_u8(&reader);
     struct slice executed = reader_slice(&reader);
-    if (reader.failed || format != GTIDS_FORMAT) return STATUS_CORRUPT;
+    if (reader.failed || format != FORMAT_LEVEL) return STATUS_CORRUPT;
     status = gtid_set_decode(executed, state->arena, &gtids_out->executed);
     if (status != STATUS_OK) return status;
     return gtid_set_decode(reader_take(&reader, reader_left(&reader)), state->arena,
@@ -232,7 +221,7 @@ enum status applied_gtids_read(const struct replica_state *state, struct slice n
 
 enum status applied_gtids_write(const struct replica_state *state, struct applied_gtids *gtids) {
     struct buffer executed = buffer_of(state->arena), value = buffer_of(state->arena);
-    uint8_t head[11] = {GTIDS_FORMAT};
+    uint8_t head[11] = {FORMAT_LEVEL};
     gtid_set_encode(&gtids->executed, &executed);
     buffer_append(&value, slice_of(head, (size_t)(varint_write(head + 1, executed.size) - head)));
     buffer_append(&value, buffer_slice(&executed));

@@ -34,7 +34,7 @@ struct replica_entry {
 };
 
 /* Creates the table if it is missing, and reports any error. The session may have a newer
- * dictionary version afterwards. It fails below FORMAT_LEVEL_BINLOG. */
+ * dictionary version afterwards. */
 MUST_USE enum status replica_state_create(struct session *session);
 /* Opens a transaction beside the session's own. replica_state_end commits it if `status` is OK,
  * rolls it back otherwise, and returns the outcome. */

@@ -5,16 +5,13 @@
  */
 #include "sql/catalog/routine.h"
 
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "row/text/collation.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
-
-/* The format number of a stored program. Both formats have the same fields. Format 1 only marks a
- * routine from an earlier release, whose definer needed no grant on it (has_implicit_grant). */
-enum { ROUTINE_FORMAT_IMPLICIT_GRANT = 1, ROUTINE_FORMAT = 2 };
 
 const char *routine_kind_name(enum ast_routine_kind kind) {
     static const char *const names[] = {[AST_PROCEDURE] = "PROCEDURE",
@@ -108,10 +105,8 @@ static void take_schedule(struct reader *reader, struct stored_schedule *out) {
 }
 
 void routine_encode(const struct stored_routine *routine, struct buffer *out) {
-    const uint8_t format =
-        routine->has_implicit_grant ? ROUTINE_FORMAT_IMPLICIT_GRANT : ROUTINE_FORMAT;
     const uint8_t fixed[] = {
-        format,          routine->kind, routine->is_invoker, routine->is_deterministic,
+        FORMAT_LEVEL,    routine->kind, routine->is_invoker, routine->is_deterministic,
         routine->access, routine->time, routine->event};
     const struct slice slices[] = {routine->definer.user,
                                    routine->definer.host,
@@ -157,7 +152,7 @@ static void take_parameters(struct reader *reader, struct arena *arena,
 /* Decodes the fields before the parameters. Returns false for an unknown format. */
 static bool take_head(struct reader *reader, struct stored_routine *out) {
     uint8_t format = reader_u8(reader);
-    *out = (struct stored_routine){.has_implicit_grant = format == ROUTINE_FORMAT_IMPLICIT_GRANT};
+    *out = (struct stored_routine){0};
     uint8_t *const fixed[] = {&out->kind,   &out->is_invoker, &out->is_deterministic,
                               &out->access, &out->time,       &out->event};
     struct slice *const slices[] = {&out->definer.user,
@@ -175,13 +170,7 @@ static bool take_head(struct reader *reader, struct stored_routine *out) {
     for (size_t i = 0; i < ARRAY_COUNT(slices); i++) *slices[i] = take_slice(reader);
     out->created_us = reader_u64(reader);
     out->altered_us = reader_u64(reader);
-    return format == ROUTINE_FORMAT || out->has_implicit_grant;
-}
-
-bool routine_peek(struct slice key, struct slice bytes, struct stored_routine *out) {
-    struct reader reader = reader_of(bytes);
-    bool is_routine = key_is_of_kind(key, AST_PROCEDURE) || key_is_of_kind(key, AST_FUNCTION);
-    return is_routine && take_head(&reader, out) && !reader.failed;
+    return format == FORMAT_LEVEL;
 }
 
 bool routine_decode(struct reader *reader, struct arena *arena, struct stored_routine *out) {

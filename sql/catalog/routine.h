@@ -43,9 +43,6 @@ struct stored_routine {
     struct column_type returns; /* A function's result type. */
     struct stored_parameter *parameters;
     uint32_t parameter_count;
-    /* The routine dates from a release in which a definer needed no grant on its own routines
-     * (ACCOUNT-4). */
-    bool has_implicit_grant;
     /* The following fields are for triggers. */
     uint8_t time, event; /* enum ast_trigger_time, enum ast_trigger_event */
     struct slice table;
@@ -74,9 +71,6 @@ void routine_encode(const struct stored_routine *routine, struct buffer *out);
  * invalid. */
 MUST_USE bool routine_decode(struct reader *reader, struct arena *arena,
                              struct stored_routine *out);
-/* Decodes the fields before the parameters, which needs no memory. Returns false unless `key` is
- * that of a procedure or a function. */
-MUST_USE bool routine_peek(struct slice key, struct slice bytes, struct stored_routine *out);
 /* Copies a procedure, function or event into the frame's arena, or returns false if there is none.
  * `bytes_out` receives the encoded object unless it is NULL. */
 bool routine_find(struct session *session, enum ast_routine_kind kind, const struct ast_name *name,

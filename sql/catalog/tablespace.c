@@ -8,6 +8,7 @@
  */
 #include "sql/catalog/tablespace.h"
 
+#include "base/format_level.h"
 #include "base/grow.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
@@ -16,7 +17,6 @@
 #include "sql/common/engine.h"
 #include "sql/common/quote.h"
 
-#define TABLESPACES_FORMAT 1
 #define TABLESPACES_OBJECT SLICE_LITERAL("tablespaces")
 
 /* ---- the stored format ---- */
@@ -67,7 +67,7 @@ struct tablespaces tablespaces_read(struct session *session) {
     if (!schema_object(session->schema, SYSTEM_DATABASE, TABLESPACES_OBJECT, &bytes)) return all;
     struct reader reader = reader_of(arena_copy(arena, bytes));
     struct tablespace entry;
-    if (reader_varint(&reader) != TABLESPACES_FORMAT) return all;
+    if (reader_varint(&reader) != FORMAT_LEVEL) return all;
     while (reader_left(&reader) > 0 && take_entry(&reader, arena, &entry)) {
         all.items = array_grow(arena, all.items, all.count, &all.capacity, sizeof *all.items);
         all.items[all.count++] = entry;
@@ -77,7 +77,7 @@ struct tablespaces tablespaces_read(struct session *session) {
 
 enum status tablespaces_write(struct session *session, const struct tablespaces *all) {
     struct buffer out = buffer_of(session->frame->arena);
-    put_number(&out, TABLESPACES_FORMAT);
+    put_number(&out, FORMAT_LEVEL);
     for (uint32_t i = 0; i < all->count; i++) put_entry(&out, &all->items[i]);
     struct slice before;
     const bool exists =

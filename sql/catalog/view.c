@@ -3,19 +3,18 @@
  * A view is the dictionary object "view/NAME". It holds the query as SQL text in Tessera's
  * canonical form, and the default database for that text.
  */
+#include "base/format_level.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/common/quote.h"
 #include "sql/parse/parse.h"
-
-#define VIEW_FORMAT 3
 
 struct slice view_encode(const struct view *view, struct arena *arena) {
     size_t size =
         64 + view->definer.size + view->database.size + view->algorithm.size + view->text.size;
     for (uint32_t i = 0; i < view->columns.count; i++) size += 8 + view->columns.items[i].size;
     struct writer writer = writer_of(arena_alloc(arena, size), size);
-    writer_u8(&writer, VIEW_FORMAT);
+    writer_u8(&writer, FORMAT_LEVEL);
     writer_u8(&writer, view->is_invoker);
     writer_slice(&writer, view->definer);
     writer_slice(&writer, view->database);
@@ -57,7 +56,7 @@ bool view_find(struct session *session, struct slice database, struct slice name
     view_out->text = reader_slice(&reader);
     decode_options(&reader, session->frame->arena, view_out);
     view_out->collation = reader_u16(&reader);
-    return format == VIEW_FORMAT && !reader.failed && collation_find(view_out->collation) != NULL;
+    return format == FORMAT_LEVEL && !reader.failed && collation_find(view_out->collation) != NULL;
 }
 
 /* Consumes a name in backticks, in which two backticks stand for one. */

@@ -23,8 +23,7 @@ struct engine {
 
 /* Finds an engine by its name or an alias, in any letter case. Returns NULL if it is unknown. */
 const struct engine *engine_find(struct slice name);
-/* Returns whether the value of default_storage_engine names NDB. It may be any text or NULL, which
- * earlier releases have accepted and may have persisted. */
+/* Returns whether the value of default_storage_engine names NDB. It may be any text or NULL. */
 bool engine_value_is_ndb(const struct value *name);
 
 static inline const char *engine_name_of(const struct table_definition *table) {

@@ -253,8 +253,7 @@ MUST_USE enum status ddl_index_add_implicit(struct ddl_table *table, const struc
 /* Drops the implicit indexes that other keys make redundant, names the unnamed keys, and checks all
  * keys against the final types of their columns. */
 MUST_USE enum status ddl_indexes_finish(struct ddl_table *table);
-/* Checks the GLOBAL indexes of a definition that has its primary key: the size of their keys, and
- * the cluster's format level (E7). */
+/* Checks the key sizes of the GLOBAL indexes of a definition that has its primary key. */
 MUST_USE enum status ddl_global_indexes_check(struct ddl_table *table,
                                               const struct table_definition *definition);
 /* Applies a PARTITION BY clause. The table's columns must have been added. */
@@ -388,9 +387,6 @@ MUST_USE enum status ddl_database_collation(struct session *session,
                                             const struct ast_options *options,
                                             uint16_t *collation_io);
 
-/* Drops the triggers that are stored under the table's name, if there are any. */
-MUST_USE enum status ddl_triggers_drop(struct session *session, struct slice database,
-                                       struct slice table);
 /* Fails with ER_TRG_IN_WRONG_SCHEMA (1435) if the table has triggers and moves to another database.
  */
 MUST_USE enum status ddl_triggers_check_move(struct session *session, struct slice database,

@@ -384,16 +384,12 @@ static enum status check_orphans(struct session *session, const struct ddl_renam
 
 enum status ddl_rename_plan(struct session *session, const struct ast_rename *rename,
                             struct ddl_change *change_out) {
-    uint32_t count = rename->from.count, version = schema_version(session->schema);
+    uint32_t count = rename->from.count;
     struct ddl_rename *renames = arena_array(session->frame->arena, struct ddl_rename, count);
     struct ddl_moved *moved = arena_array(session->frame->arena, struct ddl_moved, count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
         status = rename_name(session, &rename->from.items[i], &rename->to.items[i], &renames[i]);
-    for (uint32_t i = 0; i < count && status == STATUS_OK; i++)
-        if (schema_table(session->schema, renames[i].new_database, renames[i].new_name) == NULL)
-            status = ddl_triggers_drop(session, renames[i].new_database, renames[i].new_name);
-    if (status == STATUS_OK && schema_version(session->schema) != version) return STATUS_OLD_SCHEMA;
     *change_out = (struct ddl_change){
         .kind = DDL_RENAME_TABLE, .renames = renames, .moved = moved, .rename_count = count};
     for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {

@@ -1,8 +1,4 @@
-/* engine.c: chooses whether a table follows the rules of InnoDB or those of NDB.
- *
- * Below format level 5 a definition cannot record its engine, so InnoDB replaces NDB there, with
- * the warning that MySQL gives for such a replacement.
- */
+/* engine.c: chooses whether a table follows the rules of InnoDB or those of NDB. */
 #include "sql/common/engine.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/sql_mode.h"
@@ -23,7 +19,7 @@ enum status ddl_engine_option(struct ddl_table *table, struct slice name) {
     if (engine == NULL)
         diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_UNKNOWN_STORAGE_ENGINE, text);
     const enum engine_kind kind = engine == NULL ? ENGINE_REPLACED : engine->kind;
-    table->definition.is_ndb = kind == ENGINE_NDB && ddl_may_declare_ndb(table->session);
+    table->definition.is_ndb = kind == ENGINE_NDB;
     if (kind != ENGINE_INNODB && !table->definition.is_ndb)
         diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_WARN_USING_OTHER_HANDLER,
                          ENGINE_INNODB_NAME, ddl_text(table, table->definition.name));

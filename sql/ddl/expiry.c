@@ -6,8 +6,8 @@
  *
  *   (DDL-EXPIRY-1) The comment names the column, so a statement that drops or renames that column
  *       must also change the option.
- *   (DDL-EXPIRY-2) Only a statement that sets the comment can turn the option on. An older release
- *       kept the option without applying it, and no other ALTER TABLE may begin to delete rows.
+ *   (DDL-EXPIRY-2) Only a statement that sets the comment can turn the option on, because no other
+ *       ALTER TABLE may begin to delete rows.
  *   (DDL-EXPIRY-3) ALTER TABLE deletes the expired rows before it changes the option, checks the
  *       rows or copies them. They then neither return nor violate anything, here or on a replica.
  *   (DDL-EXPIRY-4) Setting or changing the option of an existing table can delete all its rows, so
@@ -17,7 +17,6 @@
  *       session's time zone while a DATETIME expires in UTC, so that zone must be UTC.
  */
 #include "row/table/expiry.h"
-#include "base/format_level.h"
 #include "base/text.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/alter.h"
@@ -52,11 +51,7 @@ enum status ddl_expiry_option(struct ddl_table *table, const struct ndb_option *
     if (!option_parse(option->value, &table->definition.expiry_s, &table->expiry_column))
         return ndb_option_refuse_value(table, option,
                                        "seconds@column with at most 4294967295 seconds, or OFF");
-    if (cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_KEYS)
-        return STATUS_OK;
-    return diagnostics_error_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
-                                  OPTION_NAME " needs a newer format level than this cluster has; "
-                                              "run 'tessera upgrade --finish'");
+    return STATUS_OK;
 }
 
 static enum status refuse_column(struct ddl_table *table, const char *reason) {

@@ -11,7 +11,6 @@
  */
 #include "sql/ddl/ddl.h"
 
-#include "base/format_level.h"
 #include "base/grow.h"
 #include "sql/common/sql_mode.h"
 
@@ -365,10 +364,7 @@ static enum status global_check(struct ddl_table *table, const struct table_defi
     }
     if (bytes > KEY_BYTES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_LONG_KEY, KEY_BYTES_MAX);
-    if (cluster_format_level(session_cluster(table->session)) >= FORMAT_LEVEL_ROUTING)
-        return STATUS_OK;
-    return diagnostics_unsupported(table->diagnostics,
-                                   "GLOBAL indexes until you run `tessera upgrade --finish`");
+    return STATUS_OK;
 }
 
 enum status ddl_global_indexes_check(struct ddl_table *table,

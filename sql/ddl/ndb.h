@@ -6,13 +6,8 @@
 #ifndef SQL_DDL_NDB_H
 #define SQL_DDL_NDB_H
 
-#include "base/format_level.h"
 #include "sql/ddl/ddl.h"
 
-/* Returns whether the cluster may store what only NDB declares (E7). */
-static inline bool ddl_may_declare_ndb(struct session *session) {
-    return cluster_format_level(session_cluster(session)) >= FORMAT_LEVEL_KEYS;
-}
 /* Adds a note that Tessera keeps an option, but behaves differently from NDB. */
 void ddl_note_difference(struct diagnostics *diagnostics, const char *text);
 

@@ -7,7 +7,6 @@
  *   (DDL-REPLICATED-2) The option decides where the rows are stored, so changing it rebuilds the
  *       table.
  */
-#include "base/format_level.h"
 #include "sql/ddl/ndb_comment.h"
 
 #define OPTION_NAME "FULLY_REPLICATED"
@@ -25,10 +24,6 @@ enum status ddl_replicated_option(struct ddl_table *table, const struct ndb_opti
     definition->options &= ~(uint32_t)TABLE_REPLICATED;
     /* The rows of a temporary table are in the SQL daemon in any case. */
     if (!is_on || ddl_is_temporary(definition)) return STATUS_OK;
-    if (cluster_format_level(session_cluster(table->session)) < FORMAT_LEVEL_ELASTIC)
-        return diagnostics_error_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
-                                      OPTION_NAME " needs a newer format level than this cluster "
-                                                  "has; run 'tessera upgrade --finish'");
     definition->options |= TABLE_REPLICATED;
     return STATUS_OK;
 }

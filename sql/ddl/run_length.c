@@ -8,14 +8,9 @@
  *       are written to a new table. An ALTER TABLE that keeps the rows keeps the run length, even
  *       if it removes AUTO_INCREMENT.
  */
-#include "base/format_level.h"
 #include "sql/ddl/ddl.h"
 
 static uint8_t bits_of(uint64_t length) { return (uint8_t)(63 - __builtin_clzll(length)); }
-
-static bool cluster_has_runs(struct session *session) {
-    return cluster_format_level(session_cluster(session)) >= FORMAT_LEVEL_ROUTING;
-}
 
 enum status ddl_run_length_option(struct ddl_table *table, const struct ast_option *option) {
     struct table_definition *definition = &table->definition;
@@ -30,10 +25,6 @@ enum status ddl_run_length_option(struct ddl_table *table, const struct ast_opti
             table->diagnostics, ER_WRONG_VALUE,
             "Incorrect SHARD_RUN_LENGTH value: '%llu'; use a power of two from 1 to %u",
             (unsigned long long)length, 1u << TABLE_RUN_BITS_MAX);
-    if (!cluster_has_runs(table->session))
-        return diagnostics_error_text(table->diagnostics, ER_NOT_SUPPORTED_YET,
-                                      "SHARD_RUN_LENGTH needs a newer format level than this "
-                                      "cluster has; run 'tessera upgrade --finish'");
     definition->shard_run_bits = bits_of(length);
     definition->names_run_length = 1;
     return STATUS_OK;
@@ -44,8 +35,7 @@ void ddl_run_length_choose(struct session *session, struct table_definition *def
     const struct index_definition *primary = table_primary(definition);
     bool has_runs = primary->part_count == 1 &&
                     primary->parts[0].column == table_auto_increment_column(definition) &&
-                    table_may_have_runs(definition) && !ddl_is_temporary(definition) &&
-                    cluster_has_runs(session);
+                    table_may_have_runs(definition) && !ddl_is_temporary(definition);
     definition->shard_run_bits = has_runs ? bits_of(session->settings->shard_run_length) : 0;
 }
 

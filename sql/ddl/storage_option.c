@@ -174,7 +174,6 @@ enum status ddl_storage_column_hints(struct ddl_table *table, const struct ast_c
     if (find_word(column->storage, storages) == NULL) return report_syntax(table, column->storage);
     table->names_disk |= word_is(column->storage, "DISK");
     *hints_out = 0;
-    if (!ddl_may_declare_ndb(table->session)) return STATUS_OK;
     if (word_is(column->format, "FIXED")) *hints_out |= COLUMN_HINT_FIXED;
     if (word_is(column->format, "DYNAMIC")) *hints_out |= COLUMN_HINT_DYNAMIC;
     if (word_is(column->storage, "DISK")) *hints_out |= COLUMN_HINT_DISK;

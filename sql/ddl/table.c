@@ -464,10 +464,6 @@ static enum status create_table(struct session *session, const struct ast_statem
     bool is_there = schema_table(session->schema, database, create->table.object) != NULL ||
                     catalog_view(session, database, create->table.object, &ignored);
     if (is_there) return table_exists(session, create);
-    /* Removes leftover triggers under this name. This must come first, because it can release the
-     * dictionary version that the definition of a LIKE table points into. */
-    status = ddl_triggers_drop(session, database, create->table.object);
-    if (status != STATUS_OK) return status;
     ddl_table_open(&table, session, database, create->table.object);
     status = create->is_like ? copy_definition(&table, create) : create_definition(&table, create);
     if (status == STATUS_OK) status = ddl_table_finish(&table, &definition);

@@ -251,9 +251,6 @@ enum status ddl_tablespace_run(struct session *session, const struct ast_stateme
                         .arena = session->frame->arena,
                         .kind = statement->kind,
                         .ast = statement->tablespace};
-    if (!ddl_may_declare_ndb(session))
-        return diagnostics_unsupported(edit.diagnostics,
-                                       "tablespaces until you run `tessera upgrade --finish`");
     enum status status = options_check(&edit);
     if (status != STATUS_OK) return status;
     status = STATUS_OLD_SCHEMA;

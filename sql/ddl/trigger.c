@@ -5,26 +5,10 @@
  * statement can see a table with another table's triggers. The change also lists the tables that
  * have no triggers, and the controller refuses it if one has got some meanwhile.
  *
- * DROP TABLE removes the object in the same change as the table. An older release could leave an
- * object without a table. CREATE TABLE and RENAME TABLE remove such an object before they reuse its
- * name.
+ * DROP TABLE removes the object in the same change as the table.
  */
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
-
-enum status ddl_triggers_drop(struct session *session, struct slice database, struct slice table) {
-    struct arena *arena = session->frame->arena;
-    if (!table_has_triggers(session, database, table)) return STATUS_OK;
-    struct ddl_change change = {.kind = DDL_DROP_OBJECT,
-                                .based_on = schema_version(session->schema),
-                                .database = arena_copy(arena, database),
-                                .name = routine_key(arena, AST_TRIGGER, table)};
-    enum status status = dictionary_change(session, &change);
-    /* OLD_SCHEMA means that another session has dropped these triggers, or that the name now holds
-     * those of a new table, which must stay. */
-    bool is_gone = status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_OLD_SCHEMA;
-    return is_gone ? STATUS_OK : ddl_refused(session, status);
-}
 
 enum status ddl_triggers_check_move(struct session *session, struct slice database,
                                     struct slice table, struct slice new_database) {

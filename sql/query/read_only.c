@@ -10,7 +10,6 @@
  */
 #include "sql/query/read_only.h"
 
-#include "base/format_level.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/query/table_lock_private.h"
@@ -50,8 +49,6 @@ enum status read_only_set(struct session *session, enum variable variable,
     bool has_read_lock = session->table_locks->has_read_lock;
     if (session->transaction->txn != NULL || (table_lock_is_held(session) && !has_read_lock))
         return diagnostics_error(diagnostics, ER_LOCK_OR_ACTIVE_TRANSACTION);
-    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG)
-        return diagnostics_unsupported(diagnostics, "read_only before tessera upgrade has ended");
     status = store(session, variable, &value);
     if (status != STATUS_OK || value.i == 0 || has_read_lock) return status;
     status = table_lock_all_read(session); /* READ-ONLY-2 */

@@ -111,8 +111,6 @@ static struct lock_object *object_decode(struct chunk_source *source, struct sli
         slice_of(memcpy(object->database_starts + head.count, bytes.data, bytes.size), bytes.size);
     reader = head_read(object->bytes, object);
     for (uint32_t i = 0; access_read(&reader, &access); i++) object->items[i] = access;
-    /* An older release may have left an object that is not sorted. */
-    object->count = table_accesses_sort(object->items, head.count);
     for (uint32_t i = 0; i < object->count; i++) {
         if (object->items[i].mode == TABLE_LOCK_WRITE) object->write = &object->items[i];
         if (i == 0 || !slice_equal(object->items[i - 1].database, object->items[i].database))

@@ -61,7 +61,7 @@ enum status switch_change(const struct switch_change *change, struct arena *aren
         struct flag flag = flag_of(item_next(&rest));
         struct slice state = state_in(change->commands, flag.name);
         if (state.size == 0) state = is_default ? flag.state : state_in(change->before, flag.name);
-        /* A value that an older release has persisted lacks the newer flags. */
+        /* A persisted value lacks the flags that were added since, which is no format change. */
         if (state.size == 0 || is_word(state, "default")) state = flag.state;
         if (text.size > 0) buffer_append_byte(&text, ',');
         buffer_append(&text, flag.name);

@@ -6,7 +6,6 @@
  */
 #include "sql/statement/backup.h"
 
-#include "base/format_level.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "sql/catalog/catalog.h"
@@ -236,11 +235,6 @@ static enum status arguments_read(struct session *session, const struct procedur
 enum status backup_run_call(struct session *session, const struct ast_statement *statement) {
     const struct procedure *procedure = procedure_find(session, &statement->call->name);
     if (procedure == NULL) return routine_call_run(session, statement);
-    if (procedure->reads_everything &&
-        cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG)
-        return diagnostics_error_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
-                                      "A backup needs format level %u. Finish the upgrade first",
-                                      (unsigned)FORMAT_LEVEL_BINLOG);
     struct argument arguments[ARGUMENTS_MAX] = {0};
     enum status status = arguments_read(session, procedure, &statement->call->args, arguments);
     return status == STATUS_OK ? procedure->run(session, arguments) : status;

@@ -173,7 +173,6 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
     struct arena *arena = session->frame->arena;
     struct binlog_query query = {0}, undo = {0};
     change->logged = SLICE_EMPTY;
-    if (cluster_format_level(session_cluster(session)) < FORMAT_LEVEL_BINLOG) return STATUS_OK;
     if (is_logged(statement->kind, change) && session->origin_server_id != TXN_ORIGIN_UNLOGGED) {
         query = query_of(session, statement->kind);
         put_text(session, change, &query);

@@ -104,10 +104,9 @@ static enum status list_branches(struct session *session, struct slice name,
 }
 
 /* Returns whether the session may commit or roll back a prepared XA branch. It must belong to the
- * account that prepared the branch, or have XA_RECOVER_ADMIN (XA-2). Any account may end a branch
- * whose record names no owner, as those of earlier releases do. */
+ * account that prepared the branch, or have XA_RECOVER_ADMIN (XA-2). */
 static bool may_decide(struct session *session, const struct prepared_branch *branch) {
-    return branch->owner.size == 0 || slice_equal(branch->owner, session->quota.account->key) ||
+    return slice_equal(branch->owner, session->quota.account->key) ||
            (privilege_global(session) & PRIVILEGE(XA_RECOVER_ADMIN)) != 0;
 }
 

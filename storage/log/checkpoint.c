@@ -203,10 +203,8 @@ uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint) {
 static void add_head(struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     struct item head = {.kind = ITEM_HEAD};
-    head.head = (struct item_head){.format = 1,
-                                   .reserved = ITEM_HEAD_RESERVED,
-                                   .number = checkpoint->number,
-                                   .start_lsn = checkpoint->start_lsn};
+    head.head = (struct item_head){
+        .format = FORMAT_LEVEL, .number = checkpoint->number, .start_lsn = checkpoint->start_lsn};
     CHECK(checkpoint->items.size == 0);
     item_append(&checkpoint->items, &head);
     for (uint32_t i = 0; i < redo->slot_count; i++) {

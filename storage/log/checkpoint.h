@@ -22,8 +22,7 @@ struct json_builder;
 
 /* HEAD is the first item of a checkpoint file and TAIL is the last. Log replay begins at start_lsn
  * and must reach at least end_lsn. */
-#define ITEM_HEAD_FIELDS(F) F(u8, format) F(u32, reserved) F(u64, number) F(u64, start_lsn)
-#define ITEM_HEAD_RESERVED  0x10000u /* the value of `reserved` in format 1 */
+#define ITEM_HEAD_FIELDS(F) F(u8, format) F(u64, number) F(u64, start_lsn)
 #define ITEM_TAIL_FIELDS(F) F(u64, end_lsn) F(u32, block_count)
 /* A FLOOR item tells recovery where the log replay of one shard begins: at the first batch at or
  * after `lsn`. A RESET record voids all earlier records of its shard, because a full copy replaced
@@ -75,15 +74,15 @@ struct json_builder;
 /* MOVE holds a shard's bucket ownership and unfinished moves (storage/move/ledger.c), if it has
  * ever taken part in one. `cession` is the CEDE record of an unacknowledged transfer, or empty. */
 #define ITEM_MOVE_FIELDS(F)                                                                        \
-    F(u32, ownership_version, 3)                                                                   \
-    F(bytes, owned, 3)                                                                             \
-    F(bytes, stale, 3)                                                                             \
-    F(u16, source, 3)                                                                              \
-    F(bytes, importing, 3) F(u64, ready_round, 3) F(bytes, ready, 3) F(bytes, cession, 3)
+    F(u32, ownership_version)                                                                      \
+    F(bytes, owned)                                                                                \
+    F(bytes, stale)                                                                                \
+    F(u16, source)                                                                                 \
+    F(bytes, importing) F(u64, ready_round) F(bytes, ready) F(bytes, cession)
 /* BINLOG holds a shard's binlog state (storage/state/binlog.h). It is absent if that is off. */
 #define ITEM_BINLOG_FIELDS(F)                                                                      \
-    F(u64, binlog_id, FORMAT_LEVEL_BINLOG)                                                         \
-    F(u64, on_position, FORMAT_LEVEL_BINLOG) F(u8, is_ready, FORMAT_LEVEL_BINLOG)
+    F(u64, binlog_id)                                                                              \
+    F(u64, on_position) F(u8, is_ready)
 /* A REVISION item records the revision of the cluster configuration that the node serves, like the
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */

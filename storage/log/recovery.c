@@ -102,7 +102,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
             "a stored row is larger than this release supports. Run the release that wrote it.";
         break;
     case STATUS_UNSUPPORTED:
-        recovery->reason = "the redo log or the checkpoint has a newer format than this release "
+        recovery->reason = "the redo log or the checkpoint has another format than this release "
                            "reads. Nothing was changed. Run the release that wrote it.";
         break;
     default: UNREACHABLE(); /* any other status is one that recovery_is_refusal rejects */
@@ -111,7 +111,7 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
     machine_move(&recovery->machine, RECOVERY_REFUSING);
 }
 
-bool recovery_met_newer_format(const struct recovery *recovery) {
+bool recovery_met_other_format(const struct recovery *recovery) {
     return recovery->refusal == STATUS_UNSUPPORTED;
 }
 

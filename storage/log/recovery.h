@@ -50,7 +50,7 @@ struct recovery_options {
 enum recovery_outcome {
     RECOVERY_RUNNING,
     RECOVERY_DONE, /* the log accepts records after redo_appended_position */
-    /* The files are intact but exceed a limit of this store, or have a newer format.
+    /* The files are intact but exceed a limit of this store, or have another format.
      * recovery_reason says which. */
     RECOVERY_REFUSED,
     RECOVERY_CORRUPT, /* the files are damaged; recovery_reason says where */
@@ -69,8 +69,8 @@ enum recovery_outcome recovery_step(struct recovery *recovery, const struct even
 /* Returns a message for the operator that says which file is damaged and where, or which limit was
  * exceeded. It is empty if recovery has not failed. */
 const char *recovery_reason(const struct recovery *recovery);
-/* Returns whether RECOVERY_REFUSED is due to a newer format, so that another start is in vain. */
-bool recovery_met_newer_format(const struct recovery *recovery);
+/* Returns whether RECOVERY_REFUSED is due to another format, so that another start is in vain. */
+bool recovery_met_other_format(const struct recovery *recovery);
 
 struct recovery_totals {
     uint64_t item_count, record_count; /* checkpoint items and log records given to the shards */

@@ -104,9 +104,8 @@ static enum status end_shard(struct recovery *recovery, const struct item_shard_
 static enum status take_head(struct recovery *recovery, const struct item_head *head) {
     const struct disk_file *file = &recovery->files[recovery->checkpoint_file].file;
     CHECK(file->kind == DISK_CHECKPOINT);
-    if (head->format > 1) return STATUS_UNSUPPORTED;
-    bool fits = head->format == 1 && head->number == file->number && head->start_lsn > 0 &&
-                recovery->head.number == 0;
+    if (head->format != FORMAT_LEVEL) return STATUS_UNSUPPORTED;
+    bool fits = head->number == file->number && head->start_lsn > 0 && recovery->head.number == 0;
     if (!fits) return STATUS_CORRUPT;
     recovery->head = *head;
     return STATUS_OK;

@@ -70,7 +70,7 @@ void recovery_read(struct recovery *recovery, struct effects *out);
 /* Ends recovery as damaged. The reason is `text` plus the file and offset in recovery->place. */
 void recovery_damaged(struct recovery *recovery, const char *text);
 /* Ends a recovery that found no damage but cannot go on. `status` is the error with which a
- * shard rejected data that exceeds a limit, or UNSUPPORTED for files of a newer format. */
+ * shard rejected data that exceeds a limit, or UNSUPPORTED for files of another format. */
 void recovery_refuse(struct recovery *recovery, enum status status);
 /* Returns whether a status from applying an item or record means that a limit was exceeded or that
  * the format is newer, as opposed to damage. */

@@ -17,7 +17,7 @@
  *       never reported as synced, and are discarded.
  *   (RECOVERY-REPLAY-4) An unreadable sector counts as a batch that is not intact. The search reads
  *       around it.
- *   (RECOVERY-REPLAY-5) An intact batch header or record of a newer format is neither a torn tail
+ *   (RECOVERY-REPLAY-5) An intact batch header or record of another format is neither a torn tail
  *       nor damage, because it may hold commits. Recovery refuses the log and leaves it unchanged.
  */
 #include "storage/log/recovery_private.h"
@@ -98,7 +98,7 @@ static bool proves_damage(struct recovery *recovery, struct slice bytes) {
     return false;
 }
 
-/* Returns whether a sector in `bytes` starts a batch of a newer format that lies past the end of
+/* Returns whether a sector in `bytes` starts a batch of another format that lies past the end of
  * the log (RECOVERY-REPLAY-5). */
 static bool has_newer_format(const struct recovery *recovery, struct slice bytes) {
     for (size_t at = 0; at + BATCH_HEADER_BYTES <= bytes.size; at += BATCH_SECTOR_BYTES) {

@@ -258,7 +258,7 @@ enum status redo_append(struct redo *redo, struct slice record) {
     struct redo_slot *slot = redo_slot_of(redo, reader_u16(&header));
     uint32_t term = reader_u32(&header);
     uint64_t position = reader_u64(&header);
-    CHECK(kind < RECORD_LOCAL_FIRST && format == RECORD_FORMAT);
+    CHECK(kind < RECORD_LOCAL_FIRST && format == FORMAT_LEVEL);
     CHECK(slot != NULL);
     CHECK(position == slot->appended + 1);
     CHECK(term >= slot->term);

@@ -2,7 +2,7 @@
  *
  *     header: | u32 magic | u32 crc32c of the rest of the header | u64 lsn | u64 follows |
  *             | u64 synced_lsn | u32 epoch | u32 payload bytes | u32 crc32c of the payload |
- *             | u32 record count | u32 reserved, always 0x10000 | u8 format | 11 zeros |
+ *             | u32 record count | u8 format | 15 zeros |
  *
  * The header has its own checksum for two reasons. A batch that was torn after its first sector
  * still proves how much of the log was synced (REDO-BATCH-3). Also, recovery can search for later
@@ -11,10 +11,9 @@
 #include "storage/log/redo_batch.h"
 
 #include "base/codec/crc32c.h"
+#include "base/format_level.h"
 
 #define BATCH_MAGIC        0x6f646572 /* "redo" */
-#define BATCH_FORMAT       1
-#define BATCH_RESERVED     0x10000u
 #define BATCH_CHECKED_FROM 8
 #define BATCH_PAYLOAD_CRC  40 /* offset of the payload's checksum */
 
@@ -42,8 +41,7 @@ void batch_seal(const struct batch *batch, uint8_t *bytes) {
     CHECK(writer.at == bytes + BATCH_PAYLOAD_CRC);
     writer_u32(&writer, crc32c(0, slice_of(bytes + BATCH_HEADER_BYTES, batch->payload_bytes)));
     writer_u32(&writer, batch->record_count);
-    writer_u32(&writer, BATCH_RESERVED);
-    writer_u8(&writer, BATCH_FORMAT);
+    writer_u8(&writer, FORMAT_LEVEL);
     CHECK(!writer.failed);
     store_le32(bytes + 4, header_crc(bytes));
 }
@@ -60,11 +58,10 @@ enum status batch_read_header(struct slice bytes, struct batch *batch_out) {
     batch_out->payload_bytes = reader_u32(&reader);
     reader_u32(&reader);
     batch_out->record_count = reader_u32(&reader);
-    reader_u32(&reader); /* reserved */
     uint8_t format = reader_u8(&reader);
     CHECK(!reader.failed);
-    if (format > BATCH_FORMAT) return STATUS_UNSUPPORTED;
-    if (format != BATCH_FORMAT || batch_out->lsn % BATCH_SECTOR_BYTES != 0) return STATUS_CORRUPT;
+    if (format != FORMAT_LEVEL) return STATUS_UNSUPPORTED;
+    if (batch_out->lsn % BATCH_SECTOR_BYTES != 0) return STATUS_CORRUPT;
     if (batch_out->follows == 0 || batch_out->follows > batch_out->lsn) return STATUS_CORRUPT;
     return batch_out->synced_lsn <= batch_out->follows ? STATUS_OK : STATUS_CORRUPT;
 }

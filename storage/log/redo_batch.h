@@ -52,7 +52,7 @@ static inline uint64_t batch_end(const struct batch *batch) {
  * `bytes`. `bytes` must have batch_bytes(batch) bytes. */
 void batch_seal(const struct batch *batch, uint8_t *bytes);
 /* Decodes a batch header from at least BATCH_HEADER_BYTES untrusted bytes. Returns CORRUPT if they
- * are not a valid header. Returns UNSUPPORTED for an intact header of a newer format, and then only
+ * are not a valid header. Returns UNSUPPORTED for an intact header of another format, and then only
  * the LSN in *batch_out is meaningful. */
 MUST_USE enum status batch_read_header(struct slice bytes, struct batch *batch_out);
 /* Returns whether the checksum of the batch's records is correct. `bytes` must hold at least the

@@ -14,7 +14,6 @@
  */
 #include "storage/move/private.h"
 
-#include "base/format_level.h"
 #include "base/planted.h"
 #include "storage/txn/bucket_use.h"
 
@@ -76,7 +75,6 @@ void export_open(struct shard *shard) {
 void export_on_order(struct shard *shard, const struct move_buckets *order) {
     struct move_export *export = &shard->move->export;
     struct bucket_set buckets;
-    if (shard->store->configuration->format_level < FORMAT_LEVEL_ELASTIC) return;
     if (order->target == 0 || order->target == shard->id) return;
     if (bucket_set_decode(order->buckets, &buckets) != STATUS_OK) return;
     if (order->target != export->order_target) export->obstacle = MOVE_OBSTACLE_NONE;

@@ -11,7 +11,6 @@
  *   (IMPORT-3) An import reserves its memory against other imports of the node, but not against
  *       clients. If they take it, the import is abandoned and their writes go on.
  */
-#include "base/format_level.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/move/private.h"
@@ -236,7 +235,7 @@ void import_on_step(struct shard *shard, const struct message *message, struct e
     const struct move_import *import = &shard->move->import;
     const struct cluster_configuration *configuration = shard->store->configuration;
     /* Ignore an unknown source. Our configuration may be outdated, and the source will retry. */
-    if (configuration->format_level < FORMAT_LEVEL_ELASTIC || step->from_shard == shard->id ||
+    if (step->from_shard == shard->id ||
         configuration_shard_find(configuration, step->from_shard) == NULL)
         return;
     bool is_open =

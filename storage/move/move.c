@@ -2,7 +2,6 @@
  * invariants. */
 #include "storage/move/private.h"
 
-#include "base/format_level.h"
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
 #include "storage/move/retirement.h"
@@ -153,7 +152,6 @@ static void move_report(struct shard *shard, struct effects *out) {
 static void move_on_controller(struct shard *shard, const struct message *message,
                                struct effects *out) {
     if (!node_is_controller(message->header.from_node)) return;
-    if (shard->store->configuration->format_level < FORMAT_LEVEL_ELASTIC) return;
     if (message->header.kind == MESSAGE_MOVE_BUCKETS)
         export_on_order(shard, &message->move_buckets);
     move_fill_report(shard, shard_answer(shard, message, MESSAGE_OWNERSHIP, out), out);
@@ -164,8 +162,7 @@ static void move_on_assign(struct shard *shard, const struct message *message,
     const struct assign_buckets *assign = &message->assign_buckets;
     const struct move *move = shard->move;
     struct bucket_set owned;
-    if (!node_is_controller(message->header.from_node) || message->header.term != shard->term ||
-        shard->store->configuration->format_level < FORMAT_LEVEL_ELASTIC)
+    if (!node_is_controller(message->header.from_node) || message->header.term != shard->term)
         return;
     if (bucket_set_decode(assign->owned, &owned) != STATUS_OK) return;
     if (assign->based_on != shard->ownership.version || move_is_importing(shard) ||

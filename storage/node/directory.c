@@ -49,7 +49,6 @@ void directory_take_configuration(struct directory *directory, uint64_t revision
                                   struct slice configuration) {
     if (revision < directory->revision) return;
     directory->revision = revision;
-    if (configuration.size == 0) return;
     arena_reset(&directory->configuration_arena);
     directory->configuration = arena_copy(&directory->configuration_arena, configuration);
 }

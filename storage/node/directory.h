@@ -20,10 +20,9 @@
 struct store;
 
 struct directory {
-    struct record_identity identity; /* all zeros if the files are new or from an older release */
+    struct record_identity identity; /* all zeros if the files are new */
     uint64_t identity_position;      /* the position of the record that this process appended */
-    /* The newest configuration that the daemon has accepted. The bytes are empty if an older
-     * release has not stored them. */
+    /* The newest configuration that the daemon has accepted. */
     uint64_t revision;
     struct slice configuration;
     struct arena configuration_arena;

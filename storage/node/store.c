@@ -421,7 +421,7 @@ static void store_recover(struct store *store, const struct event *event, struct
     case RECOVERY_DONE: store_recovered(store, out); return;
     case RECOVERY_REFUSED:
         store_stop(&store->common,
-                   recovery_met_newer_format(store->recovery) ? STOP_REFUSED : STOP_RESTART,
+                   recovery_met_other_format(store->recovery) ? STOP_REFUSED : STOP_RESTART,
                    recovery_reason(store->recovery));
         return;
     case RECOVERY_CORRUPT:

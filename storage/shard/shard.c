@@ -347,9 +347,6 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_QUERY_CESSION:
     case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
-    case MESSAGE_HORIZON:
-        if (shard_take_horizon(shard, &message->horizon)) shard_want_collect(shard);
-        return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
     case MESSAGE_FENCED: shard_on_fenced(shard, message, out); return;

@@ -244,19 +244,10 @@ static void horizon_consider(struct shard *shard, const struct horizon *news) {
 }
 
 /* Sends the horizon to a node of a group. Learners need it too, because old versions pile up during
- * a long catch-up. Below FORMAT_LEVEL_ELASTIC, each shard needs a message of its own. */
+ * a long catch-up. */
 static void horizon_tell(struct shard *shard, const struct configuration_node *node,
                          const struct horizon *news, struct effects *out) {
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    if (configuration->format_level >= FORMAT_LEVEL_ELASTIC) {
-        shard_message(shard, MESSAGE_HORIZON, node->node, 0, out)->horizon = *news;
-        return;
-    }
-    for (uint32_t i = 0; i < configuration->shard_count; i++) {
-        const struct configuration_shard *entry = &configuration->shards[i];
-        if (entry->group != node->group) continue;
-        shard_message(shard, MESSAGE_HORIZON, node->node, entry->shard, out)->horizon = *news;
-    }
+    shard_message(shard, MESSAGE_HORIZON, node->node, 0, out)->horizon = *news;
 }
 
 /* Sends the horizon to the next few storage nodes, in round-robin order (HORIZON-2). */

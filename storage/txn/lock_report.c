@@ -223,9 +223,7 @@ static void side_send(struct shard *shard, const struct cycle_edge *victim,
     const struct lock_describer describer = {shard, out->arena};
     struct report_item wanted = {.kind = REPORT_ITEM_WANTED_LOCK};
     struct report_item blocking = {.kind = REPORT_ITEM_BLOCKING_LOCK};
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    if (configuration == NULL || configuration->format_level < FORMAT_LEVEL_KEYS ||
-        !describe_wanted_lock(&describer, waiter, &wanted.lock) ||
+    if (!describe_wanted_lock(&describer, waiter, &wanted.lock) ||
         !describe_blocking_lock(&describer, waiter, conflict, &blocking.lock))
         return;
     struct buffer items = buffer_of(out->arena);

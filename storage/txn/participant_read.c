@@ -330,7 +330,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
                                 .locked_rows = buffer_slice(&scan->locked_rows.packed),
                                 .waits = run_waits_encoded(run)};
     answer.rows.expiry_min = (uint64_t)scan->expiry_min;
-    answer.rows.examined = position_scan_examined(scan, rows->row_count);
+    answer.rows.examined = position_scan_examined(scan);
     if (read->cache_bytes_max > 0)
         answer.rows.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);

@@ -90,13 +90,9 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     return positions_skip(scan, scan->position) ? STATUS_OK : STATUS_CORRUPT;
 }
 
-uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count) {
+uint32_t position_scan_examined(const struct position_scan *scan) {
     /* Do not count a dry run's rows, because the locking read that follows counts them. */
-    const uint32_t examined = (scan->lock_flags & READ_PROBE) != 0 ? 0 : scan->examined;
-    if (examined == row_count) return 0;
-    const struct cluster_configuration *configuration = scan->run->shard->store->configuration;
-    const bool may_tell = configuration != NULL && configuration->format_level >= FORMAT_LEVEL_KEYS;
-    return may_tell ? examined + 1 : 0;
+    return (scan->lock_flags & READ_PROBE) != 0 ? 0 : scan->examined;
 }
 
 struct slice position_scan_resume(const struct position_scan *scan) {

@@ -105,8 +105,8 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
  * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
 MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
                                               const struct pack_range *range, enum scan_stop stop);
-/* Encodes the number of examined rows for a reply. It is 0 if that equals `row_count`. */
-uint32_t position_scan_examined(const struct position_scan *scan, uint32_t row_count);
+/* Returns the number of examined rows for a reply. */
+uint32_t position_scan_examined(const struct position_scan *scan);
 /* Returns the cursor at which the scan stopped, allocated in the effects' arena
  * (PARTICIPANT-SCAN-1). */
 struct slice position_scan_resume(const struct position_scan *scan);

@@ -494,7 +494,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     }
     struct written written = {
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
-    written.examined = position_scan_examined(scan, work->matched);
+    written.examined = position_scan_examined(scan);
     if (has_more) written.resume = position_scan_resume(scan);
     /* Omit the rows when committing, because that reply is sent after their memory is freed. */
     if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {

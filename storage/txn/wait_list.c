@@ -28,11 +28,6 @@ static bool awaits_release(const struct shard *shard, const struct shard_txn *wa
     return count == 0; /* the lock is granted, and the request is about to run */
 }
 
-static bool names_all_waits(const struct shard *shard) {
-    const struct cluster_configuration *configuration = shard->store->configuration;
-    return configuration != NULL && configuration->format_level >= FORMAT_LEVEL_KEYS;
-}
-
 /* Returns what keeps the log record at `position` from being confirmed. */
 static enum listed_wait_kind record_wait_kind(const struct shard *shard, uint64_t position) {
     if (shard->log.kept < position) return LISTED_WAIT_LOG_SYNC;
@@ -81,10 +76,9 @@ static enum listed_wait_kind request_wait_kind(const struct shard *shard,
 }
 
 /* Lists a request if it waits, and returns the number of entries added. */
-static uint32_t entry_append(const struct shard *shard, const struct message_header *request,
-                             enum listed_wait_kind kind, struct buffer *list) {
-    if (kind == LISTED_WAIT_NONE || (kind > LISTED_WAIT_CHANGE && !names_all_waits(shard)))
-        return 0;
+static uint32_t entry_append(const struct message_header *request, enum listed_wait_kind kind,
+                             struct buffer *list) {
+    if (kind == LISTED_WAIT_NONE) return 0;
     pack_u16(list, request->from_node);
     pack_u64(list, request->request_id);
     buffer_append_byte(list, (uint8_t)kind);
@@ -120,14 +114,13 @@ static void requests_append(const struct shard *shard, uint32_t count_max, struc
     LIST_EACH(link, &shard->participants->requests.all) {
         const struct request *request = CONTAINER_OF(link, struct request, all_link);
         if (left == 0) return;
-        left -=
-            entry_append(shard, &request->message->header, request_wait_kind(shard, request), list);
+        left -= entry_append(&request->message->header, request_wait_kind(shard, request), list);
     }
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (left == 0) return;
         if (txn->reply_kind != 0)
-            left -= entry_append(shard, &txn->reply, wait_list_commit_kind(shard, txn), list);
+            left -= entry_append(&txn->reply, wait_list_commit_kind(shard, txn), list);
     }
 }
 
@@ -147,7 +140,7 @@ void wait_list_on_request(struct shard *shard, const struct message *message, st
 
 struct slice wait_list_encode(const struct shard *shard, struct wait_clock *clock,
                               struct arena *arena) {
-    if (!names_all_waits(shard) || PLANTED(OMIT_WAITS)) return SLICE_EMPTY;
+    if (PLANTED(OMIT_WAITS)) return SLICE_EMPTY;
     wait_clock_switch(clock, LISTED_WAIT_NONE, shard->store->now_us);
     const size_t size = ARRAY_COUNT(clock->us) * ENTRY_BYTES_MAX;
     struct writer writer = writer_of(arena_alloc(arena, size), size);

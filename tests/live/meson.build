@@ -32,6 +32,7 @@ live_tests = {
     'cluster/etcd': ['extended'],
     'cluster/etcd_members': ['extended'],
     'cluster/idle_cost': ['extended', 'alone'],
+    'cluster/format_level': [],
     'cluster/join': ['extended'],
     'cluster/leave': ['extended'],
     'cluster/load_balancer': ['extended'],
@@ -156,7 +157,7 @@ live_tests = {
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
-        depends: [installed_executables, client_shared, older_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
+        depends: [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
         suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach

@@ -44,6 +44,6 @@ foreach script : [
     'zones.py',
 ]
     test('long/' + fs.stem(script), script.endswith('.py') ? python : find_program('bash'), args: files(script),
-        depends: [installed_executables, older_executables, sim_executable], env: live_env, workdir: source_root,
+        depends: [installed_executables, newer_executables, sim_executable], env: live_env, workdir: source_root,
         suite: 'long', is_parallel: false, timeout: 0)
 endforeach

@@ -90,9 +90,9 @@ class Day:
             host.power_on()
         stack.callback(self.stop_clients)
 
-    def begin(self, rebalances=False):
+    def begin(self):
         first, *others = self.members
-        first.found("--shards", "2", rebalances=rebalances)
+        first.found("--shards", "2")
         with first.network():
             ledger.create(SQL_PORT)
         first.query("CREATE TABLE ledger.turn (id INT PRIMARY KEY, taken BIGINT NOT NULL)")
@@ -896,7 +896,7 @@ def upgrade_and_back(day):
         for host in day.members:
             releases.install(release, programs[host])
         day.members[1].tool("upgrade")
-        expect(not releases.outdated_commands(releases.NEW), "a daemon or supervisor runs a replaced program")
+        expect(not releases.outdated_commands(releases.OLD), "a daemon or supervisor runs a replaced program")
 
     # The cluster begins again with the older release, which each host sees in place of the build's programs.
     day.stop_clients()
@@ -906,20 +906,20 @@ def upgrade_and_back(day):
         day.put(host, ".")
         host.power_on()
         releases.install(releases.OLD, programs[host])
-        host.run("mount", "--bind", programs[host], releases.NEW)
+        host.run("mount", "--bind", programs[host], releases.OLD)
     day.clients = []
-    day.begin(rebalances=True)  # The older release cannot pause rebalancing, which begins with the new level.
+    day.begin()
     day.restart_measurement()
     day.waits = [(0, 0)]
     day.tolerate(SHUTDOWN)
     with day.no_aborts():
         for release in (releases.NEW, releases.OLD, releases.NEW):
             change_to(release)
-            expect(day.status()["format_level"] == 1, "the level has risen by itself")
+            expect(day.status()["format_level"] == releases.FORMAT_LEVEL, "the level has risen by itself")
     with day.open_transaction(day.members[0]):
         day.members[2].tool("upgrade", "--finish")
-    expect(day.status()["format_level"] == 5, "the level has not risen")
-    day.is_spent = True  # The other situations expect one node group.
+    expect(day.status()["format_level"] == releases.NEW_LEVEL, "the level has not risen")
+    day.is_spent = True  # The build's programs do not read the new level.
 
 
 @situation(0.1)

@@ -193,7 +193,7 @@ struct register_node meta_world_request(struct meta_world *world, uint16_t node,
     request.name = slice_of_text(arena_printf(&world->kept, "n%u", node));
     request.address = SLICE_LITERAL("a");
     request.host = arena_copy(&world->kept, slice_of_text(world->host == NULL ? "" : world->host));
-    register_describe_program(&request, 0);
+    register_describe_program(&request, world->options.format_level_max);
     request.stores = buffer_slice(&stores);
     return request;
 }

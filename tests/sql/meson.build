@@ -40,7 +40,6 @@ endforeach
 sql_pool_lib = static_library('sql_pool', 'sql_pool.c', 'exec_world.c', 'session_world.c', 'spill_memory.c',
     dependencies: sim_dep)
 sql_pool_tests = {
-    'catalog': ['account'],
     'plan': ['access', 'plan', 'push', 'rules'],
     'exec': ['exec', 'spill'],
     'keys': ['batch'],

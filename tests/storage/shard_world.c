@@ -322,7 +322,7 @@ static struct slice world_configuration(struct shard_world *world, struct arena 
                                                   .durability = (uint8_t)world->durability,
                                                   .replicas_wanted = wanted,
                                                   .binlog = world->binlog,
-                                                  .format_level = world->format_level,
+                                                  .format_level = FORMAT_LEVEL,
                                                   .shard_id_max = world->shard_id_max,
                                                   .node_count = count,
                                                   .shard_count = world->shard_count,
@@ -356,8 +356,7 @@ static void world_tell_all(struct shard_world *world) {
     arena_close(&arena);
 }
 
-void world_set_format_level(struct shard_world *world, uint8_t level) {
-    world->format_level = level;
+void world_publish(struct shard_world *world) {
     world_tell_all(world);
     world_run(world);
 }

@@ -57,7 +57,6 @@ struct shard_world {
     uint32_t next_incarnation;
     struct configuration_shard shards[WORLD_SHARDS_MAX];
     enum durability durability;
-    uint8_t format_level;
     uint16_t shard_id_max;
     struct binlog_state binlog; /* The test plays its members too. */
     uint16_t dead_stream_node;  /* a member that the configuration lists as dead, or 0 */
@@ -103,7 +102,8 @@ void world_pause(struct shard_world *world, uint32_t node_index);
 void world_resume(struct shard_world *world, uint32_t node_index);
 void world_start(struct shard_world *world, uint32_t node_index);
 
-void world_set_format_level(struct shard_world *world, uint8_t level);
+/* Sends the configuration to all nodes, after a test has changed it. */
+void world_publish(struct shard_world *world);
 
 /* Makes another in-sync replica the primary, although the old one is still alive. */
 void world_depose(struct shard_world *world, uint16_t shard);

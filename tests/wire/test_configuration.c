@@ -29,6 +29,7 @@ static struct cluster_configuration *sample(void) {
                                               .name = SLICE_LITERAL("store1"),
                                               .address = SLICE_LITERAL("unix:x")};
     c->shard_count = 2;
+    c->shard_id_max = 4;
     c->shards = arena_array(&arena, struct configuration_shard, 2);
     c->shards[0] = (struct configuration_shard){.shard = 1,
                                                 .group = 1,

@@ -19,11 +19,8 @@ static struct cluster_configuration large(void) {
                                         .is_live = 1,
                                         .incarnation = i + 1,
                                         .group = i < STORE_COUNT - 2 ? (uint16_t)(i / 2 + 1) : 0};
-    return (struct cluster_configuration){.format_level = FORMAT_LEVEL_ELASTIC,
-                                          .node_count = STORE_COUNT,
-                                          .nodes = nodes,
-                                          .shard_count = 1,
-                                          .shards = &system_shard};
+    return (struct cluster_configuration){
+        .node_count = STORE_COUNT, .nodes = nodes, .shard_count = 1, .shards = &system_shard};
 }
 
 Test(link_plan, only_links_that_failure_detection_needs_are_standing) {
@@ -36,9 +33,6 @@ Test(link_plan, only_links_that_failure_detection_needs_are_standing) {
     cr_assert_not(link_is_on_demand(&configuration, A + 1, spare));
     cr_assert_not(link_is_on_demand(&configuration, SQL, spare));
     cr_assert_not(link_is_on_demand(&configuration, NODE_META_FIRST, SQL));
-    configuration.format_level = FORMAT_LEVEL_ROUTING;
-    cr_assert_not(link_is_on_demand(&configuration, SQL, SQL + 1));
-    configuration = large();
     configuration.node_count = LINK_MESH_NODES_MAX;
     cr_assert_not(link_is_on_demand(&configuration, SQL, SQL + 1));
 }

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/format_level.h"
 #include "wire/pack.h"
 
-#define MANIFEST_MAGIC  SLICE_LITERAL("tessera backup\n")
-#define MANIFEST_FORMAT 1
+#define MANIFEST_MAGIC SLICE_LITERAL("tessera backup\n")
 
 enum { SUMMARY_BYTES = 20, FILE_BYTES = 28 + SUMMARY_BYTES, TASK_BYTES_MIN = 12 };
 
@@ -26,7 +26,6 @@ static void pack_summary(struct buffer *out, const struct archive_summary *summa
 struct slice manifest_encode(const struct manifest *manifest, struct arena *arena) {
     struct buffer out = buffer_of(arena);
     buffer_append(&out, MANIFEST_MAGIC);
-    pack_u32(&out, MANIFEST_FORMAT);
     pack_u32(&out, manifest->format_level);
     buffer_append_byte(&out, manifest->is_scheduled);
     pack_u64(&out, manifest->cluster_id);
@@ -103,9 +102,9 @@ enum status manifest_decode(struct slice bytes, struct arena *arena,
     struct reader reader = reader_of(bytes);
     if (!slice_equal(reader_take(&reader, MANIFEST_MAGIC.size), MANIFEST_MAGIC))
         return STATUS_CORRUPT;
-    const uint32_t format = reader_u32(&reader);
-    if (format != MANIFEST_FORMAT) return format > 0 ? STATUS_UNSUPPORTED : STATUS_CORRUPT;
     manifest_out->format_level = reader_u32(&reader);
+    if (!reader.failed && !format_range_has(format_range_of_program(), manifest_out->format_level))
+        return STATUS_UNSUPPORTED;
     manifest_out->is_scheduled = reader_u8(&reader) != 0;
     manifest_out->cluster_id = reader_u64(&reader);
     manifest_out->snapshot = reader_u64(&reader);

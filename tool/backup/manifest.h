@@ -57,8 +57,8 @@ struct manifest {
 };
 
 struct slice manifest_encode(const struct manifest *manifest, struct arena *arena);
-/* The result points into `bytes` and `arena`. Returns CORRUPT, or UNSUPPORTED for the format of a
- * later release. */
+/* The result points into `bytes` and `arena`. Returns CORRUPT, or UNSUPPORTED for a format level
+ * that this program does not read. */
 MUST_USE enum status manifest_decode(struct slice bytes, struct arena *arena,
                                      struct manifest *manifest_out);
 

@@ -33,7 +33,9 @@ enum status backup_read_manifest(struct archive *archive, const char *id, enum m
     bool has_work_left = manifest->task_count > 0 || manifest->table_next < manifest->table_count;
     if (status == STATUS_OK && kind == MANIFEST_FINISHED && has_work_left) status = STATUS_CORRUPT;
     if (status == STATUS_UNSUPPORTED)
-        log_error("%s was written by a later release of Tessera.", name.text);
+        log_error("%s has format level %u, which these programs do not read. Use the programs that "
+                  "wrote it.",
+                  name.text, manifest->format_level);
     else if (status != STATUS_OK)
         log_error("%s is damaged.", name.text);
     return status;

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/format_level.h"
 #include "row/mysql_error.h"
 #include "tool/backup/take_private.h"
 
@@ -148,8 +149,11 @@ static bool take_begin(struct take *take) {
     if (!job_report(&take->main, job_run(&take->main, begin_work, &listing), "begin the backup"))
         return false;
     const struct slice bytes = buffer_slice(&listing.bytes);
-    if (definitions_decode(bytes, &take->arena, &backup->definitions) != STATUS_OK) {
-        log_error("the SQL daemon is of a later release than this program.");
+    if (definitions_decode(bytes, &take->arena, &backup->definitions) != STATUS_OK ||
+        !format_range_has(format_range_of_program(),
+                          definitions_manifest(&backup->definitions).format_level)) {
+        log_error("the SQL daemon has another format level than this program. Use the `tessera` of "
+                  "the daemon's release.");
         return false;
     }
     backup->manifest = definitions_manifest(&backup->definitions);

@@ -54,7 +54,9 @@ static bool call_fail(struct node_call *call) {
 static bool call_read_deployment(struct node_call *call, const char *directory) {
     if (!ownership_adopt(directory)) return call_fail(call);
     switch ((int)deployment_read(directory, &call->deployment)) {
-    case STATUS_OK: return true;
+    case STATUS_OK:
+        return call->takes_any_level || deployment_check_level(&call->deployment) ||
+               call_fail(call);
     case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
         /* The service's directory is only suggested, so that a command in the wrong working
@@ -181,7 +183,8 @@ int tool_down(int argument_count, char **arguments) {
     struct node_call call = {.name = "tessera down",
                              .usage = "tessera down [--data DIR]\n\nStops all daemons of a "
                                       "cluster. The data remains, and `tessera up` starts from it.",
-                             .takes = CALL_WITHOUT_NODE};
+                             .takes = CALL_WITHOUT_NODE,
+                             .takes_any_level = true};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!tool_end_all(&call.deployment)) {
         log_error("some daemons did not stop. `tessera status` shows which.");
@@ -262,7 +265,8 @@ int tool_node(int argument_count, char **arguments) {
         "  resume  Continue the daemon with SIGCONT.\n"
         "  pid     Print the daemon's process id.",
         arguments[0]);
-    struct node_call call = {.name = name, .usage = usage, .takes = CALL_WITH_NODE};
+    struct node_call call = {
+        .name = name, .usage = usage, .takes = CALL_WITH_NODE, .takes_any_level = true};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     return node_do(&call, arguments[0]);
 }

@@ -103,7 +103,6 @@ static int up_compare(const struct up *up, const struct deployment *kept) {
         (up->gave_sql && deployment->sql != kept->sql) ||
         (up->gave_hosts && deployment->hosts != MAX(kept->hosts, (uint64_t)1)) ||
         (up->gave_batch_rows && deployment->batch_rows != kept->batch_rows) ||
-        (deployment->format_level != 0 && deployment->format_level != kept->format_level) ||
         (up->gave_embedded && deployment->is_embedded != kept->is_embedded) ||
         (up->gave_durability && deployment->durability != kept->durability)) {
         log_error("%s holds a cluster that was created with other options, which its cluster.conf "
@@ -277,7 +276,7 @@ int up_in_directory(struct up *up) {
         printf("note: the cluster runs as uid %u, because that user owns %s\n", (unsigned)geteuid(),
                up->directory);
     switch ((int)deployment_read(up->directory, &kept)) {
-    case STATUS_OK: return up_again(up, &kept);
+    case STATUS_OK: return deployment_check_level(&kept) ? up_again(up, &kept) : 1;
     case STATUS_NOT_FOUND: return up_first(up);
     case STATUS_DENIED: return 1;
     }

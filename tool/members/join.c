@@ -351,7 +351,7 @@ static int join_run(struct join_call *join) {
     const char *directory = tool_data_directory(join->up.given_directory);
     if (!ownership_adopt(directory)) return 1;
     switch ((int)deployment_read(directory, &join->deployment)) {
-    case STATUS_OK: return join_again(join);
+    case STATUS_OK: return deployment_check_level(&join->deployment) ? join_again(join) : 1;
     case STATUS_NOT_FOUND: return join_first(join, directory);
     case STATUS_DENIED: return 1;
     }

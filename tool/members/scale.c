@@ -20,7 +20,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/format_level.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
 #include "tool/members/move_watch.h"
@@ -254,10 +253,7 @@ static uint64_t other_storage_count(const struct scale *scale) {
 static bool cluster_can_scale(struct scale *scale) {
     if (!scale_look(scale)) return false;
     const uint64_t storage_count = other_storage_count(scale) + scale->storage;
-    if (json_as_number(json_get(scale->status, "format_level")) < FORMAT_LEVEL_ELASTIC)
-        log_error("scaling needs a newer format level than this cluster has. Run `tessera upgrade "
-                  "--finish` first.");
-    else if (scale->replicas > storage_count)
+    if (scale->replicas > storage_count)
         log_error(
             "%lu copies of each row take %lu storage daemons, but the cluster would have only "
             "%lu. Raise --storage, or add a host with `tessera join`.",

@@ -34,11 +34,13 @@ static bool entry_move(const struct split *split, const char *name, const char *
 }
 
 /* Gives a new directory the format level of its files, and makes its entries durable. */
-static bool directory_finish(const struct split *split, const struct deployment_node *node) {
+static bool directory_finish(const struct split *split, const char *name) {
     char from[DEPLOYMENT_PATH_BYTES_MAX], path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(split->deployment, &split->sql, "", from);
-    deployment_path(split->deployment, node, "", path);
-    if (!directory_level_record(path, directory_level_check(from))) return false;
+    deployment_path(split->deployment, NULL, name, path);
+    if (!file_exists(path)) return true;
+    uint8_t level;
+    if (!directory_level_check(from, &level) || !directory_level_record(path, level)) return false;
     directory_sync(path);
     directory_sync(from);
     directory_sync(split->deployment->directory);
@@ -66,8 +68,8 @@ static bool files_move(const struct deployment *deployment) {
     deployment_path(deployment, NULL, "stream1", path);
     if (!entry_move(&split, "stream", path)) return false;
     deployment_path(deployment, NULL, split.store.name, path);
-    return entry_move(&split, "store", path) && directory_finish(&split, &split.meta) &&
-           directory_finish(&split, &split.store);
+    return entry_move(&split, "store", path) && directory_finish(&split, split.meta.name) &&
+           directory_finish(&split, split.store.name) && directory_finish(&split, "stream1");
 }
 
 bool scale_split_embedded(struct scale *scale) {

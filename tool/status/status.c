@@ -263,6 +263,7 @@ int tool_status(int argument_count, char **arguments) {
         .name = "tessera status",
         .usage = usage,
         .takes = CALL_WITHOUT_NODE,
+        .takes_any_level = true,
         .own = {{.name = "json",
                  .kind = SETTING_FLAG,
                  .value = &options.wants_json,

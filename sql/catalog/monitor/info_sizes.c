@@ -33,8 +33,6 @@ static enum status sizes_handle(struct info_row *row, struct table_window *windo
                                                           sizes, count, window->arena);
     if (fetched == STATUS_CANCELLED)
         return diagnostics_status(session->frame->diagnostics, fetched);
-    if (fetched == STATUS_UNSUPPORTED)
-        window_warn(row, window, "the upgrade is not finished. Run `tessera upgrade --finish`");
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < window->count && status == STATUS_OK; i++) {
         const struct listed_table *listed = &window->tables[i];

@@ -107,10 +107,6 @@ enum status lock_reports_collect(struct session *session, enum lock_report_topic
     if (status != STATUS_OK) return status;
     status = cluster_lock_report(session_cluster(session), session->waiter, topic,
                                  session->frame->arena, reports_out);
-    if (status == STATUS_UNSUPPORTED)
-        return diagnostics_error_text(diagnostics, ER_NOT_SUPPORTED_YET,
-                                      "Showing locks needs a newer format level than this cluster "
-                                      "has; run 'tessera upgrade --finish'");
     if (status != STATUS_OK) return status;
     if (reports_out->silent_count > 0)
         diagnostics_warn_text(diagnostics, ER_UNKNOWN_ERROR,

@@ -172,8 +172,7 @@ enum status info_metadata_locks(struct info_row *row) {
         has_waiter |= list.items[i].wait_kind == METADATA_WAIT_TAKE;
         status = emit_locks(row, &list.items[i]);
     }
-    const bool shows_branches = has_waiter && viewer.sees_all &&
-                                cluster_format_level(session_cluster(self)) >= FORMAT_LEVEL_KEYS;
+    const bool shows_branches = has_waiter && viewer.sees_all;
     return status == STATUS_OK && shows_branches ? emit_branches(row) : status;
 }
 

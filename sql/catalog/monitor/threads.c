@@ -123,7 +123,7 @@ struct thread_join {
 static enum status emit_thread(void *context, const struct value *process) {
     struct thread_join *join = context;
     struct info_row *row = join->row;
-    /* A session that has just begun, or whose daemon is of an older release, has no such row. */
+    /* A session that has just begun has no such row. */
     const struct value absent[THREAD_VALUE_COUNT] = {
         value_null(), session_row_text(SLICE_LITERAL("thread/sql/one_connection")), value_null(),
         value_null()};

@@ -7,8 +7,9 @@
  */
 #include "sql/statement/replica/channel.h"
 
-#define CHANNEL_FORMAT 1
-#define OBJECT_PREFIX  SLICE_LITERAL("replica/")
+#include "base/format_level.h"
+
+#define OBJECT_PREFIX SLICE_LITERAL("replica/")
 
 static struct slice prefixed(struct slice prefix, struct slice name, struct arena *arena) {
     struct buffer whole = buffer_of(arena);
@@ -39,7 +40,7 @@ static void put_text(struct buffer *out, struct slice text) {
 
 struct slice channel_encode(const struct channel *channel, struct arena *arena) {
     struct buffer out = buffer_of(arena);
-    buffer_append_byte(&out, CHANNEL_FORMAT);
+    buffer_append_byte(&out, FORMAT_LEVEL);
     for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) put_text(&out, channel->texts[i]);
     for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) put_number(&out, channel->numbers[i]);
     for (size_t i = 0; i < FILTER_RULE_COUNT; i++) {
@@ -54,7 +55,7 @@ static bool decode(struct slice name, struct slice bytes, struct arena *arena,
                    struct channel *channel) {
     struct reader reader = reader_of(arena_copy(arena, bytes));
     *channel = (struct channel){.name = arena_copy(arena, name)};
-    if (reader_u8(&reader) != CHANNEL_FORMAT) return false;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return false;
     for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) channel->texts[i] = reader_slice(&reader);
     for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) channel->numbers[i] = reader_varint(&reader);
     for (size_t i = 0; i < FILTER_RULE_COUNT; i++) {
@@ -105,7 +106,7 @@ enum status channel_status_write(const struct replica_state *state, struct slice
                                  const struct channel_status *status) {
     struct buffer out = buffer_of(state->arena);
     if (status != NULL) {
-        buffer_append_byte(&out, CHANNEL_FORMAT);
+        buffer_append_byte(&out, FORMAT_LEVEL);
         put_number(&out, status->run);
         put_number(&out, status->phase);
         put_number(&out, status->incarnation);
@@ -141,7 +142,7 @@ enum status channel_status_read(const struct replica_state *state, struct slice 
         replica_state_read(state, status_name_of(name, state->arena), LOCK_NONE, &entry);
     if (status != STATUS_OK || entry.value.size == 0) return status;
     struct reader reader = reader_of(entry.value);
-    if (reader_u8(&reader) != CHANNEL_FORMAT) return STATUS_CORRUPT;
+    if (reader_u8(&reader) != FORMAT_LEVEL) return STATUS_CORRUPT;
     status_out->run = reader_varint(&reader);
     status_out->phase = (uint8_t)reader_varint(&reader);
     status_out->incarnation = (uint32_t)reader_varint(&reader);

@@ -202,7 +202,7 @@ void files_world_open(struct files_world *world) {
     effects_open(&world->effects, &world->arena);
     random_open(&world->random, 1);
     world->configuration = (struct cluster_configuration){
-        .format_level = FORMAT_LEVEL_BINLOG,
+        .format_level = FORMAT_LEVEL,
         .cluster_id = 7,
         .binlog = {.stage = BINLOG_STARTING,
                    .generation = 1,

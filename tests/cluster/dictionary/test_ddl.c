@@ -53,28 +53,6 @@ Test(ddl, running_out_of_table_or_index_ids_is_an_error) {
     test_cluster_close(test_cluster);
 }
 
-static void create_with_runs(struct test_cluster_fiber *fiber) {
-    struct placement *placement = &fiber->test_cluster->nodes[0].controller->state.placement;
-    struct table_definition definition = *test_cluster_table(fiber->cluster, "t")->definition;
-    definition.name = SLICE_LITERAL("u");
-    definition.shard_run_bits = TABLE_RUN_BITS_DEFAULT;
-    const struct ddl_change change = {.kind = DDL_CREATE_TABLE,
-                                      .database = TEST_CLUSTER_DATABASE,
-                                      .name = definition.name,
-                                      .definition = &definition};
-    placement->format_level = FORMAT_LEVEL_FIRST;
-    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_UNSUPPORTED);
-    placement->format_level = FORMAT_LEVEL_ROUTING;
-    CHECK(cluster_ddl(fiber->cluster, &fiber->waiter, &change) == STATUS_OK);
-}
-
-Test(ddl, the_controller_refuses_a_definition_above_the_format_level) {
-    struct test_cluster *test_cluster = test_cluster_open(&wide);
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_with_runs, NULL);
-    test_cluster_close(test_cluster);
-}
-
 static enum status put_object(struct test_cluster_fiber *fiber, size_t size) {
     struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                 .database = TEST_CLUSTER_DATABASE,

@@ -366,49 +366,7 @@ Test(dictionary_store, the_history_has_the_commit_timestamp_and_later_commits_ar
     test_cluster_close(world);
 }
 
-/* ---- old and foreign directories ---- */
-
-static void config_store_put(struct test_cluster *world, struct slice key, struct slice value) {
-    const struct config_store_pair put = {key, value, UINT64_MAX};
-    struct effect effect = {
-        .kind = EFFECT_STORE,
-        .config_store_op = {.kind = STORE_CHANGE, .pairs = &put, .pair_count = 1}};
-    fake_store_take(&world->store, &(struct effects){.list = &effect, .count = 1});
-    fake_store_forget(&world->store);
-}
-
-/* Stores each pair of the placement under its own key, as older releases did. */
-static void config_store_unpack(struct test_cluster *world) {
-    static uint8_t packed[4096];
-    struct slice value = fake_store_value(&world->store, "cluster");
-    cr_assert_leq(value.size, sizeof packed);
-    memcpy(packed, value.data, value.size);
-    struct reader reader = reader_of(slice_of(packed + 1, value.size - 1));
-    for (struct config_store_pair put; placement_store_next_pair(&reader, &put);)
-        if (!slice_equal(put.key, SLICE_LITERAL("leader")))
-            config_store_put(world, put.key, put.value);
-}
-
-/* Puts the dictionary into the configuration store, whose every value must be one piece. Format 1
- * has no cluster id. Format 2 keeps it, as after the first step of a conversion. */
-static void config_store_make_old(struct test_cluster *world, uint8_t format) {
-    static struct inspect_row row;
-    const struct fragment *pairs = test_cluster_system_fragment(world, DICTIONARY_TABLE_ID);
-    for (struct slice after = SLICE_EMPTY; inspect_row_next(pairs, after, &row); after = row.key) {
-        struct value values[PAIR_COLUMN_COUNT];
-        if (row.versions[0].is_tombstone) continue;
-        row_values(fragment_schema_of(pairs)->row, row.versions[0].row, NULL, values);
-        if (!slice_equal(value_slice(&values[PAIR_NAME]), SLICE_LITERAL("epoch")))
-            config_store_put(world, value_slice(&values[PAIR_NAME]),
-                             value_slice(&values[PAIR_VALUE]));
-    }
-    config_store_unpack(world);
-    uint8_t cluster[28];
-    memcpy(cluster, fake_store_value(&world->store, "cluster").data, sizeof cluster);
-    cluster[0] = format;
-    cluster[27] = 0; /* The system shard does not have the dictionary. */
-    config_store_put(world, SLICE_LITERAL("cluster"), slice_of(cluster, format == 1 ? 19 : 28));
-}
+/* ---- lost files ---- */
 
 static void shard_drop_dictionary(struct test_cluster *world) {
     for (uint32_t id = DICTIONARY_TABLE_ID; id <= DICTIONARY_HISTORY_TABLE_ID; id++) {
@@ -424,57 +382,11 @@ static void shard_drop_dictionary(struct test_cluster *world) {
     cr_assert_null(test_cluster_system_fragment(world, DICTIONARY_TABLE_ID));
 }
 
-/* Adds more objects than one transaction of a conversion copies, and one of several pieces. */
-static void config_store_add_objects(struct test_cluster *world, uint32_t count) {
-    static uint8_t value[4 + 20000] = {1};
-    for (size_t i = 0; i < 20000; i++) value[4 + i] = (uint8_t)('a' + (i + 20000) % 23);
-    config_store_put(world, SLICE_LITERAL("object/test\0long"), slice_of(value, sizeof value));
-    for (uint32_t i = 0; i < count; i++) {
-        uint8_t key[] = "object/test\0n....";
-        store_be32(key + 13, i);
-        config_store_put(world, slice_of(key, 17), slice_of(value, 5));
-    }
-}
-
-Test(dictionary_store, a_conversion_survives_a_crash_at_any_message) {
-    for (uint64_t messages = 1; messages < 130; messages += 3) {
-        uint32_t count = messages % 10 == 0 ? 4500 : 600;
-        struct test_cluster *world = world_open(&pair);
-        test_cluster_kill(world, META);
-        config_store_make_old(world, 2);
-        config_store_add_objects(world, count);
-        shard_drop_dictionary(world);
-        test_cluster_start(world, META);
-        test_cluster_run_messages(world, messages);
-        if (messages % 2 == 0) restart(world, STORE);
-        reload(world);
-        cr_assert_not(config_store_has_dictionary(world), "after %d", (int)messages);
-        cr_assert_eq(fake_store_value(&world->store, "cluster").data[0], PLACEMENT_PACKED);
-        cr_assert_eq(fake_store_value(&world->store, "shard/00001").size, 0);
-        cr_assert_eq(object_size(world, "long"), 20000);
-        cr_assert_eq(test_cluster_dictionary_count(world, "object/"), count + 1);
-        cr_assert_eq(put_now(world, "v", 5), STATUS_OK);
-        test_cluster_close(world);
-    }
-}
-
 static void expect_stop(struct test_cluster *world, const char *words) {
     test_cluster_start(world, META);
     test_cluster_run_for(world, 1000000);
     const char *reason = test_cluster_node(world, META)->stopped;
     cr_assert(reason != NULL && strstr(reason, words) != NULL, "%s", reason);
-}
-
-Test(dictionary_store, an_unconverted_copy_of_the_configuration_store_destroys_nothing) {
-    struct test_cluster *world = world_open(&single);
-    test_cluster_kill(world, META);
-    config_store_make_old(world, 1);
-    config_store_add_objects(world, 0);
-    expect_stop(world, "meta.sqlite is not the one");
-    cr_assert_eq(test_cluster_dictionary_count(world, "object/"), 0);
-    cr_assert_eq(test_cluster_dictionary_count(world, "table/"), 1);
-    cr_assert(config_store_has_dictionary(world));
-    test_cluster_close(world);
 }
 
 Test(dictionary_store, a_lost_dictionary_is_not_replaced_by_an_empty_one) {

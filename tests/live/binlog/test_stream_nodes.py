@@ -140,14 +140,6 @@ def test_a_recovered_cluster_begins_a_new_stream():
 
 
 @pytest.mark.slow
-def test_the_binlog_needs_its_format_level():
-    with Cluster("--format-level", "3") as cluster:
-        assert "tessera upgrade" in cluster.tool("binlog", "on", check=False)
-        cluster.tool("upgrade", "--finish")
-        assert "the binlog is on" in cluster.tool("binlog", "on")
-
-
-@pytest.mark.slow
 def test_an_embedded_server_keeps_its_binlog_when_it_becomes_a_cluster():
     with Cluster(*EMBEDDED, "--binlog") as cluster:
         ledger.create(cluster.port)

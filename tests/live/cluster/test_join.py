@@ -27,9 +27,9 @@ class Machine(Cluster):
         return output
 
     def found(self):
-        """Creates a cluster in which spares stay spares. At an old format level, they do so without the pause."""
+        """Creates a cluster in which spares stay spares."""
         self.tool("up", "--background", "--port", str(self.port), "--memory", "256M", *self.options, *self.host)
-        self.tool("scale", "--pause", check=False)
+        self.tool("scale", "--pause")
         return self
 
     def invite(self, *options):

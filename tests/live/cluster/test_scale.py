@@ -224,12 +224,6 @@ def test_a_refused_change_leaves_the_host_as_it_was():
         assert not report(cluster)["rebalancing"]["is_paused"]
 
 
-def test_scaling_needs_the_format_level():
-    with Cluster(*EMBEDDED, "--format-level", "2") as cluster:
-        assert "tessera upgrade --finish" in cluster.tool("scale", "--storage", "2", check=False)
-        assert "embedded" in cluster.tool("scale")
-
-
 def test_an_embedded_server_becomes_a_replicated_cluster():
     with Cluster(*EMBEDDED, "--memory", "1G") as cluster:
         cluster.mysql(TABLES)

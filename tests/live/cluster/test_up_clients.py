@@ -160,7 +160,6 @@ def test_the_shell_completes_commands_options_and_nodes(cluster, line, offered):
 
 
 def test_each_sql_daemon_keeps_its_http_port_unless_they_are_told_to_share():
-    """A rolling upgrade from format level 4 needs the ports to stay where they are."""
     port = free_port()
 
     def open_ports():

@@ -1,13 +1,12 @@
-"""Tests `tessera upgrade` with two sets of programs, of which the older reads only format level 1 (E7)."""
+"""Tests `tessera upgrade` with two sets of programs, of which the newer also reads the artificial format level (E7)."""
 import glob
 import json
 import os
+import pathlib
 
 from cluster.test_orderly_restart import create_tables, load
-from live import Cluster
-from releases import NEW, OLD, install, outdated_commands
-
-NEW_TABLE = "CREATE TABLE d.g (id INT PRIMARY KEY) SHARD_RUN_LENGTH = 16"
+from live import Cluster, wait_until
+from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, OLD, install, outdated_commands
 
 
 def programs(cluster):
@@ -30,6 +29,17 @@ def levels(cluster):
     return status["format_level"], {node["detail"]["format_level_highest"] for node in status["nodes"]}
 
 
+def ddl_uses_the_new_level(cluster):
+    cluster.mysql("CREATE DATABASE probe; DROP DATABASE probe")
+    return "uses the artificial format level" in cluster.tool("logs", "meta1", "--lines", "10000")
+
+
+def forget_the_new_level(cluster):
+    """Leaves the directories as if the daemons had stopped before they could record the level."""
+    for path in pathlib.Path(cluster.data).glob("*/format-level"):
+        path.write_text(f"{FORMAT_LEVEL} {path.read_text().split()[1]}\n")
+
+
 def files_of(directory):
     paths = glob.glob(f"{directory}/**", recursive=True)
     return {path: os.stat(path).st_mtime_ns for path in paths
@@ -39,7 +49,7 @@ def files_of(directory):
 def test_upgrade_go_back_and_finish_without_an_abort():
     with with_release(Cluster("--sql", "2", "--memory", "512M"), OLD) as cluster:
         create_tables(cluster)
-        assert levels(cluster) == (1, {1})
+        assert levels(cluster) == (FORMAT_LEVEL, {FORMAT_LEVEL})
         with load(cluster):
             install(NEW, programs(cluster))
             assert "Run `tessera upgrade`" in report(cluster)["upgrade"]
@@ -48,14 +58,14 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             assert "meta1, store2, sql1, sql2" in cluster.tool("upgrade", "--finish", check=False)
             output = cluster.tool("upgrade", timeout=300)
             assert "store1 already runs" in output and "(4 of 4)" in output
-            assert levels(cluster) == (1, {5}) and not outdated_commands(programs(cluster))
+            assert levels(cluster) == (FORMAT_LEVEL, {NEW_LEVEL}) and not outdated_commands(programs(cluster))
             assert "tessera upgrade --finish" in cluster.tool("status")
-            assert "tessera upgrade --finish" in cluster.mysql(NEW_TABLE, check=False)
+            assert not ddl_uses_the_new_level(cluster)
             cluster.mysql("CREATE TABLE d.serial (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO d.serial VALUES (), ()")
 
             install(OLD, programs(cluster))
             cluster.tool("upgrade", timeout=300)
-            assert levels(cluster) == (1, {1})
+            assert levels(cluster) == (FORMAT_LEVEL, {FORMAT_LEVEL})
             assert cluster.mysql("SELECT COUNT(*) FROM d.serial", "-N") == "2\n"
 
             install(NEW, programs(cluster))
@@ -64,20 +74,20 @@ def test_upgrade_go_back_and_finish_without_an_abort():
             cluster.tool("stop", "store2")
             assert "down and could come back with the old programs: store2" in cluster.tool("upgrade", "--finish", check=False)
             cluster.tool("start")
-            assert "is now 5" in cluster.tool("upgrade", "--finish")
-            assert "is already 5" in cluster.tool("upgrade", "--finish")
+            assert f"is now {NEW_LEVEL}" in cluster.tool("upgrade", "--finish")
+            assert f"is already {NEW_LEVEL}" in cluster.tool("upgrade", "--finish")
             assert report(cluster)["upgrade"] == ""
-            cluster.mysql(NEW_TABLE)
+            assert wait_until(lambda: ddl_uses_the_new_level(cluster))
 
             install(OLD, programs(cluster))
-            assert "nothing was restarted" in cluster.tool("upgrade", check=False)
+            assert "Nothing was changed" in cluster.tool("upgrade", check=False)
             cluster.tool("stop", "store1")
             before = files_of(f"{cluster.data}/store1")
-            assert "has format level 5" in cluster.tool("start", check=False)
+            assert f"has format level {NEW_LEVEL}" in cluster.tool("start", check=False)
             assert files_of(f"{cluster.data}/store1") == before
-            # Without the file, the controller refuses the daemon.
-            os.remove(f"{cluster.data}/store1/format-level")
-            assert "the cluster has format level 5" in cluster.tool("start", check=False)
+            forget_the_new_level(cluster)
+            assert "nothing was restarted" in cluster.tool("upgrade", check=False)
+            assert f"the cluster has format level {NEW_LEVEL}" in cluster.tool("start", check=False)
             install(NEW, programs(cluster))
             cluster.tool("start")
 
@@ -91,34 +101,14 @@ def test_an_upgrade_to_another_directory_includes_the_console():
         assert os.path.samefile(f"/proc/{cluster.pid('console')}/exe", os.path.join(cluster.build, "bin", "tessera"))
 
 
-def test_old_programs_refuse_an_embedded_server_unless_it_began_lower():
-    with with_release(Cluster("--embedded", "--format-level", "1"), NEW) as cluster:
-        install(OLD, programs(cluster))
-        assert "tessera restart" in cluster.tool("upgrade", check=False)
-        cluster.tool("restart")
-        install(NEW, programs(cluster))
-        cluster.tool("restart")
+def test_old_programs_refuse_an_embedded_server_after_its_upgrade():
+    with with_release(Cluster("--embedded"), OLD) as cluster:
+        for release in (NEW, OLD, NEW):
+            install(release, programs(cluster))
+            assert "tessera restart" in cluster.tool("upgrade", check=False)
+            cluster.tool("restart")
         cluster.tool("upgrade", "--finish")
         cluster.tool("down")
         install(OLD, programs(cluster))
-        os.remove(f"{cluster.data}/sql1/format-level")
-        assert "the cluster has format level 5" in cluster.tool("up", "--background", check=False)
-
-
-def test_other_collation_weights_are_refused():
-    with Cluster("--embedded") as cluster:
-        cluster.tool("down")
-        with open(f"{cluster.data}/sql1/format-level", "w") as file:
-            file.write("2 13\n")
-        assert "version 13 of the collation weights" in cluster.tool("up", "--background", check=False)
-
-
-def test_ndb_definitions_wait_for_their_format_level():
-    create = "CREATE TABLE d.{} (a INT, b INT COLUMN_FORMAT FIXED, PRIMARY KEY (a, b) USING HASH) ENGINE=NDB PARTITION BY KEY (b)"
-    with Cluster("--embedded", "--format-level", "4") as cluster:
-        assert "Using storage engine InnoDB" in cluster.mysql("CREATE DATABASE d;" + create.format("early"), "--show-warnings")
-        assert "upgrade --finish" in cluster.mysql("CREATE TABLESPACE ts", check=False)
-        cluster.tool("upgrade", "--finish")
-        cluster.mysql("CREATE TABLESPACE ts;" + create.format("late"))
-        engines = "SELECT table_name, engine FROM information_schema.tables WHERE table_schema = 'd' ORDER BY 1"
-        assert cluster.mysql(engines, "-N") == "early\tInnoDB\nlate\tndbcluster\n"
+        forget_the_new_level(cluster)
+        assert f"the cluster has format level {NEW_LEVEL}" in cluster.tool("up", "--background", check=False)

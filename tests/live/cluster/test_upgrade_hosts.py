@@ -7,7 +7,7 @@ from cluster.test_orderly_restart import are_in_sync
 from cluster.test_upgrade import levels, programs, with_release
 from etcd import needs_etcd
 from live import Cluster, wait_until
-from releases import NEW, OLD, install, outdated_commands
+from releases import FORMAT_LEVEL, NEW, NEW_LEVEL, OLD, install, outdated_commands
 
 
 def test_one_command_at_a_time_restarts_daemons():
@@ -28,7 +28,7 @@ def test_one_command_at_a_time_restarts_daemons():
                 first.kill()
         cluster.tool("start")
         assert "meta1 already runs" in cluster.tool("upgrade", timeout=300)
-        assert levels(cluster) == (1, {5})
+        assert levels(cluster) == (FORMAT_LEVEL, {NEW_LEVEL})
 
 
 @needs_etcd
@@ -42,9 +42,9 @@ def test_three_hosts_upgrade_from_one_of_them():
         install(NEW, programs(first))
         install(NEW, programs(second))
         assert "still run other programs than this command: meta3" in second.tool("upgrade", timeout=300, check=False)
-        assert "do not read level 5: meta3" in first.tool("upgrade", "--finish", check=False)
+        assert f"do not read level {NEW_LEVEL}: meta3" in first.tool("upgrade", "--finish", check=False)
         install(NEW, programs(third))
         second.tool("upgrade", timeout=300)
         assert not [command for machine in machines for command in outdated_commands(programs(machine))]
         third.tool("upgrade", "--finish")
-        assert levels(first) == (5, {5})
+        assert levels(first) == (NEW_LEVEL, {NEW_LEVEL})

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from directories import Directories, unmarked_cluster
+from directories import Directories
 from live import TOOL, wait_until
 
 
@@ -164,24 +164,3 @@ def test_up_says_what_is_missing(cluster):
     aside.rename(cluster.path("store1/redo"))
     cluster.up()
     assert cluster.has_all_rows()
-
-
-def test_directories_without_an_identity_get_one():
-    cluster = unmarked_cluster()
-    copy = cluster.copy("store1")
-    with cluster:
-        assert cluster.has_all_rows()
-        cluster.insert()
-        cluster.down_in_sync()
-        cluster.put(copy, "store1")
-        cluster.up()
-        assert cluster.has_all_rows() and cluster.path("store1/discarded").is_dir()
-
-
-def test_directories_without_an_identity_are_not_given_to_a_new_controller():
-    cluster = unmarked_cluster()
-    aside = cluster.path("meta1").rename(cluster.path("aside"))
-    assert "meta.sqlite is" in cluster.fails("up", "--background")
-    cluster.put(aside, "meta1")
-    with cluster:
-        assert cluster.has_all_rows()

@@ -1,28 +1,21 @@
-"""Helpers for tests that copy, exchange and destroy the directories of a cluster's daemons.
-
-unmarked_directories.tar.xz holds the files of a cluster whose directories record no identity
-(CLUSTER_FORMAT 2). To write it again, run this file with the build directory of such a release.
-"""
+"""Helpers for tests that copy, exchange and destroy the directories of a cluster's daemons."""
 import contextlib
 import os
 import shutil
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 from live import Cluster, wait_until
-from old_directory import pack, unpack
 
-UNMARKED_ARCHIVE = Path(__file__).resolve().with_name("unmarked_directories.tar.xz")
 RUNTIME_FILES = shutil.ignore_patterns("*.sock*", "pid", "supervisor", "tessera.log", "*.lock")
 
 
 class Directories(Cluster):
     """A small cluster with a table d.t, whose rows have the ids 1 to self.row_count."""
 
-    def __init__(self, *options, build=None):
-        super().__init__(*options, "--memory", "400M", build=build)
+    def __init__(self, *options):
+        super().__init__(*options, "--memory", "400M")
         self.row_count = self.copy_count = 0
 
     def __enter__(self):
@@ -98,16 +91,3 @@ class Directories(Cluster):
                 yield
             finally:
                 start.send_signal(signal.SIGKILL)
-
-
-def unmarked_cluster():
-    """Returns a cluster with the files of the archive. It is not started yet."""
-    cluster = unpack(UNMARKED_ARCHIVE, Directories())
-    cluster.row_count = 100
-    return cluster
-
-
-if __name__ == "__main__":
-    with Directories("--durability", "replicated", build=sys.argv[1]) as earlier:
-        earlier.down_in_sync()
-        pack(earlier, UNMARKED_ARCHIVE)

@@ -1,10 +1,8 @@
 """Helps tests to encode the messages that daemons exchange (wire/message.h)."""
-import pathlib
-import re
 
-from live import ROOT
+from releases import FORMAT_LEVEL
 
-WIRE_VERSION = int(re.search(r"define WIRE_VERSION (\d+)", pathlib.Path(ROOT, "wire/message.h").read_text())[1])
+WIRE_VERSION = FORMAT_LEVEL
 
 
 def crc32c(data):

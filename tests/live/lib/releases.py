@@ -1,10 +1,14 @@
-"""Installs the programs of two releases as a package manager does. The older one is tests/older."""
+"""Installs the programs of two releases as a package manager does. The newer one is tests/newer."""
 import os
+import pathlib
+import re
 import shutil
 
-from live import BUILD
+from live import BUILD, ROOT
 
-OLD, NEW = os.path.join(BUILD, "tests", "older"), os.path.join(BUILD, "bin")
+OLD, NEW = os.path.join(BUILD, "bin"), os.path.join(BUILD, "tests", "newer")
+FORMAT_LEVEL = int(re.search(r"define FORMAT_LEVEL (\d+)", pathlib.Path(ROOT, "base/format_level.h").read_text())[1])
+NEW_LEVEL = FORMAT_LEVEL + 1
 NAMES = ("tessera", "tessera-metad", "tessera-sqld", "tessera-stored", "tessera-streamd")
 
 

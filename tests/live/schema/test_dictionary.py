@@ -1,5 +1,4 @@
-"""The data dictionary as a table of the system shard (V7): reading it through SQL, its history, and
-the conversion of an old data directory."""
+"""The data dictionary as a table of the system shard (V7): reading it through SQL, and its history."""
 import contextlib
 import glob
 import shutil
@@ -8,8 +7,7 @@ import sqlite3
 import pymysql
 import pytest
 
-from live import EMBEDDED, REPLICATED, Cluster, wait_until
-from old_directory import old_cluster, run
+from live import EMBEDDED, REPLICATED, Cluster
 
 HISTORY = "SELECT statement FROM mysql.tessera_dictionary_history ORDER BY id"
 
@@ -19,6 +17,12 @@ def cluster():
     with Cluster(*REPLICATED) as replicated:
         run(replicated, "CREATE DATABASE d")
         yield replicated
+
+
+def run(cluster, statement):
+    cursor = connect(cluster)
+    with cursor.connection:
+        return rows(cursor, statement)
 
 
 def connect(cluster, user="root", password=""):
@@ -93,29 +97,6 @@ def test_an_older_copy_of_the_controllers_files_loses_no_table():
         shutil.copytree(copy, f"{cluster.data}/meta1", dirs_exist_ok=True)
         cluster.restart()
         assert run(cluster, "SELECT id FROM d.t") == ((7,),)
-
-
-def test_an_old_directory_opens_with_everything_in_it():
-    cluster = old_cluster()
-    assert b"table" in stored_keys(cluster) and b"job" in stored_keys(cluster)
-    with cluster:
-        for _ in range(2):
-            root = connect(cluster)
-            assert rows(connect(cluster, "ann", "secret"), "SELECT name FROM d.names ORDER BY 1") == (("ann",), ("bob",))
-            assert rows(root, "SELECT d.long_text(), @@global.max_connections") == ((20000, 77),)
-            assert rows(root, "SELECT event_name FROM information_schema.events ORDER BY 1") == (("often",), ("once",))
-            assert error_of(root, "INSERT INTO d.parent (name) VALUES ('ann')") == 1062
-            assert error_of(root, "INSERT INTO d.child VALUES (3, 9)") == 1452
-            root.execute("REPLACE INTO d.parts VALUES (4, 4)")
-            assert rows(root, "SELECT n FROM d.parts ORDER BY id") == ((1,), (2,), (3,), (8,))
-            assert rows(root, "CALL d.count_parts()") == ((4,),)
-            # The ALTER TABLE that was running when the server was killed is finished.
-            assert wait_until(lambda: run(cluster, "SHOW INDEX FROM d.changing WHERE key_name = 'by_n'") != ())
-            assert run(cluster, "SELECT id FROM d.changing FORCE INDEX (by_n) WHERE n < 25 ORDER BY n") == ((3,), (2,))
-            run(cluster, "CREATE TABLE IF NOT EXISTS d.new (id INT PRIMARY KEY)")
-            cluster.restart()
-        cluster.tool("down")
-        assert stored_keys(cluster) == {b"cluster"}
 
 
 def test_the_configuration_store_has_no_dictionary():

@@ -221,16 +221,6 @@ def test_global_is_refused_where_it_cannot_work(connect):
         assert error_of(client, f"CREATE TABLE refused ({elements})")[0] == number, elements
 
 
-def test_global_needs_format_level_2():
-    with Cluster("--embedded", "--format-level", "1") as cluster:
-        cluster.mysql("CREATE DATABASE test; CREATE TABLE test.t (id INT PRIMARY KEY, a INT, UNIQUE KEY (id, a) GLOBAL)")
-        client = Client(cluster.port)
-        number, text = error_of(client, "ALTER TABLE t ADD KEY (a) GLOBAL")
-        assert number == 1235 and "tessera upgrade --finish" in text
-        cluster.tool("upgrade", "--finish")
-        client("ALTER TABLE t ADD KEY (a) GLOBAL")
-
-
 def test_many_matches_come_in_index_order_for_few_requests(connect):
     client = connect()
     make_table(client, GLOBAL.format("code"))

@@ -143,7 +143,7 @@ def test_the_run_length_changes_only_with_a_rebuild(cursor):
     def shown(table):
         return run(cursor, f"SHOW CREATE TABLE {table}")[0][1]
 
-    run(cursor, "SET tessera_shard_run_length = 1")  # This is the rule of a table from format level 1.
+    run(cursor, "SET tessera_shard_run_length = 1")
     run(cursor, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY) SELECT i + 1 AS id FROM n")
     run(cursor, "SET tessera_shard_run_length = DEFAULT")
     for change, expected in (("ADD v INT, ADD KEY (v)", False), ("MODIFY id BIGINT AUTO_INCREMENT", True),

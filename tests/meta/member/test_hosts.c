@@ -131,21 +131,6 @@ Test(hosts, a_zone_label_outlasts_restarts_and_a_repeated_founding) {
     cr_assert(slice_equal(admitted(host).host.zone, host.zone));
 }
 
-Test(zone_level, a_lower_format_level_admits_no_zone, .fini = close_world) {
-    meta_world_open(&world, 4, 2, DURABILITY_SYNC);
-    world.options.format_level = FORMAT_LEVEL_ROUTING;
-    fake_store_close(&world.store);
-    fake_store_open(&world.store);
-    meta_world_restart(&world);
-    register_first_nodes();
-    cr_assert_eq(found("10.0.0.1"), STATUS_OK);
-    cr_assert(is_refused(zone_command(ADMIN_LABEL_ZONE, "10.0.0.1", "a"), "upgrade --finish"));
-    struct host_record host = host_at("10.0.0.2", 2);
-    host.zone = SLICE_LITERAL("b");
-    cr_assert_eq(invite(TOKEN, EXPIRY_S), STATUS_OK);
-    cr_assert(is_refused(join(TOKEN, NOW_S, host), "upgrade --finish"));
-}
-
 Test(hosts, one_token_admits_several_hosts_with_new_numbers) {
     struct join_grant second = admitted(host_at("10.0.0.2", 2));
     meta_world_restart(&world);

@@ -10,9 +10,7 @@ static struct meta_world world;
 
 static void open_at_first_level(void) {
     meta_world_open(&world, 2, 2, DURABILITY_SYNC);
-    world.options.format_level = FORMAT_LEVEL_FIRST;
-    fake_store_close(&world.store);
-    fake_store_open(&world.store);
+    world.options.format_level_max = FORMAT_LEVEL_ARTIFICIAL;
     meta_world_restart(&world);
     meta_world_register(&world, A, 101, 0);
     meta_world_register(&world, B, 102, 0);
@@ -38,16 +36,16 @@ static enum status start_sql(uint64_t nonce, uint8_t level_max) {
 }
 
 Test(upgrade, the_level_rises_once_no_node_is_old_or_down) {
-    cr_assert_eq(start_sql(201, FORMAT_LEVEL_FIRST), STATUS_OK);
+    cr_assert_eq(start_sql(201, FORMAT_LEVEL), STATUS_OK);
     cr_assert_eq(command(ADMIN_RAISE_LEVEL, 0), STATUS_UNSUPPORTED);
-    cr_assert_eq(start_sql(202, 0), STATUS_OK);
+    cr_assert_eq(start_sql(202, FORMAT_LEVEL_ARTIFICIAL), STATUS_OK);
     meta_world_peer(&world, SQL, PEER_CLOSED);
     cr_assert_eq(command(ADMIN_RAISE_LEVEL, 0), STATUS_UNAVAILABLE);
-    cr_assert_eq(world.configuration->format_level, FORMAT_LEVEL_FIRST);
-    cr_assert_eq(start_sql(203, 0), STATUS_OK);
+    cr_assert_eq(world.configuration->format_level, FORMAT_LEVEL);
+    cr_assert_eq(start_sql(203, FORMAT_LEVEL_ARTIFICIAL), STATUS_OK);
     cr_assert_eq(command(ADMIN_RAISE_LEVEL, 0), STATUS_OK);
-    cr_assert_eq(world.configuration->format_level, FORMAT_LEVEL_HIGHEST);
-    cr_assert_eq(start_sql(204, FORMAT_LEVEL_FIRST), STATUS_UNSUPPORTED);
+    cr_assert_eq(world.configuration->format_level, FORMAT_LEVEL_ARTIFICIAL);
+    cr_assert_eq(start_sql(204, FORMAT_LEVEL), STATUS_UNSUPPORTED);
     cr_assert(meta_world_has_noted(&world, "Install the newer release"));
 }
 
@@ -60,7 +58,7 @@ Test(upgrade, a_restarted_controller_waits_for_the_nodes_to_report) {
 
 Test(upgrade, an_old_controller_refuses_a_raised_placement) {
     cr_assert_eq(command(ADMIN_RAISE_LEVEL, 0), STATUS_OK);
-    world.options.format_level_max = FORMAT_LEVEL_FIRST;
+    world.options.format_level_max = FORMAT_LEVEL;
     meta_world_restart(&world);
     cr_assert(world.stopped != NULL && strstr(world.stopped, "format level") != NULL);
 }

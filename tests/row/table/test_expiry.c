@@ -1,4 +1,3 @@
-#include "base/format_level.h"
 #include "row/table/expiry.h"
 #include "tests/row/fixture.h"
 #include "tests/row/tables.h"
@@ -94,7 +93,6 @@ Test(expiry, a_definition_stores_its_time_to_live_at_the_level_of_keys) {
     table_encode(table, &bytes);
     cr_assert_eq(table_decode(buffer_slice(&bytes), arena, &decoded), STATUS_OK);
     cr_assert(table_expires(decoded) && decoded->expiry_s == 60 && decoded->expiry_column == 3);
-    cr_assert_eq(table_format_level(decoded), FORMAT_LEVEL_KEYS);
     cr_assert_eq(expiry_find_index(decoded), 2);
     table->expiry_column = 1;
     cr_assert_eq(table_check(table), STATUS_INVALID);

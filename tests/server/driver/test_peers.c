@@ -201,8 +201,7 @@ static void ends_open_on_demand(struct configuration_node nodes[LINK_MESH_NODES_
 }
 
 static void end_learn(struct end *end, struct configuration_node *nodes) {
-    peers_learn(end->peers, &(struct cluster_configuration){.format_level = FORMAT_LEVEL_ELASTIC,
-                                                            .node_count = LINK_MESH_NODES_MAX + 1,
+    peers_learn(end->peers, &(struct cluster_configuration){.node_count = LINK_MESH_NODES_MAX + 1,
                                                             .nodes = nodes});
 }
 

@@ -11,17 +11,13 @@
 #define RECORDS    2048
 #define NOTE_BYTES 15000 /* About 35 updates of such a row fill a segment of the redo log. */
 
-static void configure(struct shard_world *world) {
-    world_set_format_level(world, FORMAT_LEVEL_BINLOG);
-}
-
 static void binlog_begin(struct shard_world *world) {
     world->binlog = (struct binlog_state){.stage = BINLOG_RUNNING,
                                           .generation = world->binlog.generation + 1,
                                           .limits = {.log_bytes = GIB},
                                           .member_count = 2,
                                           .members = {{FIRST, 1}, {SECOND, 1}}};
-    configure(world);
+    world_publish(world);
 }
 
 static struct shard_world *world_with_binlog(uint32_t node_count) {
@@ -225,7 +221,7 @@ Test(feed, before_images_survive_a_failover_and_a_restart_and_end_with_the_binlo
     cr_assert_str_eq(changes_of(world, follow(world, 2)), "1>2 +7 2>x +3 7>8");
     cr_assert_eq(world_read(world, 2, 2, 0), 8);
     world->binlog.stage = BINLOG_ABSENT;
-    configure(world);
+    world_publish(world);
     cr_assert_eq(fetch(world, 2, 0).status, STATUS_BUSY);
     put(world, 2, 2, 9);
     struct shard_log *log = &primary_of(world, 2)->log;
@@ -340,7 +336,7 @@ Test(feed, the_log_is_kept_across_restarts_until_both_stream_nodes_release_it) {
 Test(feed, beyond_the_limit_the_oldest_log_is_dropped_and_commits_go_on) {
     struct shard_world *world = world_with_binlog(1);
     world->binlog.limits.log_bytes = 7 * MIB;
-    configure(world);
+    world_publish(world);
     fill_log(world);
     restart(world); /* This world has no GC horizon, so only a restart frees the old versions. */
     fill_log(world);
@@ -407,12 +403,12 @@ Test(feed, a_shard_retires_when_the_live_stream_nodes_have_finished_with_it) {
     struct shard_world *world = world_with_binlog(1);
     world->shards[1].is_retiring = 1;
     world->shards[1].version++;
-    configure(world);
+    world_publish(world);
     release(world, FIRST, LOG_FEED_FINISHED);
     world_run_for(world, 500000);
     cr_assert_not(retirement_is_ready(primary_of(world, 2)));
     world->dead_stream_node = SECOND;
-    configure(world);
+    world_publish(world);
     world_run_for(world, 500000);
     cr_assert(retirement_is_ready(primary_of(world, 2)));
     world_close(world);

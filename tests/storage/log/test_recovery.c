@@ -258,7 +258,7 @@ Test(recovery, stale_batches_of_an_earlier_epoch_are_never_replayed) {
 /* Recovery must refuse a log batch that a newer release wrote, and not discard it as an incomplete
  * write. The test covers such a batch at the start of a file and after readable batches. */
 Test(recovery, a_batch_of_a_newer_format_is_refused_and_not_discarded) {
-    enum { CHECKSUM_AT = 4, CHECKED_FROM = 8, FORMAT_AT = 52 };
+    enum { CHECKSUM_AT = 4, CHECKED_FROM = 8, FORMAT_AT = 48 };
     for (int is_first = 0; is_first < 2; is_first++) {
         struct log_world *world = world_open(5, SEGMENT);
         recover_whole(world, 5);
@@ -270,12 +270,12 @@ Test(recovery, a_batch_of_a_newer_format_is_refused_and_not_discarded) {
         struct fake_file *file = fake_disk_file(world->disk, DISK_LOG, 1);
         uint8_t *header = file->now + offset;
         memset(header + BATCH_SECTOR_BYTES, 0, file->now_bytes - offset - BATCH_SECTOR_BYTES);
-        cr_assert_eq(header[FORMAT_AT], 1);
-        header[FORMAT_AT] = 2;
+        cr_assert_eq(header[FORMAT_AT], FORMAT_LEVEL);
+        header[FORMAT_AT]++;
         struct slice checked = slice_of(header + CHECKED_FROM, BATCH_HEADER_BYTES - CHECKED_FROM);
         store_le32(header + CHECKSUM_AT, crc32c(0, checked));
         cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
-        cr_assert_not_null(strstr(recovery_reason(world->recovery), "newer format"));
+        cr_assert_not_null(strstr(recovery_reason(world->recovery), "another format"));
         world_close(world);
     }
 }
@@ -299,7 +299,7 @@ Test(recovery, a_record_of_a_newer_kind_or_format_is_not_damage) {
                    crc32c(0, slice_of(record + CHECKED_FROM, load_le32(record) - CHECKED_FROM)));
         batch_seal(&batch, header);
         cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
-        cr_assert(recovery_met_newer_format(world->recovery));
+        cr_assert(recovery_met_other_format(world->recovery));
         world_close(world);
     }
 }
@@ -312,9 +312,8 @@ Test(recovery, a_checkpoint_with_a_newer_item_or_format_is_not_damage) {
         world_settle(world);
         world_kill(world);
         while (fake_disk_file(world->disk, DISK_CHECKPOINT, number) == NULL) number--;
-        /* The first block becomes an uncompressed one with a HEAD of format 2, or an unknown item.
-         */
-        const uint8_t items[2 + 21] = {is_item ? UINT8_MAX : ITEM_HEAD, 21, 2};
+        /* The first block becomes an uncompressed one with a newer HEAD, or an unknown item. */
+        const uint8_t items[2 + 17] = {is_item ? UINT8_MAX : ITEM_HEAD, 17, FORMAT_LEVEL + 1};
         uint8_t *block = fake_disk_file(world->disk, DISK_CHECKPOINT, number)->now;
         store_le32(block + 20, sizeof items);
         store_le32(block + 24, sizeof items);
@@ -323,7 +322,7 @@ Test(recovery, a_checkpoint_with_a_newer_item_or_format_is_not_damage) {
         store_le32(block + 4,
                    crc32c(0, slice_of(block + 8, BLOCK_HEADER_BYTES - 8 + sizeof items)));
         cr_assert_eq(world_recover(world), RECOVERY_REFUSED);
-        cr_assert(recovery_met_newer_format(world->recovery));
+        cr_assert(recovery_met_other_format(world->recovery));
         world_close(world);
     }
 }

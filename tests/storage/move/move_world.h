@@ -8,7 +8,6 @@
 
 #include <criterion/criterion.h>
 
-#include "base/format_level.h"
 #include "storage/inspect.h"
 #include "storage/move/private.h"
 #include "tests/storage/shard_world.h"
@@ -60,7 +59,6 @@ static inline void move_world_open(struct move_world *test, enum durability dura
     *test = (struct move_world){.world = world_open_durable(2, SHARD_COUNT, durability)};
     test->world->drops = move_drops;
     test->world->drops_argument = test;
-    world_set_format_level(test->world, FORMAT_LEVEL_ELASTIC);
     world_create_table(test->world);
     test->buckets = ownership_owned(move_primary(test, SOURCE));
     for (uint32_t id = 1, count = 0; count <= ROWS; id++)

@@ -13,16 +13,6 @@ Test(export, the_rows_move_and_the_source_purges_them) {
     world_close(test.world);
 }
 
-Test(export, nothing_moves_below_the_format_level) {
-    struct move_world test;
-    move_world_open(&test, DURABILITY_SYNC);
-    world_set_format_level(test.world, FORMAT_LEVEL_ROUTING);
-    move_order(&test, SOURCE, TARGET, SECOND_US);
-    cr_assert(!move_primary(&test, TARGET)->ownership.is_logged);
-    move_assert_rows(&test, TARGET, 0);
-    world_close(test.world);
-}
-
 Test(export, an_old_snapshot_delays_the_cut_over_and_a_newer_one_reads_in_the_target) {
     struct move_world test;
     move_world_open(&test, DURABILITY_SYNC);

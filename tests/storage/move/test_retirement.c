@@ -15,7 +15,7 @@ static struct shard *primary_of(struct shard_world *world, uint16_t shard) {
 static void mark_retiring(struct shard_world *world) {
     world->shards[1].is_retiring = 1;
     world->shards[1].version++;
-    world_set_format_level(world, FORMAT_LEVEL_ELASTIC);
+    world_publish(world);
 }
 
 static bool becomes_ready(struct shard_world *world) {
@@ -74,13 +74,11 @@ Test(retirement, a_retired_participant_counts_as_aborted_and_an_unknown_one_does
     world->drops = drop_outcomes;
     prepare(world, 1, 5);
     world->shard_count = 1;
-    world_set_format_level(
-        world,
-        FORMAT_LEVEL_ELASTIC); /* For all that this configuration says, shard 2 is a new one. */
+    world_publish(world); /* For all that this configuration says, shard 2 is a new one. */
     world_run_for(world, BEATS_US);
     cr_assert_eq(primary_of(world, 1)->participants->pool.count, 1);
     world->shard_id_max = 2;
-    world_set_format_level(world, FORMAT_LEVEL_ELASTIC);
+    world_publish(world);
     world_run_for(world, BEATS_US);
     cr_assert_eq(primary_of(world, 1)->participants->pool.count, 0);
     cr_assert_eq(world_read(world, 1, 51, 0), WORLD_ABSENT);

@@ -125,6 +125,7 @@ Test(restart, a_transaction_decided_during_a_copy_is_complete_in_the_copy) {
 
 static void tell_horizon(struct shard_world *world) {
     struct message *message = world_request(world, MESSAGE_HORIZON, 1);
+    message->header.shard = 0;
     message->horizon.complete_below = world_shard(world, 0, 1)->times.max_commit_timestamp;
     world_send(world, message);
     world_run(world);

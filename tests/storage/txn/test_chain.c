@@ -145,6 +145,7 @@ Test(chain, a_checkpoint_holds_logged_but_undecided_transactions) {
                                     .mode = COMMIT_AFTER};
         cr_assert_eq(world_write(world, &write), STATUS_OK);
         struct message *horizon = world_request(world, MESSAGE_HORIZON, 1);
+        horizon->header.shard = 0;
         horizon->horizon.complete_below = world_shard(world, 0, 1)->times.max_commit_timestamp;
         world_send(world, horizon);
     }

@@ -1,6 +1,7 @@
 /* test_backup_format.c: the manifest and the definitions of a backup, whose bytes are untrusted. */
 #include <criterion/criterion.h>
 
+#include "base/format_level.h"
 #include "io/io.h"
 #include "tool/backup/definitions.h"
 #include "wire/bucket_set.h"
@@ -23,7 +24,8 @@ TestSuite(backup_format, .init = set_up, .fini = tear_down);
 static struct slice some_manifest(void) {
     struct backup_file files[] = {{0, 7, {1, 2}, {3, 4, 5}}, {1, 8, {6, 7}, {8, 9, 10}}};
     struct backup_task task = {1, BUCKETS_ALL, SLICE_LITERAL("key")};
-    const struct manifest manifest = {.snapshot = 99,
+    const struct manifest manifest = {.format_level = FORMAT_LEVEL,
+                                      .snapshot = 99,
                                       .gtid_set = SLICE_LITERAL("gtids"),
                                       .table_count = 3,
                                       .table_next = 2,
@@ -41,6 +43,14 @@ Test(backup_format, a_truncated_manifest_is_refused) {
         cr_assert_neq(manifest_decode(slice_part(bytes, 0, size), &arena, &manifest), STATUS_OK);
     cr_assert_eq(manifest_decode(bytes, &arena, &manifest), STATUS_OK);
     cr_assert(slice_equal(manifest_encode(&manifest, &arena), bytes));
+}
+
+Test(backup_format, a_manifest_of_another_format_level_is_refused) {
+    for (uint32_t level = FORMAT_LEVEL - 1; level <= FORMAT_LEVEL + 1; level += 2) {
+        struct manifest manifest = {.format_level = level};
+        const struct slice bytes = manifest_encode(&manifest, &arena);
+        cr_assert_eq(manifest_decode(bytes, &arena, &manifest), STATUS_UNSUPPORTED);
+    }
 }
 
 Test(backup_format, a_forged_manifest_names_no_table_that_it_lacks) {

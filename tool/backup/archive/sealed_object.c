@@ -21,10 +21,11 @@
 
 #include "base/codec/compress.h"
 #include "base/codec/crc32c.h"
+#include "base/format_level.h"
 #include "tool/backup/archive/private.h"
 
 #define MAGIC SLICE_LITERAL("TSRA")
-enum { FORMAT = 1, ZSTD_LEVEL = 1 };
+enum { ZSTD_LEVEL = 1 };
 enum { HEADER_FORMAT = 4, HEADER_IS_ENCRYPTED = 5, HEADER_SALT = 8, HEADER_KEY_ID = 40 };
 enum { HEADER_CRC = 44, HEADER_BYTES = 48 };
 enum { PLAIN_BYTES_MAX = 1 << 20, HEAD_BYTES = 9, CRC_BYTES = 4, TAG_BYTES = 16, NONCE_BYTES = 12 };
@@ -128,7 +129,7 @@ static enum status header_write(struct archive_writer *writer) {
     const struct archive *archive = object->archive;
     uint8_t header[HEADER_BYTES] = {0};
     memcpy(header, MAGIC.data, MAGIC.size);
-    header[HEADER_FORMAT] = FORMAT;
+    header[HEADER_FORMAT] = FORMAT_LEVEL;
     header[HEADER_IS_ENCRYPTED] = archive->has_key;
     entropy_fill(header + HEADER_SALT, HEADER_KEY_ID - HEADER_SALT);
     if (archive->has_key) store_le32(header + HEADER_KEY_ID, key_id_of(archive));
@@ -246,8 +247,10 @@ static enum status header_read(struct archive_reader *reader) {
     if (memcmp(header, MAGIC.data, MAGIC.size) != 0 ||
         object->header_crc != load_le32(header + HEADER_CRC))
         return refuse(object, STATUS_CORRUPT, "is damaged in its header");
-    if (header[HEADER_FORMAT] != FORMAT)
-        return refuse(object, STATUS_UNSUPPORTED, "was written by a newer release of Tessera");
+    if (header[HEADER_FORMAT] != FORMAT_LEVEL)
+        return refuse(object, STATUS_UNSUPPORTED,
+                      "has another format level than these programs read. Use the programs that "
+                      "wrote it, and another store for new backups");
     bool is_encrypted = header[HEADER_IS_ENCRYPTED] != 0;
     if (is_encrypted && !archive->has_key)
         return refuse(object, STATUS_DENIED, "is encrypted. Name its key with --key-file");

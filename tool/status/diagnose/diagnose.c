@@ -241,6 +241,7 @@ int tool_diagnose(int argument_count, char **arguments) {
         .name = "tessera diagnose",
         .usage = usage,
         .takes = CALL_WITHOUT_NODE,
+        .takes_any_level = true,
         .own = {tool_text_setting("output", &output, "FILE",
                                   "The new archive, or - for stdout. Default: "
                                   "tessera-diagnose-TIME.tar.gz."),
