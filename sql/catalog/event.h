@@ -99,7 +99,7 @@ MUST_USE enum status event_attempt_begin(const struct event_runs *runs,
 MUST_USE enum status event_attempt_end(const struct event_runs *runs,
                                        const struct event_attempt *attempt);
 
-/* ---- changes that the server makes itself (event_repair.c) ---- */
+/* ---- changes that the server makes itself (event_change.c) ---- */
 
 struct event_change {
     struct sql_server *server;

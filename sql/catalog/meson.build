@@ -10,7 +10,7 @@ sources = files(
     'definer.c',
     'dictionary.c',
     'event.c',
-    'event_repair.c',
+    'event_change.c',
     'event_run.c',
     'replica_state.c',
     'sql_peer.c',

@@ -1,4 +1,4 @@
-/* catalog/event_repair.c: the server's own changes of the dictionary for events. It creates
+/* catalog/event_change.c: the server's own changes of the dictionary for events. It creates
  * their system tables, and disables an event that must not run.
  *
  * Several daemons may create the tables at once. The controller refuses all but the first.
