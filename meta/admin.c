@@ -90,7 +90,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_BINLOG_OFF: binlog_decide_off(decision); return;
     case ADMIN_FIND_BLOCKERS:
     case ADMIN_KILL_BLOCKERS:
-    case ADMIN_LIMIT_MEMORY: break; /* These are for other daemons. */
+    case ADMIN_LIMIT_MEMORY: break; /* Storage and SQL daemons handle these commands. */
     }
     admin_refuse(pending_request, STATUS_UNSUPPORTED,
                  "the controller does not know this command. Use the tool of its release.");

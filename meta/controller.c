@@ -44,7 +44,8 @@
 #define STALL_US           50000
 #define FAILURE_MS_DEFAULT 200
 
-/* With more than FEW_MEMBERS, heartbeats lead to at most one review of all members in REVIEW_US. */
+/* In a cluster of more than FEW_MEMBERS nodes, incoming heartbeats trigger a scan of all nodes'
+ * timeouts at most once in REVIEW_US, because each scan is costly there. */
 enum { FEW_MEMBERS = 16, REVIEW_US = 10000 };
 
 enum controller_state { LOADING, LEADING, DECIDING };
@@ -178,9 +179,7 @@ void controller_start_over(struct controller *controller) {
     for (uint32_t i = 0; i < member_count; i++) member_keep_connection(controller, &members[i]);
 }
 
-/* ---- sending ---- */
-
-/* All receivers share one encoding of the configuration (N6). */
+/* Sends the configuration to all registered nodes. It is encoded only once, to save CPU time. */
 static void controller_push_all(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     struct configuration pushed = {.revision = placement->revision};
@@ -212,7 +211,8 @@ static enum status placement_load(struct controller *controller,
     if (status != STATUS_OK) return status;
     state_clear_placement(&controller->state);
     status = log_floors_on_load(controller, &loaded);
-    /* The level comes first, because it explains why another pair cannot be decoded. */
+    /* Decode the format level first. If a newer release wrote the other pairs, the error can then
+     * say so instead of reporting damage. */
     for (uint32_t i = 0; i < loaded.pair_count; i++)
         if (slice_equal(loaded.pairs[i].key, STATE_KEY_LEVEL) &&
             state_apply(&controller->state, &loaded.pairs[i]) != STATUS_OK)
@@ -274,7 +274,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     controller_push_all(controller);
 }
 
-/* ---- deciding ---- */
+/* ---- building and committing a change of the placement ---- */
 
 /* Queues a REGISTER or PROPOSE message. A repeated REGISTER replaces the undecided one of the same
  * node. */
@@ -352,7 +352,8 @@ static void maps_form(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
-    bool spares_system = proposed->storage_nodes >= SYSTEM_APART_NODES; /* N6 */
+    /* In a large cluster the system shard gets no user rows, because it is busy with snapshots. */
+    bool spares_system = proposed->storage_nodes >= SYSTEM_APART_NODES;
     uint32_t owner_count = proposed->shard_count - spares_system;
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
         shards[i] = (uint16_t)(1u + spares_system + i * owner_count / BUCKET_COUNT);
@@ -464,13 +465,14 @@ static void on_changed(struct controller *controller, const struct config_store_
         const struct config_store_pair *pair = &decision->pairs[i];
         if (!state_key_is_placement(pair->key)) continue; /* An old dictionary pair is deleted. */
         enum status status = state_apply(&controller->state, pair);
-        CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
+        CHECK(status == STATUS_OK); /* Decoding cannot fail: we encoded this pair. */
     }
     machine_move(&controller->decider->machine, LEADING);
     election_on_committed(controller);
     abdication_on_placement(controller);
     controller->is_decision_wanted = true;
-    if (decision->is_placement_changed) { /* It is not if only log floors were written. */
+    /* A write that only records the replicas' log positions need not be announced to the nodes. */
+    if (decision->is_placement_changed) {
         controller->balancer->placement_changed_us = controller->now_us;
         controller->balancer->is_unbalanced = placement_is_unbalanced(&controller->state.placement);
         controller_push_all(controller);
@@ -488,10 +490,10 @@ static void on_config_store_done(struct controller *controller,
         placement_store_on_probed(controller, done);
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
-    if (controller->decider->machine.state == DECIDING)
-        on_changed(controller, done);
+    if (controller->decider->machine.state == DECIDING) on_changed(controller, done);
+    /* This write has copied the placement from the local store to etcd, so read it from there. */
     else if (done->kind == STORE_CHANGE && done->status == STATUS_OK)
-        placement_store_read(controller); /* The placement was copied to the shared store. */
+        placement_store_read(controller);
     else
         on_loaded(controller, done);
 }
@@ -591,9 +593,9 @@ static void controller_set_deadline(struct controller *controller) {
     effects_deadline(controller->out, at_us);
 }
 
-/* The rest of a step looks at all members. Each member sends heartbeats, so in a large cluster that
- * would be quadratic work (N6). After a heartbeat that asks for no decision, this function puts the
- * rest off by at most REVIEW_US, and returns true. */
+/* Returns true if the step may end without checking the timeouts of all nodes. Doing that after
+ * every node's heartbeat would be quadratic work in a large cluster, so a heartbeat that requires
+ * no decision postpones the check by at most REVIEW_US (N6). */
 static bool controller_defers_review(struct controller *controller, const struct event *event) {
     uint64_t review_us = MIN(controller->expected_us, controller->decider->reviewed_us + REVIEW_US);
     bool is_beat = event->kind == EVENT_MESSAGE && event->message->header.kind == MESSAGE_BEAT;

@@ -41,7 +41,8 @@ static void log_node(const struct report *report, const struct meta_node *node) 
     replica_moves_log(report->controller, before, node);
     bool is_new = before == NULL || before->incarnation != node->incarnation;
     if (!is_new && before->is_live == node->is_live) return;
-    if (node->role == ROLE_STREAM && node->incarnation == 0) return; /* It is yet to be started. */
+    /* A binlog node is listed before its process first starts, which is not worth a log line. */
+    if (node->role == ROLE_STREAM && node->incarnation == 0) return;
     struct buffer text = line_begin(report);
     append_node(report, node->node, &text);
     if (is_new)
@@ -64,7 +65,7 @@ static bool is_same_shard(const struct configuration_shard *a,
     return true;
 }
 
-/* A change of the primary is a failover unless the old one stays in sync, as after a hand-over. */
+/* Records a change of primary. It counts as a failover unless the old primary stays in sync. */
 static void note_primary(const struct report *report, const struct configuration_shard *before,
                          const struct configuration_shard *after) {
     if (before->primary == after->primary) return;

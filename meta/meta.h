@@ -19,19 +19,19 @@ struct controller;
 struct controller_options {
     uint16_t node; /* The controller's own node number. */
     struct slice node_name, node_address, node_host;
-    /* The controller passes this on to each host that it admits. The bytes are not copied, so the
-     * caller keeps them alive. */
+    /* The access settings, such as those for etcd, that the controller gives to each joining host.
+     * The bytes are not copied, so the caller keeps them alive. */
     struct join_access join_access;
-    uint8_t host_key[HOST_FINGERPRINT_BYTES]; /* The key of the controller's host, or zeros. */
+    uint8_t host_key[HOST_FINGERPRINT_BYTES]; /* The fingerprint of this host's key, or zeros. */
     uint64_t registration_nonce;
     struct chunk_source *source;
     uint64_t seed;
     /* The controller belongs to a cluster that another one has formed. It never forms one, and has
      * no store of its own. */
     bool is_joined;
-    /* The controller's host has recorded that the placement is in the shared store. */
+    /* This host has recorded that the placement has migrated from meta.sqlite to etcd. */
     bool knows_migration;
-    /* STORE_OWN is an etcd that all controllers share, so the placement never moves. */
+    /* The operator's own etcd holds the placement from the start, so it never migrates. */
     bool has_external_store;
     /* The next four options form the cluster at the first start. Later starts use the stored
      * values. */
@@ -48,19 +48,19 @@ struct controller_options {
     /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
      * tests set this. */
     bool never_rebalances;
-    uint8_t format_level_max; /* Tests set this to stand in for another release. */
+    uint8_t format_level_max; /* Tests set this format limit to imitate another release. */
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
      * long. 0 selects the default of 200 ms. */
     uint32_t failure_ms;
     /* The size of the parts in which the dictionary is sent to a SQL daemon. Tests set it, and 0
      * selects the default. */
     uint32_t dictionary_part_bytes;
-    /* Starts the controller to rebuild the placement (R9). It only makes a plan, unless that plan
-     * has the id recover_plan_id. */
+    /* Starts the controller for `tessera recover`, which rebuilds a lost placement (R9). It only
+     * proposes a plan, unless the operator has confirmed that plan's id in recover_plan_id. */
     bool is_recovering;
     uint32_t recover_plan_id;
-    /* A number that grows with the wall clock, faster than terms and incarnations do on average. A
-     * rebuilt placement continues them from here at least (RECOVER-2). */
+    /* A value from the wall clock, which grows faster than terms and incarnations. After a recovery
+     * these restart at or above it, so that no number of the lost placement is reused. */
     uint32_t recover_clock;
 };
 
@@ -70,8 +70,8 @@ struct controller *controller_open(const struct controller_options *options, uin
                                    struct effects *out);
 /* Handles one event, and appends the resulting messages, store operations and deadline to `out`. */
 void controller_step(struct controller *controller, const struct event *event, struct effects *out);
-/* Says which members of the cluster's own etcd do not work now. Bit N stands for the member beside
- * controller N. The next step takes that into account (REPLICA-MOVE-4). */
+/* Reports which members of the cluster's etcd are down. Bit N stands for the member on the host of
+ * controller N. The controller then lets no host leave that etcd needs for its quorum. */
 void controller_set_failing_members(struct controller *controller, uint32_t mask);
 /* Returns whether a leading controller has no node group to form or dissolve, and no bucket to
  * move. */
@@ -81,8 +81,9 @@ void controller_close(struct controller *controller);
  * stepping the controller until controller_is_flushed returns true, but only for a bounded time. */
 void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out);
 bool controller_is_flushed(const struct controller *controller);
-/* Lets a leader decide the hand-overs that it has approved, and pass the lead to a standby. Call it
- * after the flush, and step the controller for a bounded time, until controller_is_drained. */
+/* Before an exit, lets a leader finish the primary switchovers that it has approved, and transfer
+ * its leadership. Call it after the flush, and step for a bounded time until
+ * controller_is_drained. */
 void controller_drain(struct controller *controller, uint64_t now_us, struct effects *out);
 bool controller_is_drained(const struct controller *controller);
 /* Returns the controller's epoch if it believes that it leads, and otherwise 0 (N3). */
@@ -92,7 +93,7 @@ uint32_t controller_epoch(const struct controller *controller);
 void controller_describe(const struct controller *controller, struct json_builder *json);
 
 enum recover_state {
-    RECOVER_IMPOSSIBLE, /* The directories that have been reported so far are not enough. */
+    RECOVER_IMPOSSIBLE, /* Too few storage nodes have reported usable data so far. */
     RECOVER_NEEDLESS,   /* The cluster can start as it is. */
     RECOVER_LOSSLESS,   /* The plan keeps every acknowledged commit. */
     RECOVER_LOSSY,      /* The plan may lose acknowledged commits. */
@@ -101,8 +102,8 @@ enum recover_state {
 struct recover_plan {
     enum recover_state state;
     uint32_t id;           /* Identifies the plan, or is 0 before there is one. */
-    uint32_t report_count; /* The storage nodes whose directories it is based on. */
-    struct slice text;     /* Whole lines for the operator. */
+    uint32_t report_count; /* The number of storage nodes whose reports the plan is based on. */
+    struct slice text;     /* The description of the plan that is shown to the operator. */
 };
 /* Returns the present plan of a controller that was opened with is_recovering. It is valid until
  * the next step. */

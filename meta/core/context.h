@@ -14,11 +14,10 @@ struct controller {
     struct arena process_arena;
     struct effects *out;
     uint64_t now_us;
-    uint64_t failure_us; /* The timeout after which a silent storage node is declared dead. */
-    uint64_t tag_last;   /* The id of the last operation on the configuration store. */
-    uint32_t epoch;      /* This controller's election term while it leads, and otherwise 0. */
-    uint32_t
-        incarnation; /* The number under which a standby is registered with the leader, or 0. */
+    uint64_t failure_us;      /* The timeout after which a silent storage node is declared dead. */
+    uint64_t tag_last;        /* The id of the last operation on the configuration store. */
+    uint32_t epoch;           /* This controller's election term while it leads, and otherwise 0. */
+    uint32_t incarnation;     /* A standby's registration number, or 0. */
     uint32_t failing_members; /* Bit N is set if the etcd member beside controller N is down. */
 
     struct event_log *event_log;
@@ -68,7 +67,7 @@ struct message *controller_message(struct controller *controller, enum message_k
 struct message *controller_message_to_shard(struct controller *controller, enum message_kind kind,
                                             const struct configuration_shard *shard);
 void controller_push_configuration(struct controller *controller, uint16_t node);
-/* Makes both kinds of decision due if is_decision_wanted is set, and clears it. */
+/* If is_decision_wanted is set, clears it and schedules a placement and a dictionary decision. */
 void controller_schedule_decisions(struct controller *controller);
 
 #endif

@@ -15,7 +15,7 @@ struct cluster_event {
 };
 
 struct event_log {
-    uint64_t count; /* All events so far. Number n is at n % EVENTS_MAX. */
+    uint64_t count; /* The number of events so far. Event n is in events[n % EVENTS_MAX]. */
     struct cluster_event events[EVENTS_MAX];
 };
 
@@ -42,7 +42,7 @@ void event_log_print(struct controller *controller, enum cluster_event_kind kind
     effects_log(controller->out, level, slice_of_text(text));
 }
 
-/* Finds the same change of other shards among the events of the current step. */
+/* Returns an event of this step with the same text for other shards, to merge with, or NULL. */
 static struct cluster_event *event_of_step(struct controller *controller, const char *text) {
     struct event_log *log = controller->event_log;
     for (uint64_t number = log->count; number-- > oldest_number(log);) {

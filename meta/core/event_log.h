@@ -27,7 +27,7 @@ void event_log_print(struct controller *controller, enum cluster_event_kind kind
  * that the failure of a host with many shards does not displace all other events. */
 void event_log_add_shard(struct controller *controller, enum cluster_event_kind kind,
                          enum log_level level, uint16_t shard, const char *text);
-/* Adds the array "events", from the oldest to the newest. */
+/* Adds the array "events" to the controller's status, with the oldest event first. */
 void event_log_describe(const struct controller *controller, struct json_builder *json);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "meta/meta.h"
 
-/* Drops all requests and all state, as a restart would (ELECTION-4). */
+/* Makes a deposed leader drop all its requests and in-memory state, as a restart would. */
 void controller_start_over(struct controller *controller);
 /* Tells the election that a read of the configuration store begins. */
 void controller_on_store_read(struct controller *controller);

@@ -1,4 +1,4 @@
-/* placement_store.c: packs the placement into one stored value, and moves it between stores. The
+/* placement_store.c: packs the placement into one stored value, and migrates it to etcd. The
  * format and the invariants are in placement_store.h. */
 #include "meta/core/placement_store.h"
 #include "base/planted.h"
@@ -9,8 +9,8 @@
 #define PROBE_US 300000
 #define NEVER_US UINT64_MAX
 
-/* The placement moves when this many controllers run, because each host of theirs has a member of
- * the shared store. */
+/* The placement migrates to etcd when this many controllers run, because each of their hosts also
+ * runs a member of etcd. */
 enum { VOTER_COUNT = 3 };
 
 void placement_store_open(struct controller *controller) {
@@ -53,7 +53,7 @@ static void operation_begin(struct controller *controller, struct config_store_o
     effects_store(controller->out, &op);
 }
 
-/* ---- the packed value ---- */
+/* ---- packing all key-value pairs into one stored value ---- */
 
 static void pair_pack(struct buffer *packed, const struct config_store_pair *pair) {
     state_append_text(packed, pair->key);
@@ -119,7 +119,7 @@ static const struct config_store_pair *value_find(const struct config_store_done
     return NULL;
 }
 
-/* Writes the marked value to the shared store (PLACEMENT-STORE-2). */
+/* Copies the placement to etcd. The write requires an absent key, so it is safe to repeat. */
 static void copy_begin(struct controller *controller) {
     struct arena *arena = controller->out->arena;
     struct config_store_pair *copy = arena_new(arena, struct config_store_pair);
@@ -172,7 +172,9 @@ void placement_store_on_written(struct controller *controller,
     struct placement_store *store = controller->placement_store;
     bool has_failed = done->status == STATUS_UNKNOWN_OUTCOME || done->status == STATUS_UNAVAILABLE;
     if (!has_failed) store->failing_since_us = NEVER_US;
-    store->is_write_due |= has_failed; /* PLACEMENT-STORE-3 */
+    /* A failed write may still commit late. Another write changes the revision and prevents
+     * that. */
+    store->is_write_due |= has_failed;
     if (done->status != STATUS_OK) return;
     struct arena unused = store->value_arena;
     store->value_arena = store->next_arena;
@@ -183,13 +185,13 @@ void placement_store_on_written(struct controller *controller,
     store->written_us = controller->now_us;
 }
 
-/* ---- moving to the shared store ---- */
+/* ---- migrating the placement from meta.sqlite to etcd ---- */
 
 bool placement_store_follow_mark(struct controller *controller) {
     struct placement_store *store = controller->placement_store;
     if (placement_store_is_shared(controller) || !controller->state.placement.is_shared)
         return false;
-    store->place = STORE_SHARED; /* PLACEMENT-STORE-1 */
+    store->place = STORE_SHARED; /* The local store is never written again. */
     store->is_copy_due = true;
     return true;
 }
@@ -236,7 +238,9 @@ void placement_store_decide(struct controller *controller, struct decision *deci
     struct placement *proposed = &decision->proposed;
     bool moves = store->is_migration_due && !proposed->is_shared;
     store->is_migration_due = false;
-    if (moves) { /* PLACEMENT-STORE-4 */
+    /* Raise the counters, so that a controller with an old meta.sqlite never outranks later
+     * ones. */
+    if (moves) {
         proposed->is_shared = decision->is_placement_changed = true;
         proposed->revision = MAX(proposed->revision, (uint64_t)PLACEMENT_MIGRATED_FLOOR);
         proposed->incarnation_last =

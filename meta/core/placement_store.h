@@ -5,7 +5,8 @@
  *
  *     | u8 PLACEMENT_PACKED | key, value | key, value | ..        each with a varint length
  *
- * The placement moves from the first controller's own store to the shared one in three steps:
+ * The placement migrates in three steps from the first controller's own store (meta.sqlite) to the
+ * shared one (etcd):
  *
  *     find the shared store empty -> mark the own value as moved -> copy it if it is absent
  *
@@ -29,19 +30,20 @@
 
 struct controller;
 
-/* This outlives a change of the controller's role. */
+/* The client of the configuration store. Its state is kept when the leader becomes a standby. */
 struct placement_store {
     enum config_store_place place;
     /* The value as it was last read or written, and that of the write in flight. */
     struct arena value_arena, next_arena;
     struct slice value, next_value;
     uint64_t revision; /* The store's revision of `value`, or 0 if the key is absent. */
-    bool is_copy_due;  /* `value` is marked, and has not been seen in the shared store. */
+    bool is_copy_due;  /* The migration is recorded locally, but `value` may not be in etcd yet. */
     bool is_write_due; /* The next decision is written even if it is empty. */
     /* Since when the store has failed or not answered, or UINT64_MAX. */
     uint64_t failing_since_us;
     uint64_t written_us;
-    uint64_t probe_tag, probe_at_us; /* The read that checks the shared store before a move. */
+    /* The read that checks that etcd is empty before a migration. */
+    uint64_t probe_tag, probe_at_us;
     bool is_migration_due, has_logged_obstacle;
 };
 
@@ -49,8 +51,8 @@ void placement_store_open(struct controller *controller);
 void placement_store_close(struct controller *controller);
 /* Returns whether other controllers can write the store too. */
 bool placement_store_is_shared(const struct controller *controller);
-/* Returns whether an epoch, incarnation or revision was given out by the own store, although the
- * placement has moved (PLACEMENT-STORE-4). */
+/* Returns whether the placement has migrated to etcd, and this epoch, incarnation or revision is
+ * from before that. The migration raises all such numbers to PLACEMENT_MIGRATED_FLOOR. */
 bool placement_store_predates_move(const struct placement *placement, uint64_t number);
 /* Returns "meta.sqlite" or "the placement in etcd", for messages. */
 const char *placement_store_name(const struct controller *controller);
@@ -71,14 +73,14 @@ MUST_USE enum status placement_store_on_read(struct controller *controller,
 void placement_store_write(struct controller *controller, const struct decision *decision);
 void placement_store_on_written(struct controller *controller,
                                 const struct config_store_done *done);
-/* Turns to the shared store if the placement in memory is marked as moved. Returns whether it did,
- * in which case the caller must read again. */
+/* Switches from meta.sqlite to etcd if the loaded placement says that it has migrated. Returns
+ * whether it did, in which case the caller must read again. */
 bool placement_store_follow_mark(struct controller *controller);
 
-/* Checks the shared store when the placement is ready to move there. */
+/* If the placement is ready to migrate to etcd, starts a read to check that etcd is empty. */
 void placement_store_probe(struct controller *controller);
 void placement_store_on_probed(struct controller *controller, const struct config_store_done *done);
-/* Adds the mark of a move, or a write that is due for another reason, to the decision. */
+/* Records a due migration to etcd in the decision, and forces a write if is_write_due is set. */
 void placement_store_decide(struct controller *controller, struct decision *decision);
 
 /* Reads the next pair of a packed value, after its first byte. Returns false at the end. */

@@ -8,15 +8,16 @@
 
 enum claim_flag {
     CLAIM_EXCLUSIVE = 1, /* Without this flag, the claim is shared. */
-    CLAIM_CHECKED = 2,   /* The requester has checked its definition against the name (CLAIM-2). */
-    CLAIM_WIDE = 4,      /* The claim excludes all jobs of a database, or of the dictionary. */
+    /* The request is refused if the name has changed since the SQL daemon validated it. */
+    CLAIM_CHECKED = 2,
+    CLAIM_WIDE = 4, /* The claim locks a whole database, or the whole dictionary. */
 };
 struct claim {
-    uint64_t key;      /* The hash of a name. */
-    uint64_t database; /* The key of the name's database. */
+    uint64_t key;      /* The hash of the claimed (locked) name, such as that of a table. */
+    uint64_t database; /* The hash of the name of its database. */
     uint8_t flags;
 };
-/* The names on which a request or job depends, sorted by key (claim.c). */
+/* The locks on names that a DDL request or job needs, sorted by key (meta/job/claim.c). */
 struct claims {
     struct claim *items;
     uint32_t count;
@@ -29,7 +30,7 @@ struct pending_request {
     /* The request's decision is part of the write that is in flight. */
     bool is_decided;
     enum status status; /* The status for the reply to a REGISTER, PROPOSE or ADMIN. */
-    /* The reply to a storage node that gets no incarnation. `reason` may be NULL. */
+    /* What a node must do if its registration is refused or delayed. `reason` may be NULL. */
     enum node_action action;
     const char *reason;
     struct slice payload; /* The result of an ADMIN request. */
@@ -37,9 +38,10 @@ struct pending_request {
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */
     uint64_t blocked_since_us;
-    uint64_t blocked_us; /* How long its finished job has waited for other sessions. */
-    /* The claim of a blocked request that last met a conflict, and its claims with CLAIM_WIDE. They
-     * spare the queue the computation of all claims at every decision (DICTIONARY-9). */
+    /* How long the DDL statement waited for other sessions, for the slow log. */
+    uint64_t blocked_us;
+    /* For a blocked DDL request, the name lock that it waits for, and its locks on whole databases.
+     * They are cached so that each scan of the queue need not compute all of its locks again. */
     struct claim blocked_claim;
     struct claims wide_claims;
 };

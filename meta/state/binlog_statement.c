@@ -15,7 +15,7 @@
 enum logged_state { LOGGED_WAITING = 1, LOGGED_PUBLISHED = 2 };
 
 struct logged {
-    uint8_t state; /* enum logged_state, or 0 if the request has brought nothing */
+    uint8_t state; /* An enum logged_state, or 0 if the request has no binlog event. */
     struct slice event, undo;
 };
 
@@ -77,7 +77,7 @@ void stream_on_done(struct decision *decision, const struct meta_done *done) {
     const struct logged logged = logged_find(decision, done->nonce);
     bool has_succeeded = done->status == STATUS_OK;
     if (logged.state == 0) {
-        /* The request has no event, for example because its text was too long. */
+        /* Tell the binlog that it misses a statement, for example one whose text was too long. */
         if (has_succeeded) publish(decision, STREAM_STATEMENT_LOST, SLICE_EMPTY);
         return;
     }

@@ -11,7 +11,7 @@ struct parent {
     struct list children;
 };
 
-/* One foreign key of a child. Only its first key to each parent is linked. */
+/* Lists a child table under its parent. Further foreign keys to the same parent stay unlinked. */
 struct child_link {
     struct list_link link;
     struct parent *parent;

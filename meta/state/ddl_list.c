@@ -31,7 +31,7 @@ bool ddl_parts_next(struct ddl_parts *parts, struct ddl *part_out) {
     return true;
 }
 
-/* ---- checking ---- */
+/* ---- validating the changes ---- */
 
 static const struct meta_object *object_find(const struct decision *decision, struct slice database,
                                              struct slice name) {
@@ -47,7 +47,7 @@ static enum status check_object(const struct decision *decision, const struct dd
     if (slice_map_find(&decision->state->dictionary.databases, part->database) == NULL)
         return STATUS_NOT_FOUND;
     struct slice view;
-    /* Tables and views share their names, and the table was created after the requester's check. */
+    /* A table took the view's name after the SQL daemon checked it, so the daemon must retry. */
     if (object_is_view(part->name, &view) &&
         dictionary_table(&decision->state->dictionary, part->database, view) != NULL)
         return STATUS_OLD_SCHEMA;
@@ -86,9 +86,9 @@ static enum status check_all(const struct decision *decision, const struct ddl *
     return parts.reader.failed || parts.count == 0 ? STATUS_INVALID : status;
 }
 
-/* ---- deciding ---- */
+/* ---- applying the changes ---- */
 
-/* Drops a table, and the object with its triggers that the change names in `definition`. */
+/* Drops a table and its triggers. part->definition names the object that holds the triggers. */
 static void drop_table(struct decision *decision, const struct ddl *part) {
     decision_drop_table(decision,
                         dictionary_table(&decision->state->dictionary, part->database, part->name));

@@ -144,7 +144,7 @@ void decision_put_shard(struct decision *decision, const struct configuration_sh
 void decision_remove_shard(struct decision *decision, uint16_t shard) {
     placement_remove_shard(&decision->proposed, shard);
     decision_put(decision, key_numbered(decision, "shard/%05" PRIu64, shard), SLICE_EMPTY);
-    decision_put_rebalance(decision); /* It remembers that the id has been used. */
+    decision_put_rebalance(decision); /* This stores shard_id_max, so the id is never reused. */
 }
 
 static struct slice map_encode(struct decision *decision, const struct configuration_map *map) {
@@ -340,7 +340,7 @@ struct slice decision_table(const struct decision *decision, const struct meta_t
     const struct config_store_pair *pair =
         slice_map_find(&decision->by_key, slice_of(key, (size_t)size));
     if (pair == NULL) return table->definition_bytes;
-    /* The definition follows the version and the next index id. */
+    /* Skip the stored value's 8-byte header, which has the version and the next index id. */
     return pair->value.size == 0 ? SLICE_EMPTY : slice_part(pair->value, 8, pair->value.size);
 }
 

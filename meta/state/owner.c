@@ -22,7 +22,7 @@ struct owner_record {
     struct slice key; /* The bytes are stored directly after the struct. */
     enum owner_kind kind;
     uint64_t cost;
-    uint64_t reserved; /* The least cost while a job changes the table (OWNER-4). */
+    uint64_t reserved; /* The quota that a running schema change has reserved for the table. */
 };
 
 static uint32_t kind_index(enum owner_kind kind) {
@@ -166,7 +166,7 @@ void owner_list(const struct meta_state *state, struct buffer *list) {
     }
 }
 
-/* ---- requests ---- */
+/* ---- charging DDL requests to their accounts ---- */
 
 /* An entry that a request creates or enlarges. */
 struct growth {

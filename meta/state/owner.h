@@ -51,7 +51,7 @@ void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice 
 
 /* Returns the bytes that a table with this key and definition counts against a quota. */
 uint64_t owner_table_cost(const struct meta_state *state, struct slice key, struct slice bytes);
-/* Sets the least cost of the table with this key, until it is set again (OWNER-4). */
+/* Reserves quota for a table while a job changes it, so concurrent jobs cannot exceed the quota. */
 void owner_reserve(struct meta_state *state, struct slice key, uint64_t bytes);
 
 /* Returns the dictionary quota that the request would exceed, or DDL_EXCEEDS_NOTHING. */

@@ -108,7 +108,7 @@ void physical_clear_ids(struct table_definition *definition, struct arena *arena
         indexes[i].index_table_id = 0;
     }
     definition->indexes = indexes;
-    definition->slots = NULL; /* The new physical tables have no rows of earlier definitions. */
+    definition->slots = NULL; /* A new, empty table needs no layout of dropped columns. */
     if (definition->partitioning == NULL) return;
     struct partition_definition *items = physical_own_partitions(definition, arena);
     for (uint32_t i = 0; i < definition->partitioning->count; i++) items[i].table_id = 0;

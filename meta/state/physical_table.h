@@ -20,7 +20,7 @@ void physical_follow(struct table_definition *definition, const struct table_def
                      const struct table_definition *now, struct arena *arena);
 /* Clears the ids of all partitions and indexes, so that they get new ones. */
 void physical_clear_ids(struct table_definition *definition, struct arena *arena);
-/* Returns the definition as the shards get it. For them, an index that is built is public. */
+/* Returns the definition to send to the shards, in which built but hidden indexes are public. */
 struct table_definition physical_for_shards(const struct table_definition *definition,
                                             struct arena *arena);
 /* Returns the total size of the definitions that one shard would store for this table, which has

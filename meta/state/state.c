@@ -276,8 +276,8 @@ static enum status apply_shard(struct meta_state *state, uint64_t number, struct
     return read_end(reader);
 }
 
-/* Decodes a map into the place `number` of state->map_entries, because maps change too often to
- * allocate each version. */
+/* Decodes a run-length encoded bucket map into the preallocated slot `number` of
+ * state->map_entries. Maps change too often to allocate each version in the arena. */
 static enum status map_read(struct meta_state *state, uint64_t number, struct reader *reader,
                             struct configuration_map *map_out) {
     uint16_t *shards = state->map_entries + number * BUCKET_COUNT;

@@ -72,7 +72,7 @@
 #define STATE_KEY_DICTIONARY  SLICE_LITERAL("dictionary")
 #define STATE_KEY_LEVEL       SLICE_LITERAL("level")
 
-/* How far a node's host has got in leaving the cluster (REPLICA-MOVE-3). The numbers are stored. */
+/* How far a node has got in leaving the cluster. These values are stored, so keep their order. */
 enum departure { DEPARTURE_NONE, DEPARTURE_LEAVING, DEPARTURE_EXITING, DEPARTURE_REMOVED };
 
 struct meta_node {
@@ -86,23 +86,25 @@ struct meta_node {
     uint64_t nonce;
     struct slice name, address;
     struct slice host; /* The name of the node's host. It is a label, not a network address. */
-    /* The zone in the record of that host, or empty. state_apply derives it, and it is not stored.
-     */
+    /* The availability zone of the node's host, or empty. It is copied from the host's record. */
     struct slice zone;
-    /* The last incarnation that a storage node has recorded in its directory, and its nonce. */
+    /* The last registration that a storage node has confirmed as written to its data directory. A
+     * directory that shows an earlier one is an old copy. */
     uint32_t recorded_incarnation;
     uint64_t recorded_nonce;
-    /* The highest revision that the directory can have seen, or REVISION_ANY while the node is
-     * admitted by the present controller process (REGISTRATION-2). */
+    /* The newest placement revision that the node can have seen. If it reports a later one, our
+     * placement is an old copy. REVISION_ANY while this leader is sending it updates. */
     uint64_t revision_max;
     enum departure departure;
-    /* The group whose rows a spare may still have in its directory, or 0 (REPLICA-MOVE-1). */
+    /* The node group that this node has left, until it has erased that group's rows. Else 0. */
     uint16_t left_group;
-    bool leaves_alone; /* The departure is the node's own, and its host stays. */
-    bool is_displaced; /* It has to leave its group, and becomes a spare (REPLICA-PLAN-5). */
+    bool leaves_alone; /* Only this daemon leaves the cluster, and its host stays. */
+    bool is_displaced; /* A spare is replacing it in its group, so that another group can use it. */
 };
 
-/* Returns whether a storage node's present incarnation may be an in-sync replica (N4a). */
+/* Returns whether a storage node has written its current registration number (incarnation) to disk.
+ * Only then may it be an in-sync replica, or an old copy of its files could pass as current
+ * (N4a). */
 static inline bool meta_node_is_admitted(const struct meta_node *node) {
     return node->incarnation != 0 && node->recorded_incarnation == node->incarnation;
 }
@@ -133,15 +135,15 @@ struct placement {
     /* A random number that ties this placement to its dictionary in the system shard, or 0. */
     uint64_t dictionary_id;
     bool has_dictionary; /* The system shard has the whole dictionary. */
-    /* New snapshots and table ids must exceed these, which a rebuilt placement sets (R9). */
+    /* After `tessera recover`, new timestamps and table ids must exceed these, to avoid reuse. */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;
-    uint16_t leader;          /* The controller that has last claimed the placement, or 0 (N3). */
-    uint32_t epoch;           /* The incarnation with which it did. */
-    bool is_shared;           /* The placement has moved to the shared store (N1). */
-    uint8_t format_level;     /* No node may write anything of a higher level (E7). */
-    uint16_t weights_version; /* The COLLATION_WEIGHTS_VERSION of all stored keys. */
-    /* The command that holds the lease on restarts, or 0, and its description (UPGRADE-4). */
+    uint16_t leader;          /* The controller that was last elected, or 0. */
+    uint32_t epoch;           /* That leader's election term, which rises with each election. */
+    bool is_shared;           /* The placement has migrated from meta.sqlite to etcd. */
+    uint8_t format_level;     /* The newest version of the data formats that nodes may write. */
+    uint16_t weights_version; /* The version of the collation tables that built all keys. */
+    /* The id and description of the command that holds the lease for a rolling restart, or 0. */
     uint64_t restarter;
     struct slice restarter_name;
     struct slice primary_zone; /* The zone that primaries prefer, or empty (E8). */
@@ -158,8 +160,8 @@ struct placement {
     const uint16_t *wanted;
     uint16_t shard_id_max; /* The highest id that a shard has ever had. */
     bool is_paused;        /* The operator has paused rebalancing. */
-    bool is_plan_due;   /* The shape has changed since the wanted map was planned (REBALANCE-2). */
-    bool is_repair_due; /* The shards' logs may disagree about the buckets (BUCKET-MAP-4). */
+    bool is_plan_due;      /* The node groups have changed, so `wanted` must be computed again. */
+    bool is_repair_due;    /* After `tessera recover`, a bucket may have no owner or two. */
     /* hosts[i] has the number i + 1. Only decision_put_host may change a proposed record. */
     struct host_record *hosts;
     uint32_t host_count, token_count;
@@ -178,7 +180,8 @@ struct meta_table {
     struct slice database, name;
     struct slice definition_bytes;
     size_t size; /* The size of the allocation, which also holds the bytes of the slices. */
-    struct child_link *links; /* The table's entries in the index of children (child_index.c). */
+    /* The entries that list this table under its foreign keys' parents. */
+    struct child_link *links;
     uint32_t link_count;
 };
 /* A dictionary entry whose bytes only SQL daemons interpret, such as a view or an account. */
@@ -208,12 +211,12 @@ struct meta_dictionary {
     struct slice_map databases; /* Maps a name to its struct meta_database. */
     struct map tables;          /* Maps a table id to its struct meta_table. */
     struct slice_map by_name;   /* Maps meta_table.key to its struct meta_table. */
-    struct slice_map parents;   /* Maps a key like meta_table.key to its children. */
+    struct slice_map parents;   /* Maps a table's name to the tables that reference it. */
     struct slice_map objects;   /* Maps meta_object.key to its struct meta_object. */
-    /* Maps the nonce of a running job to a struct meta_object with the value of its statement. */
+    /* Maps the nonce of a running DDL request to its SQL text, in a struct meta_object. */
     struct map statements;
-    struct map logged; /* The same for the pairs logged/NONCE. */
-    /* The head of the pair stream/tables. */
+    struct map logged; /* Maps the same nonce to the event that the request adds to the binlog. */
+    /* The binlog that is being given all table definitions, and the last table id that it got. */
     uint32_t stream_generation, stream_table_id;
     struct map drops; /* Maps a table id to its struct meta_drop. */
     /* The encoded schema change jobs. A free slot has an empty slice. */
@@ -229,19 +232,19 @@ struct meta_state {
     struct chunk_source *source;
     struct arena state_arena; /* Holds the placement, and is freed when that is reloaded. */
     struct placement placement;
-    uint16_t *map_entries; /* The memory of the placement's maps, followed by the wanted one. */
+    uint16_t *map_entries; /* The storage for all bucket maps, including placement.wanted. */
     struct meta_dictionary dictionary;
     struct owner_ledger ledger;
 };
 
 void state_open(struct meta_state *state, struct chunk_source *source);
 void state_close(struct meta_state *state);
-/* These empty one half of the state, before it is loaded. */
+/* These empty the placement or the dictionary before it is loaded again. */
 void state_clear_placement(struct meta_state *state);
 void state_clear_dictionary(struct meta_state *state);
 /* Returns whether the key belongs to the placement and not to the dictionary. */
 bool state_key_is_placement(struct slice key);
-/* Returns whether the key holds the log floors of a node, which state_apply ignores. */
+/* Returns whether the key holds a node's last known log positions, which state_apply ignores. */
 bool state_key_is_floor(struct slice key, uint16_t *node_out);
 /* Applies a committed key-value pair to the in-memory state (STATE-2). An empty value deletes the
  * key. Returns STATUS_CORRUPT if the value cannot be decoded. */
@@ -256,8 +259,9 @@ struct decision {
     bool is_placement_changed, is_dictionary_changed;
     /* The decision declares a SQL daemon dead, or replaces its registration by a new one. */
     bool has_ended_daemon;
-    bool is_growth;        /* An account enlarges the dictionary (TXN-DICTIONARY-3). */
-    struct buffer history; /* The statements that end with this decision (struct pack_history). */
+    /* The change enlarges the dictionary, so it must leave the system shard's memory reserve. */
+    bool is_growth;
+    struct buffer history; /* The DDL statements that finish here, for the DDL history. */
     uint32_t dictionary_version, next_table_id; /* The values after this decision. */
     /* Maps a key to its struct config_store_pair, until decision_finish. */
     struct slice_map by_key;
@@ -277,22 +281,19 @@ void proposed_add_shard(struct decision *decision, const struct configuration_sh
 void decision_remove_shard(struct decision *decision, uint16_t shard);
 void decision_put_node(struct decision *decision, const struct meta_node *node);
 void decision_put_shard(struct decision *decision, const struct configuration_shard *shard);
-/* Writes the proposed leader, epoch and is_shared. This alone raises no revision. */
+/* Writes the proposed leader, epoch and is_shared, without raising the placement's revision. */
 void decision_put_leader(struct decision *decision);
-/* Writes the proposed format_level and weights_version. */
 void decision_put_level(struct decision *decision);
-/* Writes the proposed restarter and its name. This alone raises no revision. */
+/* Writes the holder of the lease for rolling restarts, without raising the revision. */
 void decision_put_restarter(struct decision *decision);
-/* Writes the proposed primary_zone. */
 void decision_put_primary_zone(struct decision *decision);
-/* Writes the proposed state of the binlog. */
 void decision_put_binlog(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
-/* Writes the proposed wanted map. */
+/* Writes the target bucket map of rebalancing, which is proposed.wanted. */
 void decision_put_wanted(struct decision *decision);
 /* Writes the proposed shard_id_max, is_paused, is_plan_due and is_repair_due. */
 void decision_put_rebalance(struct decision *decision);
-/* Replaces the proposed record with this number, or appends it if the number is the next one. */
+/* Replaces the host's record in the proposed placement, or appends it if the host is new. */
 void decision_put_host(struct decision *decision, const struct host_record *host);
 void decision_put_tokens(struct decision *decision);
 /* Removes all nodes, shards and log floors from the proposed placement and from the store. The
@@ -333,8 +334,8 @@ void decision_put_statement(struct decision *decision, const struct ddl *ddl);
 void decision_put_done(struct decision *decision, const struct meta_done *done);
 /* Adds or replaces the pair for a key. An empty value deletes it. Both slices are borrowed. */
 void decision_put(struct decision *decision, struct slice key, struct slice value);
-/* Adds the pair `cluster` or `dictionary`, and fills in `pairs`. Call it exactly once, before the
- * decision is written. Returns false if there is nothing to write. */
+/* Adds the updated version counters, and collects all changes in `pairs`. Call it exactly once,
+ * before the decision is written. Returns false if there is nothing to write. */
 bool decision_finish(struct decision *decision);
 /* Appends a varint length and the bytes, which is the encoding of every string in the state. */
 void state_append_text(struct buffer *value, struct slice text);
@@ -351,25 +352,24 @@ void placement_remove_shard(struct placement *placement, uint16_t shard);
 bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
 /* Returns whether this incarnation is the node's present one, and is not declared dead. */
 bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation);
-/* Returns whether the shard exists and has such a primary. `shard` may be NULL. */
+/* Returns whether the shard exists and its primary is live. `shard` may be NULL. */
 bool shard_has_live_primary(const struct placement *placement,
                             const struct configuration_shard *shard);
 /* Returns the highest number of a node group, or 0 until every shard has had a primary. Lower
  * numbers may be unused. */
 uint32_t placement_group_count(const struct placement *placement);
 struct slice definition_bytes_of(const struct table_definition *definition, struct arena *arena);
-/* Decodes the table's definition in the arena. */
 struct table_definition *meta_table_definition(const struct meta_table *table, struct arena *arena);
 const struct meta_table *dictionary_table(const struct meta_dictionary *dictionary,
                                           struct slice database, struct slice name);
 
 /* ---- the statements of the binlog (binlog_statement.c) ---- */
 
-/* Keeps what an accepted request adds to the binlog. */
+/* Saves the binlog event of an accepted DDL request until the statement takes effect. */
 void stream_on_request(struct decision *decision, const struct ddl *ddl);
-/* Says that this decision makes the effect of a request visible, although its job goes on. */
+/* Publishes the saved binlog event, because this decision makes an unfinished job visible. */
 void stream_on_visible(struct decision *decision, uint64_t nonce);
-/* Says that a request which has a statement ends with this decision. */
+/* Ends a DDL request in the binlog: publishes its event, or an undo event if it failed late. */
 void stream_on_done(struct decision *decision, const struct meta_done *done);
 
 /* ---- the tables whose foreign keys reference a table (child_index.c) ---- */
@@ -383,9 +383,8 @@ struct child_cursor {
     const struct list *children;
     struct list_link *next;
 };
-/* `key` names the parent, in the form of meta_table.key. */
+/* Starts to iterate over the tables that reference the table `key` (database, 0, name). */
 struct child_cursor child_index_seek(const struct meta_dictionary *dictionary, struct slice key);
-/* Returns NULL after the last child. */
 const struct meta_table *child_index_next(struct child_cursor *cursor);
 /* Returns whether a child of the parent has changed after the dictionary version `version`. */
 bool child_index_has_newer(const struct meta_dictionary *dictionary, struct slice key,
@@ -397,7 +396,7 @@ bool child_index_has_newer(const struct meta_dictionary *dictionary, struct slic
 struct ddl_parts {
     const struct ddl *request;
     struct reader reader;
-    uint32_t count; /* The number of changes so far. */
+    uint32_t count;
 };
 struct ddl_parts ddl_parts_of(const struct ddl *request);
 /* Returns the next change in the form of a request of its own, or false after the last one. */
