@@ -19,7 +19,7 @@
  *       drop of rows or columns that a backup reads (B1).
  *   (DICTIONARY-5) A request is removed from the queue when it is cancelled or times out.
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
- *       the request arrives later. An overtaken request starts nothing, because its sender may
+ *       the request arrives later. A reordered request starts nothing, because its sender may
  *       have cancelled it meanwhile, and a cancellation of a queued request leaves no record.
  *   (DICTIONARY-7) A request from an ended incarnation of a SQL daemon is refused, because the
  *       table lock that protected it may be gone (V5).
@@ -49,7 +49,7 @@
 #define JOBS_BYTES_MAX  (4 * (uint64_t)DEFINITION_BYTES_MAX)
 /* The pause between two passes over the dropped tables whose rows could not be deleted yet. */
 #define DROP_PAUSE_US 20000
-/* The turns that follow those of the job slots. */
+/* The round-robin positions after those of the jobs: the DDL queue, and the start of a binlog. */
 enum { TURN_QUEUE = META_JOBS_MAX, TURN_STREAM, TURN_COUNT };
 
 void dictionary_open(struct controller *controller) {
@@ -95,8 +95,6 @@ void dictionary_close(struct controller *controller) {
     }
     map_close(&ddl_state->daemons);
 }
-
-/* ---- requests ---- */
 
 /* Returns the job that the request with this nonce has started, or NULL. */
 static struct running_job *job_find(const struct ddl_state *ddl_state, uint64_t nonce) {
@@ -147,8 +145,9 @@ static void on_fill_answer(struct running_job *running, const struct message *me
     if (gives_up ? is_of_step || running->job.kind == DDL_REBUILD_TABLE
                  : is_of_step && running->is_fill_requested)
         running->fill_answer = message->ddl.ddl_kind;
+    /* The report is for an earlier step, so ask for the current step's work again. */
     else if (!gives_up)
-        running->is_fill_requested = false; /* The requester has missed the current step's BUSY. */
+        running->is_fill_requested = false;
     else if (message->ddl.based_on == 0)
         running->given_up = STATUS_CANCELLED; /* The job will roll back (JOB-4). */
 }
@@ -164,7 +163,8 @@ static void pending_request_end(struct controller *controller,
     CHECK(!pending_request->is_decided);
     ddl_answer(controller, &pending_request->message->header, &done);
     pending_request_give(controller, pending_request);
-    controller->is_decision_wanted = true; /* It may have kept later jobs from starting. */
+    /* Requests that were queued after this one may be able to start now. */
+    controller->is_decision_wanted = true;
 }
 
 static uint64_t pending_request_timeout_at(const struct pending_request *pending_request) {
@@ -250,7 +250,8 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         return;
     }
     if (is_overtaken && done_find(&controller->state, message->ddl.nonce) == NULL) {
-        ddl_send_back(controller, &message->header); /* DICTIONARY-6 */
+        /* A reordered request must not start, because its sender may have cancelled it since. */
+        ddl_send_back(controller, &message->header);
         return;
     }
     LIST_EACH(link, &ddl_state->answers) {
@@ -296,7 +297,8 @@ static bool job_has_room(const struct controller *controller, const struct ddl *
     return own_count < META_JOBS_MAX - dictionary->job_count;
 }
 
-/* Returns a claim that conflicts with a job or with `awaited`, or NULL. */
+/* Returns a name lock that conflicts with a running job or an earlier waiter (`awaited`), or
+ * NULL. */
 static const struct claim *claim_in_conflict(const struct ddl_state *ddl_state,
                                              const struct claims *claims,
                                              const struct claims *awaited) {
@@ -306,7 +308,7 @@ static const struct claim *claim_in_conflict(const struct ddl_state *ddl_state,
     return conflict;
 }
 
-/* Returns whether the request must stay in the queue (DICTIONARY-2, DICTIONARY-9). */
+/* Returns whether a DDL request must wait, for a free job slot or for a lock on a name. */
 static bool request_is_blocked(struct controller *controller, struct pending_request *pending,
                                struct claims awaited) {
     const struct ddl *ddl = &pending->message->ddl;
@@ -331,7 +333,7 @@ static bool request_is_blocked(struct controller *controller, struct pending_req
 
 /* Returns the first queued request that may be decided now (DICTIONARY-2), or NULL. */
 static struct pending_request *queue_first(struct controller *controller, struct arena *arena) {
-    struct claims awaited = {0}; /* The databases, or the dictionary, in which no job may start. */
+    struct claims awaited = {0}; /* The database-wide locks that earlier requests wait for. */
     LIST_EACH(link, &controller->ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (!request_is_blocked(controller, pending_request, awaited)) return pending_request;
@@ -343,8 +345,8 @@ static struct pending_request *queue_first(struct controller *controller, struct
 }
 
 /* Returns whether the dictionary is running out of versions or table ids. Versions have 32 bits,
- * and table ids share theirs with the kind of a counter. Neither is reused. New changes are refused
- * early, so that the largest possible running job can still finish. */
+ * and table ids lose some of theirs to SEQUENCE_KIND_BITS. Neither is reused. New changes are
+ * refused early, so that the largest possible running job can still finish. */
 static bool numbers_are_used_up(const struct decision *decision, const struct ddl *ddl) {
     const uint32_t reserve = 1u << 24;
     return decision->dictionary_version >= UINT32_MAX - reserve ||
@@ -356,7 +358,7 @@ static enum status request_decide(struct controller *controller, struct decision
                                   const struct message *request, uint32_t *refused_out) {
     const struct ddl *ddl = &request->ddl;
     if (incarnation_is_ended(&decision->proposed, request->header.from_incarnation))
-        return STATUS_ABORTED; /* The requester was declared dead (DICTIONARY-7). */
+        return STATUS_ABORTED; /* The SQL daemon was declared dead, so its table lock is gone. */
     if (numbers_are_used_up(decision, ddl)) return STATUS_FULL;
     if (ddl->only_waits) return STATUS_OLD_SCHEMA;
     const struct claims claims = claims_of_request(controller, ddl, decision->arena);
@@ -402,7 +404,7 @@ static bool queue_decide(struct controller *controller, struct decision *decisio
     return true;
 }
 
-/* ---- dropped tables (DICTIONARY-4) ---- */
+/* ---- deleting the rows of dropped tables in the background ---- */
 
 static void drop_begin(struct controller *controller, const struct meta_drop *drop) {
     struct ddl_state *ddl_state = controller->ddl_state;
@@ -419,8 +421,8 @@ static void drop_begin(struct controller *controller, const struct meta_drop *dr
     ddl_state->drop_table_id = drop->table_id;
 }
 
-/* Begins the next drop of the current pass whose table no statement uses. A change of the map may
- * make a pass skip a drop, which the next pass then finds. */
+/* Starts deleting the next dropped table that no statement or backup uses. If the map changes
+ * during the scan, an entry may be skipped, and the next scan finds it. */
 static void drop_begin_next(struct controller *controller) {
     struct ddl_state *ddl_state = controller->ddl_state;
     const struct map *drops = &controller->state.dictionary.drops;
@@ -613,7 +615,7 @@ static bool turn_decide(struct controller *controller, uint32_t turn, struct dec
     return slot_decide(controller, turn, decision);
 }
 
-/* The jobs, the queue and a new binlog take turns, so that none of them starves. */
+/* Serves the jobs, the DDL queue and a starting binlog round-robin, so that none starves. */
 void dictionary_decide(struct controller *controller, struct decision *decision) {
     struct ddl_state *ddl_state = controller->ddl_state;
     ddl_state->deciding = NULL;
@@ -634,8 +636,8 @@ void dictionary_on_decided(struct controller *controller) {
         ddl_state->drop_table_id == 0
             ? NULL
             : map_find(&controller->state.dictionary.drops, ddl_state->drop_table_id);
-    /* A later drop of more columns, or of the whole table, replaces the record that is being sent.
-     */
+    /* Stop sending a drop that has finished, or that a later drop on the same table has
+     * replaced. */
     if (drop == NULL || drop->version != ddl_state->drop_run.items[0].version) {
         ddl_state->drop_table_id = 0;
         ddl_state->drop_run.is_active = false;
@@ -664,7 +666,8 @@ void dictionary_on_stalled(struct controller *controller, uint64_t since_us) {
     LIST_EACH(link, &ddl_state->queue) {
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->since_us > since_us) continue;
-        /* Without the dictionary, a new request looks like the repetition of a finished one. */
+        /* Until the dictionary is loaded, we cannot tell whether the request was already
+         * executed. */
         if (!pending_request->is_decided) {
             bool is_new = dictionary_store_is_loaded(controller);
             pending_request_end(controller, pending_request,

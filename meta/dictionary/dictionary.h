@@ -26,8 +26,9 @@ void dictionary_on_decided(struct controller *controller);
 /* Fails the requests of a decision that the system shard could not store. Returns whether there
  * were any. A job that has not committed rolls back (JOB-5). */
 bool dictionary_on_refused(struct controller *controller, enum status status);
-/* Called while the system shard does not answer. Ends the waits of the running jobs' requesters,
- * and of the requests that arrived before `since_us`. */
+/* Called while the system shard does not answer. Sends an error to the SQL daemons that wait for a
+ * running job, or for a request that arrived before `since_us`, so that their clients do not
+ * hang. */
 void dictionary_on_stalled(struct controller *controller, uint64_t since_us);
 void dictionary_describe(const struct controller *controller, struct json_builder *json);
 
@@ -37,7 +38,7 @@ void dictionary_describe(const struct controller *controller, struct json_builde
  * if they are too large for one message: the caller then calls dictionary_push_to_all after it has
  * applied the decision. */
 bool dictionary_push(struct controller *controller, const struct decision *decision);
-/* These begin a transfer of the whole dictionary, which replaces one that is under way. */
+/* These start sending the whole dictionary to SQL daemons, and abandon any earlier transfer. */
 void dictionary_push_whole(struct controller *controller, uint16_t node);
 void dictionary_push_to_all(struct controller *controller);
 void dictionary_on_next(struct controller *controller, const struct message *message);
@@ -49,18 +50,19 @@ void transfer_end(struct transfer *transfer);
 
 void shard_load_open(struct controller *controller);
 void shard_load_close(struct controller *controller);
-/* Begins anew, because the dictionary has been loaded again. */
+/* Restarts the sending of definitions to new shards, as is needed after a dictionary reload. */
 void shard_load_reset(struct controller *controller);
-/* Call this only while no write of the dictionary is in flight, and before any other run works. */
+/* Sends the next table definitions to new shards. Call it while no dictionary write is in flight,
+ * and before jobs send their messages, so that no schema change bypasses these shards. */
 void shard_load_work(struct controller *controller);
 uint64_t shard_load_deadline(const struct controller *controller);
-/* Ends the stage is_loading of the shards that have all definitions. */
+/* Marks the new shards that have received all table definitions as ready to take rows. */
 void shard_load_decide(const struct controller *controller, struct decision *decision);
 
-/* ---- the first state of a new binlog (stream.c) ---- */
+/* ---- giving a new binlog the existing table definitions (stream.c) ---- */
 
 void stream_work(struct controller *controller);
-/* Adds the next table definitions to the decision. Returns false if none are due. */
+/* Copies the next batch of table definitions for a new binlog. Returns false if none are due. */
 bool stream_decide(struct controller *controller, struct decision *decision);
 
 #endif

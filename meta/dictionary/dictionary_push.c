@@ -34,7 +34,6 @@ static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX,
 static_assert((CHANGE_PARTS_MAX + 1) * PUSH_PART_BYTES < MESSAGE_BYTES_MAX,
               "a dictionary change fits in one message");
 
-/* A DICTIONARY message under construction. */
 struct dictionary_push {
     /* 0 if the message is an incremental change and not part of a transfer. */
     uint64_t transfer_id;
@@ -219,7 +218,7 @@ static void transfer_send_part(struct controller *controller, struct sql_daemon 
 }
 
 void dictionary_push_whole(struct controller *controller, uint16_t node) {
-    /* The end of the load begins a transfer to every daemon. */
+    /* Nothing is lost by returning, because every daemon gets the dictionary once it is loaded. */
     if (!dictionary_store_is_loaded(controller)) return;
     struct sql_daemon *daemon = sql_daemon_of(controller, node);
     struct transfer *transfer = &daemon->transfer;
@@ -257,7 +256,7 @@ void dictionary_on_learned(struct controller *controller, const struct message *
     if (node == NULL || node->incarnation != message->header.from_incarnation) return;
     sql_daemon_on_learned(controller, daemon, learned);
     uint32_t version = controller->state.dictionary.version;
-    /* The daemon already has the whole dictionary. */
+    /* A daemon that already has the newest version does not need the rest of a transfer. */
     if (learned->version >= version) transfer_end(&daemon->transfer);
     if (learned->version < version && controller_has_registered(controller, learned->node) &&
         learned->version == 0)

@@ -84,7 +84,7 @@ static void store_log(struct controller *controller, enum log_level level, const
     effects_log(controller->out, level, slice_of_text(text));
 }
 
-/* ---- requests ---- */
+/* ---- requests to the system shard ---- */
 
 static const struct configuration_shard *system_shard(const struct controller *controller) {
     const struct configuration_shard *shard =
@@ -97,7 +97,7 @@ static bool has_request(const struct dictionary_store *store) {
     return state != WAITING && state != MARKING && state != READY;
 }
 
-/* Moves to a state whose first request is due at once. */
+/* Enters `state`, and schedules its request to the system shard to be sent at once. */
 static void request_begin(struct controller *controller, uint8_t state) {
     struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state != state) machine_move(&store->machine, state);
@@ -112,7 +112,7 @@ static void write_begin(struct controller *controller, uint8_t state, struct sto
     request_begin(controller, state);
 }
 
-/* Packs the pieces of the part that begins at write->sent, and sets write->next. */
+/* Encodes the next message of a write, from write->sent on, and stores its end in write->next. */
 static struct slice write_pack_part(struct store_write *write, struct arena *arena) {
     struct buffer pieces = buffer_of(arena);
     struct write_cursor at = write->sent;
@@ -179,7 +179,7 @@ void dictionary_store_on_peer(struct controller *controller, const struct peer *
 
 /* ---- a new cluster ---- */
 
-/* Writes the pair `dictionary`, with 1 as the version and as the next table id. */
+/* Creates an empty dictionary, whose version and next table id are both 1. */
 static void create_begin(struct controller *controller) {
     static const uint8_t counters[8] = {1, 0, 0, 0, 1, 0, 0, 0};
     struct config_store_pair *pair =
@@ -219,7 +219,7 @@ static void read_begin(struct controller *controller) {
     request_begin(controller, READING);
 }
 
-/* Applies the pair whose pieces have been collected, if there is one. */
+/* Applies the key-value pair that has been reassembled from the shard's replies, if any. */
 static enum status read_apply(struct controller *controller) {
     struct store_read *read = &controller->dictionary_store->read;
     const struct config_store_pair pair = {buffer_slice(&read->name), buffer_slice(&read->value),
@@ -267,14 +267,15 @@ static void on_dictionary_rows(struct controller *controller, const struct dicti
         read_end(controller);
 }
 
-/* Begins to serve, once the configuration store has the mark. */
+/* Starts serving DDL, once the placement records that the system shard has the dictionary. */
 static void load_finish(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     if (PLANTED(FORGET_ENTRY_OWNERS)) {
         owner_ledger_close(&controller->state);
         owner_ledger_open(&controller->state);
     }
-    /* The system shard may have lost commits, whose tables still exist in other shards (R9). */
+    /* After `tessera recover`, skip table ids that the system shard lost but other shards may
+     * use. */
     uint32_t *next_table_id = &controller->state.dictionary.next_table_id;
     *next_table_id = MAX(*next_table_id, controller->state.placement.table_id_floor + 1);
     machine_move(&store->machine, READY);
@@ -284,7 +285,7 @@ static void load_finish(struct controller *controller) {
     dictionary_on_load(controller);
 }
 
-/* ---- decisions ---- */
+/* ---- writing a change of the dictionary ---- */
 
 static void decision_begin(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
@@ -323,7 +324,7 @@ static void decision_apply(struct controller *controller) {
     bool is_pushed = dictionary_push(controller, decision);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         enum status status = state_apply(&controller->state, &decision->pairs[i]);
-        CHECK(status == STATUS_OK); /* The controller encoded this pair itself. */
+        CHECK(status == STATUS_OK); /* Decoding cannot fail: we encoded this pair. */
     }
     if (!is_pushed) dictionary_push_to_all(controller);
     machine_move(&store->machine, READY);
@@ -340,7 +341,7 @@ static void decision_discard(struct controller *controller) {
         store->again_us = controller->now_us + FULL_US;
 }
 
-/* ---- replies ---- */
+/* ---- replies of the system shard ---- */
 
 static void on_committed(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
@@ -360,7 +361,9 @@ static void on_refused(struct controller *controller, enum status status) {
     if (status == STATUS_FULL) log_full(controller, status);
     if (store->machine.state == WRITING) {
         store->refusal = status;
-        write_begin(controller, FENCING, (struct store_write){0}); /* DICTIONARY-STORE-2 */
+        /* Commit an empty write first, so that a delayed copy of the refused one can never
+         * commit. */
+        write_begin(controller, FENCING, (struct store_write){0});
     } else if (status == STATUS_FULL) {
         store->again_us = controller->now_us + FULL_US;
     } else {
@@ -372,13 +375,13 @@ static void on_refused(struct controller *controller, enum status status) {
 
 static void on_done(struct controller *controller, enum status status) {
     struct dictionary_store *store = controller->dictionary_store;
-    /* A shard that has lost the earlier parts answers WRONG_ORDER, and the write begins again. */
+    /* STATUS_END asks for the write's next message. After any other reply, start from its first. */
     store->write.sent = status == STATUS_END ? store->write.next : (struct write_cursor){0};
     if (status == STATUS_OK)
         on_committed(controller);
     else if (status == STATUS_OLD_SCHEMA)
         claim_begin(controller);
-    else if (status == STATUS_DENIED) /* DICTIONARY-STORE-3 */
+    else if (status == STATUS_DENIED) /* The shard's dictionary has another cluster's id. */
         effects_stop_as(
             controller->out, STOP_REFUSED,
             arena_printf(&controller->controller_arena,

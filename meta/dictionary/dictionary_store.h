@@ -8,7 +8,7 @@
 
 struct controller;
 
-/* A place in the pairs of a write, at which a message begins. */
+/* A position within a dictionary write, which is split into several messages if it is large. */
 struct write_cursor {
     uint32_t part, pair, piece;
 };
@@ -27,30 +27,31 @@ struct store_write {
 /* The progress of loading the dictionary. A value may span several replies. */
 struct store_read {
     struct buffer resume, name, value;
-    bool is_complete; /* The pair `dictionary` was found, which a conversion writes last. */
+    bool is_complete; /* The key `dictionary` was found, so the dictionary is initialized. */
 };
 
 struct dictionary_store {
     struct machine machine;
     uint32_t epoch;
-    /* The revision of the last write that is known to have committed, and of the last one begun. */
+    /* The sequence numbers of the last dictionary write that has committed, and of the last one
+     * begun. */
     uint64_t revision, revision_last;
     struct arena decision_arena; /* The memory of `decision`, or of `read`. */
     struct decision decision;
     struct store_write write;
     struct store_read read;
-    enum status refusal; /* The reason why the shard has refused the decision. */
+    enum status refusal; /* The error with which the system shard refused the last write. */
     uint64_t request_id; /* The request in flight, or 0. */
     uint32_t term;       /* The system shard's term when the request was last sent. */
     /* When to send the request again. Without a request, when the next decision may be made. */
     uint64_t again_us;
-    uint64_t stalled_at_us; /* When to stop the waits of DDL requests, unless the shard answers. */
-    bool is_full;           /* The log says that the shard has no memory for the dictionary. */
+    uint64_t stalled_at_us; /* When waiting DDL requests fail if the system shard stays silent. */
+    bool is_full;           /* The error that the system shard is out of memory has been logged. */
 };
 
 void dictionary_store_open(struct controller *controller);
 void dictionary_store_close(struct controller *controller);
-/* Starts the time for which DDL requests wait for the dictionary to be loaded. */
+/* Starts the timeout after which DDL requests fail if a new leader cannot load the dictionary. */
 void dictionary_store_on_claim(struct controller *controller);
 /* Adds to a placement decision what the dictionary needs in the configuration store: its id, and
  * later the mark that the system shard has it. */
@@ -63,7 +64,7 @@ void dictionary_store_on_peer(struct controller *controller, const struct peer *
 uint64_t dictionary_store_deadline(const struct controller *controller);
 /* Returns whether the controller's memory holds the whole dictionary. */
 bool dictionary_store_is_loaded(const struct controller *controller);
-/* Returns whether it is certain that a replica of `shard` without a log has lost nothing. */
+/* Returns whether the shard has never stored a table, so that an empty log means no data loss. */
 bool dictionary_store_knows_empty(const struct controller *controller, uint16_t shard);
 
 #endif

@@ -56,7 +56,7 @@ void shard_load_reset(struct controller *controller) {
     load->refusal = STATUS_OK;
 }
 
-/* Returns the lowest id of a loading shard, or 0. */
+/* Returns the lowest id of a new shard that still awaits the table definitions, or 0. */
 static uint16_t loading_first(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (placement->shards[i].is_loading) return placement->shards[i].shard;
@@ -91,7 +91,7 @@ static void table_enter(struct controller *controller, uint32_t id) {
     load->run_ids[load->run_id_count++] = id;
 }
 
-/* Starts a run with the tables for which jobs wait (SHARD-LOAD-2), and the next one of the pass. */
+/* Starts sending the next table to the new shards, after any that schema changes wait for. */
 static void run_next(struct controller *controller) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     struct shard_load *load = &controller->ddl_state->load;
@@ -116,7 +116,7 @@ static void run_next(struct controller *controller) {
     table_enter(controller, load->pass_ids[load->pass_id_count - 1]);
 }
 
-/* A table that was dropped meanwhile must not be created after its SCHEMA_DROP. */
+/* Returns whether a table being sent has changed. Resending it could revive a dropped table. */
 static bool run_is_outdated(const struct shard_load *load,
                             const struct meta_dictionary *dictionary) {
     for (uint32_t i = 0; i < load->run_id_count; i++) {
@@ -126,7 +126,7 @@ static bool run_is_outdated(const struct shard_load *load,
     return false;
 }
 
-/* Ends the present run if it has finished, has failed or is outdated. */
+/* Ends the current batch of definitions if it is acknowledged, refused or outdated. */
 static void run_review(struct controller *controller) {
     struct shard_load *load = &controller->ddl_state->load;
     if (run_is_done(&load->run)) {

@@ -13,7 +13,7 @@
 #include "meta/job/ddl_state.h"
 #include "row/table/dictionary_table.h"
 
-/* A decision repeats definitions until it has this many bytes of them. */
+/* One decision copies about this many bytes of table definitions into a new binlog. */
 #define REPEATED_BYTES (256 * KIB)
 
 static bool repetition_is_due(const struct meta_state *state) {
@@ -48,7 +48,7 @@ static int id_order(const void *a, const void *b) {
     return (left > right) - (left < right);
 }
 
-/* Appends the definitions that follow the id `after`, and returns the last id of those. */
+/* Appends a batch of the table definitions with ids above `after`, and returns the last id. */
 static uint32_t definitions_append(const struct meta_dictionary *dictionary, uint32_t after,
                                    struct buffer *out) {
     uint32_t *ids = arena_array(out->arena, uint32_t, dictionary->tables.count), count = 0;
@@ -56,7 +56,7 @@ static uint32_t definitions_append(const struct meta_dictionary *dictionary, uin
     for (const struct meta_table *table;
          (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;)
         if (table->id > after) ids[count++] = table->id;
-    /* The last value of the pair stays in the dictionary, so it has no definitions. */
+    /* Finish with an empty batch, because the final value stays in the dictionary for good. */
     if (count == 0) return STREAM_TABLES_COMPLETE;
     qsort(ids, count, sizeof *ids, id_order);
     for (uint32_t i = 0; i < count && out->size < REPEATED_BYTES; i++) {

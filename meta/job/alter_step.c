@@ -60,8 +60,8 @@ static const uint16_t *columns_moved(const uint16_t *columns, uint32_t count,
     return moved;
 }
 
-/* Makes the hidden form of a new column (ALTER-STEP-2). Returns false if the column's value in the
- * existing rows has no exact literal. */
+/* Turns a new column into a hidden one that is generated from its default, so that it can be
+ * indexed before the commit. Returns false if the default has no exact literal. */
 static bool hide_column(struct column_definition *column, uint32_t slot, struct arena *arena) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     const struct value *value = &column->absent_value;
@@ -95,7 +95,7 @@ static bool set_columns(struct table_definition *next, const struct table_defini
  * Returns false if that is not possible. */
 static bool add_hidden_columns(struct table_definition *next, const struct table_definition *now,
                                const struct table_definition *target, struct arena *arena) {
-    /* After a rollback the columns must be dropped again, which takes a row version. */
+    /* A rollback must be able to drop the columns again, which needs a free row format version. */
     if (table_row_version(target) != table_row_version(now) ||
         table_row_version(now) == TABLE_ROW_VERSIONS_MAX)
         return false;
@@ -119,7 +119,7 @@ static bool add_hidden_columns(struct table_definition *next, const struct table
     return set_columns(next, now, columns, sources, arena);
 }
 
-/* ---- preparing ---- */
+/* ---- the steps before the commit point ---- */
 
 static bool is_missing(const struct table_definition *now, const struct index_definition *index) {
     return alter_index(now, index->id) == NULL;
@@ -145,7 +145,7 @@ static bool add_indexes(struct table_definition *next, const struct table_defini
         struct index_definition *index = &indexes[next->index_count++];
         *index = alter_index_moved(&target->indexes[i], target, next, arena);
         index->state = index_has_table(index) ? INDEX_DELETE_ONLY : INDEX_WRITE_ONLY;
-        index->is_invisible = 0; /* ALTER-STEP-3 */
+        index->is_invisible = 0; /* Until it is public, this flag would mean "being dropped". */
     }
     return true;
 }
@@ -213,7 +213,7 @@ bool alter_prepare(const struct table_definition *now, const struct table_defini
     *next_out = *now;
     if (lacks_indexes(now, target)) {
         bool is_added = add_indexes(next_out, now, target, arena);
-        CHECK(is_added); /* alter_may_prepare has tried it. */
+        CHECK(is_added); /* alter_may_prepare checked this when the job began. */
         physical_follow(next_out, target, now, arena);
         return true;
     }
@@ -231,7 +231,8 @@ bool alter_has_unfilled(const struct table_definition *now, const struct table_d
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (is_missing(target, index)) continue;
-        if (index->state == INDEX_DELETE_ONLY) return false; /* All are filled in the next step. */
+        /* No backfill starts until all new indexes are write-only. */
+        if (index->state == INDEX_DELETE_ONLY) return false;
         bool is_own =
             filler == FILLER_SHARDS ? index->kind != INDEX_INVERTED : index_has_table(index);
         has_some |= is_own && index->state == INDEX_WRITE_ONLY;
@@ -239,7 +240,7 @@ bool alter_has_unfilled(const struct table_definition *now, const struct table_d
     return has_some;
 }
 
-/* ---- whether a change can be prepared ---- */
+/* ---- whether new indexes and constraints can be built before the commit ---- */
 
 /* Returns whether a column's values compare and sort alike under both types. */
 static bool order_is_kept(const struct column_type *from, const struct column_type *to) {
@@ -282,7 +283,7 @@ static bool names_are_kept(const struct table_definition *now,
         bool is_own_parent =
             slice_equal(key->database, now->database) && slice_equal(key->table, now->name);
         for (uint32_t p = 0; is_early && p < key->part_count; p++) {
-            /* The error for a row without a parent would show the column's other name. */
+            /* If the column is renamed too, a violation's error would show the wrong name. */
             if (key->state == CONSTRAINT_UNVALIDATED && !name_is_kept(now, target, key->columns[p]))
                 return false;
             if (is_own_parent &&
@@ -328,7 +329,8 @@ struct table_definition alter_commit(const struct table_definition *now,
     for (uint32_t i = 1; i < now->index_count; i++) {
         if (!is_missing(target, &now->indexes[i])) continue;
         indexes[next.index_count] = alter_index_moved(&now->indexes[i], now, target, arena);
-        indexes[next.index_count].is_invisible = 1; /* ALTER-STEP-3 */
+        /* The flag lets writers tell a dropped index from one that is being built. */
+        indexes[next.index_count].is_invisible = 1;
         next.index_count += index_recede(&indexes[next.index_count]);
     }
     physical_follow(&next, target, now, arena);

@@ -35,11 +35,12 @@
 #include "meta/job/job.h"
 #include "row/table/object_name.h"
 
-#define DROPPED_DATABASES_MAX 4096 /* The most that keep an entry in database_versions. */
+/* database_versions is cleared when it holds this many dropped databases. */
+#define DROPPED_DATABASES_MAX 4096
 
 enum claim_space { OF_DICTIONARY, OF_DATABASE, OF_TABLE, OF_CHECK, OF_FOREIGN_KEY };
 
-/* A set of claims under construction. */
+/* A set of claims (locks on names) under construction. */
 struct claimant {
     const struct meta_dictionary *dictionary;
     uint64_t seed;
@@ -54,7 +55,7 @@ static struct claimant claimant_of(const struct controller *controller, struct a
                              .arena = arena};
 }
 
-/* A name that can be claimed. The fields that its space does not have are empty. */
+/* A name to lock. `name` is empty for a database, and both are for the whole dictionary. */
 struct claimed {
     enum claim_space space;
     struct slice database, name;
@@ -123,7 +124,7 @@ static void claim_constraints(struct claimant *claimant, struct slice database,
     }
 }
 
-/* Claims a name, and whatever the table that has this name now depends on. */
+/* Locks a table's name and constraint names, and takes shared locks on its database and parents. */
 static void claim_table(struct claimant *claimant, struct slice database, struct slice name) {
     const struct meta_table *table = dictionary_table(claimant->dictionary, database, name);
     claim(claimant, (struct claimed){OF_TABLE, database, name}, CLAIM_EXCLUSIVE);
@@ -234,7 +235,7 @@ struct claims claims_of_request(const struct controller *controller, const struc
 
 /* ---- conflicts ---- */
 
-/* The shorter list drives the search, so a large job or request costs the others little. */
+/* Searches the longer list for each claim of the shorter, so that one huge DDL slows no others. */
 const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held) {
     const struct claims *shorter = wanted->count <= held->count ? wanted : held;
     const struct claims *longer = shorter == wanted ? held : wanted;
@@ -258,7 +259,7 @@ void claims_add_wide(struct claims *to, const struct claims *from, struct arena 
     if (claimant.claims.count > to->count) *to = claimant_finish(&claimant);
 }
 
-/* ---- names that have changed (CLAIM-2, CLAIM-4) ---- */
+/* ---- detecting names that changed after a SQL daemon validated its request ---- */
 
 static void database_note_change(struct ddl_state *ddl_state, uint64_t database, uint32_t version) {
     uint32_t *known = map_find(&ddl_state->database_versions, database);
@@ -272,7 +273,7 @@ static void database_note_change(struct ddl_state *ddl_state, uint64_t database,
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version) {
     struct ddl_state *ddl_state = controller->ddl_state;
-    /* This discards the entries of dropped databases. */
+    /* Bound the map's size by clearing it when many of its databases have been dropped. */
     if (ddl_state->database_versions.count >
         controller->state.dictionary.databases.count + DROPPED_DATABASES_MAX)
         claims_forget_changes(ddl_state, version);

@@ -26,8 +26,6 @@
  * before the rows are validated against a new constraint (CONSTRAINT-3). */
 #define AWAIT_ROUNDS 2
 
-/* ---- steps ---- */
-
 static struct slice bytes_of_rest(const struct table_definition *definition, struct arena *arena) {
     struct table_definition rest = physical_for_shards(definition, arena);
     rest.schema_version = 0;

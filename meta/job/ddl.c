@@ -14,7 +14,6 @@
 
 #define RENAMES_MAX 1024 /* The most tables in one RENAME. */
 
-/* The context of the DDL request that is being decided. */
 struct ddl_run {
     struct decision *decision;
     const struct meta_dictionary *dictionary;
@@ -63,7 +62,7 @@ struct renamed {
 struct renames {
     struct renamed tables[RENAMES_MAX];
     uint32_t count;
-    const struct meta_table **children; /* Set by renames_find_children. */
+    const struct meta_table **children; /* The tables whose foreign keys reference a renamed one. */
     uint32_t child_count;
 };
 
@@ -292,7 +291,7 @@ static struct slice bytes_after_rename(const struct renames *renames, struct sli
     return definition_bytes_of(definition, arena);
 }
 
-/* The decision may have changed the table already, or a child for a renamed column. */
+/* Applies a rename to one table's definition, on top of this decision's earlier changes to it. */
 static void rename_in_table(struct decision *decision, const struct schema_job *job,
                             const struct renames *renames, const struct meta_table *table) {
     struct slice bytes =
@@ -328,8 +327,8 @@ void rename_with_job(struct decision *decision, struct schema_job *job) {
     job->rename = SLICE_EMPTY;
 }
 
-/* Starts a job, after checking its RENAME TO. The requester has checked the new name too, so a
- * refusal means that it must look again. */
+/* Starts a job after checking its RENAME TO. The SQL daemon has checked the new name too, so a
+ * conflict means that its dictionary was outdated, and OLD_SCHEMA makes it retry. */
 static enum status ddl_begin_job(const struct ddl_run *run, const struct message *request) {
     struct slice *bytes;
     if (run->renames.size == 0) return job_begin(run->decision, request);

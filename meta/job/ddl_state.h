@@ -8,18 +8,18 @@
 /* Gives new shards the definitions of all tables (shard_load.c). */
 struct shard_load {
     struct machine machine;
-    uint64_t revision;   /* The last placement that was searched for loading shards. */
-    uint16_t last_shard; /* The loading shards up to this id are being served. */
+    uint64_t revision;   /* The placement's revision when it was last searched for new shards. */
+    uint16_t last_shard; /* The new shards up to this id are receiving the definitions. */
     struct schema_run run;
-    /* The tables of the run, and the dictionary version from which their definitions are. */
+    /* The tables that `run` is sending, and the dictionary version of their definitions. */
     uint32_t *run_ids;
     uint32_t run_id_count, run_id_capacity, run_version;
     struct arena pass_arena;
-    /* The tables that are left of this pass, and the dictionary version at which it began. */
+    /* The tables still to send in this pass over the dictionary, and its version at the start. */
     uint32_t *pass_ids;
     uint32_t pass_id_count, pass_version;
     uint64_t again_us;   /* When to try again after a refusal, or 0. */
-    enum status refusal; /* The last refusal of a shard, until a run succeeds. */
+    enum status refusal; /* The error with which a shard last refused a definition, or OK. */
 };
 
 #define NAME_VERSION_COUNT 4096
@@ -30,10 +30,10 @@ struct ddl_state {
     /* Finished DDL requests whose reply waits until all SQL daemons have the new dictionary version
      * (struct pending_request). */
     struct list answers;
-    struct map daemons;       /* Maps a node number to its struct sql_daemon. */
-    struct running_job *jobs; /* One for each of the META_JOBS_MAX slots (meta/job/job.h). */
-    uint32_t turn; /* The slot that is served first in the next decision, or else the queue. */
-    struct running_job *deciding; /* The job whose step the current decision has, or NULL. */
+    struct map daemons;           /* Maps a node number to its struct sql_daemon. */
+    struct running_job *jobs;     /* One for each of the META_JOBS_MAX slots (meta/job/job.h). */
+    uint32_t turn;                /* The round-robin position among the job slots and the queue. */
+    struct running_job *deciding; /* The job that the write in flight advances, or NULL. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */
     uint32_t name_versions[NAME_VERSION_COUNT];
     /* Maps the key of a database to the last version that has changed one of its names (CLAIM-4).
@@ -43,11 +43,12 @@ struct ddl_state {
     uint32_t forgotten_version;
     struct schema_run drop_run, fence_run;
     struct shard_load load;
-    struct schema_run stream_run; /* Waits until the system shard keeps its log (stream.c). */
+    /* Waits until the system shard retains its log for a new binlog. */
+    struct schema_run stream_run;
     /* A SQL daemon was declared dead, and some shard may not know it yet (V5). */
     bool is_fence_due;
     uint32_t drop_table_id; /* The table whose rows the shards are dropping, or 0. */
-    /* The place of the current pass in the map of drops, and when the next pass may begin. */
+    /* The cursor in the map of dropped tables, and when the next scan of that map may begin. */
     uint64_t drop_cursor, drop_again_us;
     uint64_t request_sequence;
     /* The number of dictionary transfers that this controller process has started. */

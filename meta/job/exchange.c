@@ -104,7 +104,7 @@ enum status exchange_begin(struct decision *decision, const struct message *requ
     return STATUS_OK;
 }
 
-/* ---- the partition's part in each step ---- */
+/* ---- applying each step to the partitioned table ---- */
 
 /* The definitions of the partitioned table before and after its partition is exchanged. Both have
  * the schema version of the job's current step. */

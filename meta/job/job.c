@@ -37,8 +37,6 @@
 #include "meta/job/sql_daemon.h"
 #include "meta/state/physical_table.h"
 
-/* ---- encoding ---- */
-
 static struct slice job_encode(const struct schema_job *job, struct arena *arena) {
     size_t size =
         104 + job->rename.size + job->current.size + job->target.size + job->partitioned.size;
@@ -113,8 +111,8 @@ uint32_t job_options_of(const struct table_definition *now, const struct table_d
     return (now->options & ~declared) | (target->options & declared);
 }
 
-/* A fully replicated table is defined in all shards, although only one has rows. A rebuild that
- * changes the option can therefore send both definitions to the same shards. */
+/* A fully replicated table uses the default map too, so all shards have its definition. A rebuild
+ * that turns replication on or off can thus send both definitions to the same shards. */
 uint32_t job_map_of(const struct table_definition *definition) {
     bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;
@@ -175,7 +173,7 @@ static void job_list_drained(struct running_job *running, const struct meta_dict
     running->drained_count = count;
 }
 
-/* Derives from the stored job what it claims, waits for and reserves in its current phase. */
+/* Computes a job's in-memory state: its name locks, the tables that it waits for, and its quota. */
 static void job_derive(struct controller *controller, struct running_job *running) {
     const struct schema_job *job = &running->job;
     struct arena *arena = &running->phase_arena;
@@ -221,7 +219,7 @@ void job_on_decided(struct controller *controller, struct running_job *running) 
         job_begin_shards(controller, running);
 }
 
-/* ---- steps ---- */
+/* ---- publishing a step and finishing the job ---- */
 
 void job_finish(struct decision *decision, const struct schema_job *job) {
     struct schema_job finished = *job;

@@ -21,7 +21,7 @@ enum job_step {
     ALTER_BACK = 4,
     ALTER_COMMIT = 8, /* The step that makes all changes of an ALTER TABLE visible (JOB-ALTER-1). */
     REBUILD_FREEZE = 1, /* The table that is to be copied becomes read-only. */
-    /* An online rebuild creates the new table, in which writers begin to delete images. */
+    /* An online rebuild creates the new table. Writers mirror only their deletes to it so far. */
     REBUILD_DELETE_ONLY = 16,
     /* The rows are copied to the new table. The old table either has no writers left, or all of
      * them maintain the new table. */
@@ -34,7 +34,7 @@ enum job_step {
 /* A schema change in progress. It is stored under the key of its slot (meta/state/state.h), so it
  * survives a restart of the controller. */
 struct schema_job {
-    uint16_t slot; /* The slot is part of the key, and not of the stored value. */
+    uint16_t slot; /* The job's index among the META_JOBS_MAX that may run at once. */
     uint8_t kind;  /* An enum ddl_kind, or 0 if the slot is free. */
     uint8_t phase;
     uint8_t step;   /* An enum job_step, or 0 for a step that has no name. */
@@ -56,9 +56,9 @@ struct schema_job {
     /* The session that requested the change holds a table lock, and the step that is being sent to
      * the shards relies on that lock to keep transactions away. */
     uint8_t holds_lock;
-    uint8_t confirms;     /* The job commits only after the requester's DDL_FILLED (wire/meta.h). */
+    uint8_t confirms;     /* The job commits only after the SQL daemon confirms with DDL_FILLED. */
     uint8_t is_committed; /* The step ALTER_COMMIT is published, so the job cannot fail any more. */
-    struct slice rename;  /* The struct pack_rename of RENAME TO until the commit, or empty. */
+    struct slice rename;  /* The encoded RENAME TO clause that the commit applies, or empty. */
     uint64_t owner_hash;  /* Identifies the requesting account, or is 0 if that is not known. */
 };
 
@@ -69,7 +69,7 @@ struct running_job {
     /* The header of the DDL request that gets the job's reply. Its request_id is
      * 0 if no SQL daemon is waiting for one. */
     struct message_header request;
-    /* In the phase JOB_DRAIN, only the requester's part of the step is left. */
+    /* The shards have finished this step, so the requesting SQL daemon may do its part. */
     bool is_ready;
     /* The job cannot commit without the SQL daemon that requested it. */
     bool needs_requester;
@@ -109,20 +109,20 @@ struct claims claims_of_job(const struct controller *controller, const struct sc
                             struct arena *arena);
 /* Returns a claim of `wanted` that conflicts with one of `held`, or NULL. */
 const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held);
-/* Adds the claims of `from` that have CLAIM_WIDE to `to`. */
+/* Adds to `to` those locks of `from` that cover a whole database or the whole dictionary. */
 void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena);
 /* Records that the dictionary version `version` changes the exclusively claimed names. */
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version);
 /* Assumes that `version` has changed every name, because earlier changes are not known. */
 void claims_forget_changes(struct ddl_state *ddl_state, uint32_t version);
-/* Returns whether a name that has CLAIM_CHECKED may have changed after `since_version`. */
+/* Returns whether a name that the SQL daemon validated may have changed after `since_version`. */
 bool claims_have_changed(const struct ddl_state *ddl_state, const struct claims *claims,
                          uint32_t since_version);
 
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
-/* Adds the first step to the decision. job->target must be set. */
+/* Starts an online rebuild, whose first step creates the shadow table. job->target must be set. */
 void rebuild_online_begin(struct decision *decision, struct schema_job *job,
                           const struct table_definition *old, struct slice conversion);
 bool rebuild_online_decide(struct controller *controller, struct running_job *running,
@@ -171,7 +171,6 @@ uint32_t job_map_of(const struct table_definition *definition);
 enum run_scope job_scope_of(const struct table_definition *definition);
 /* Returns a new job for the request, in a free slot. */
 struct schema_job job_open(const struct decision *decision, const struct message *request);
-/* Adds the job's new state to the decision. */
 void job_store(struct decision *decision, const struct schema_job *job);
 /* Assigns ids to the new indexes, index tables and partitions of a requested definition (JOB-2).
  * `before` is the table's previous definition, whose ids are kept, or NULL. */
@@ -189,8 +188,8 @@ MUST_USE enum status job_given_up(const struct controller *controller,
                                   const struct running_job *running);
 /* Returns the time at which the job's current phase times out, or UINT64_MAX. */
 uint64_t job_timeout_at(const struct running_job *running);
-/* Returns whether no statement can write any more that uses a definition of the job's tables from
- * before its current step. */
+/* Returns whether all statements that could write with an older definition of the job's tables have
+ * ended or are fenced off, so that the next step may begin. */
 bool job_is_drained(struct controller *controller, struct running_job *running);
 /* Returns whether the requester has finished its work on the current step, and the rows that it has
  * written are on disk. With `replicated` durability, it asks the shards to sync them (V9). */
@@ -220,7 +219,7 @@ bool alter_may_prepare(const struct table_definition *now, const struct table_de
 /* Computes the next definition before the commit. Returns false if the commit comes next. */
 bool alter_prepare(const struct table_definition *now, const struct table_definition *target,
                    struct arena *arena, struct table_definition *next_out);
-/* Returns `target`, followed by the indexes that it drops. */
+/* Returns the definition at the commit point: `target`, plus the dropped indexes in hidden form. */
 struct table_definition alter_commit(const struct table_definition *now,
                                      const struct table_definition *target, struct arena *arena);
 /* Computes the next definition after the commit or a failure. It removes what clients do not see,
@@ -235,7 +234,6 @@ enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
  */
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
                         enum index_filler filler);
-/* Returns the secondary index with this id, or NULL. */
 const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
 
 /* ---- the job for an ALTER TABLE in place (job_alter.c) ---- */
@@ -250,14 +248,14 @@ void job_alter_published(struct decision *decision, struct schema_job *job);
 /* Undoes a step that is not published, by sending the dictionary's definition to all shards again.
  */
 void job_alter_go_back(struct decision *decision, struct schema_job *job, enum status status);
-/* Does the work of job_decide in the phase JOB_DRAIN. */
+/* Advances an ALTER TABLE whose current step is published. Returns whether it changed anything. */
 bool job_alter_decide(struct controller *controller, struct running_job *running,
                       struct decision *decision);
 
 /* ---- the job for CREATE TABLE .. SELECT (job_select.c) ---- */
 
 bool job_is_select(const struct schema_job *job);
-/* Does the work of job_decide in the phase JOB_DRAIN. */
+/* Shows the new table once it is filled, or drops it on failure. Returns whether it did either. */
 bool job_select_decide(struct controller *controller, struct running_job *running,
                        struct decision *decision);
 

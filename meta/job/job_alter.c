@@ -42,7 +42,8 @@ void job_alter_advance(struct decision *decision, struct schema_job *job,
         return;
     }
     next = alter_commit(now, target, decision->arena);
-    job->holds_lock |= job->confirms; /* JOB-ALTER-3 */
+    /* A SQL daemon that confirms the commit has taken the table lock before doing so. */
+    job->holds_lock |= job->confirms;
     step_begin(decision, job, &next, ALTER_COMMIT);
 }
 
@@ -121,7 +122,7 @@ static void backfill_begin(struct controller *controller, struct running_job *ru
     }
 }
 
-/* Does the shards' part of a prepare step that all statements use. Returns whether it is done. */
+/* Has the shards backfill new indexes or wait for older writers. Returns whether they are done. */
 static bool shards_prepare(struct controller *controller, struct running_job *running,
                            const struct table_definition *now,
                            const struct table_definition *target, struct arena *arena) {
@@ -132,8 +133,7 @@ static bool shards_prepare(struct controller *controller, struct running_job *ru
     return run_is_done(&running->run);
 }
 
-/* Returns whether the requester has a part in the current prepare step (JOB-ALTER-2, JOB-ALTER-3).
- */
+/* Returns whether the SQL daemon must validate rows, backfill, or lock the table in this step. */
 static bool needs_answer(const struct schema_job *job, const struct table_definition *now,
                          const struct table_definition *target, struct arena *arena) {
     struct table_definition next;
@@ -167,7 +167,7 @@ bool job_alter_decide(struct controller *controller, struct running_job *running
         return true;
     }
     if (running->is_ready ? !job_is_filled(controller, running) : !is_drained) return false;
-    /* Every decision comes here while the shards work, so it must not decode the definitions. */
+    /* Return before the costly decoding below, since this runs often while the shards backfill. */
     if (running->run.is_active && !run_is_done(&running->run)) return false;
     const struct table_definition *now = job_definition(job.current, arena);
     const struct table_definition *target = job_definition(job.target, arena);

@@ -35,7 +35,7 @@ bool job_select_decide(struct controller *controller, struct running_job *runnin
     bool has_failed = running->fill_answer == DDL_UNFILLABLE;
     job.status = (uint8_t)(has_failed ? STATUS_CANCELLED : job_given_up(controller, running));
     if (job.status == STATUS_OK && !job_is_filled(controller, running)) {
-        /* The rows may have parents, whose statements must first know of the table (JOB-3). */
+        /* Insert no rows until all statements on the parent tables know the new foreign keys. */
         running->is_ready = running->is_ready || job_is_drained(controller, running);
         return false;
     }

@@ -105,7 +105,7 @@ void rebuild_begin_shards(struct controller *controller, struct running_job *run
     physical_enter(controller, &running->run, &kept);
 }
 
-/* ---- steps ---- */
+/* ---- advancing or abandoning the copy ---- */
 
 static const struct meta_table *old_table(const struct controller *controller,
                                           const struct running_job *running) {

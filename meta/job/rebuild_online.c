@@ -31,7 +31,7 @@ void rebuild_online_begin(struct decision *decision, struct schema_job *job,
     job_put(decision, job, &next);
 }
 
-/* Publishes the job's definition of the old table with another shadow table, or with none. */
+/* Publishes the old table's definition with a new link to its shadow table, or without one. */
 static void publish_old(struct decision *decision, struct schema_job *job,
                         const struct table_shadow *shadow) {
     const struct meta_table *old = map_find(&decision->state->dictionary.tables, job->old_table_id);
@@ -83,7 +83,7 @@ static enum status failure_of(const struct controller *controller,
                               const struct running_job *running) {
     if (running->fill_answer == DDL_UNFILLABLE) return STATUS_CANCELLED;
     if (!job_requester_is_live(controller, &running->job))
-        return STATUS_ABORTED; /* REBUILD-ONLINE-1 */
+        return STATUS_ABORTED; /* The final switch needs that SQL daemon's table lock. */
     if (running->job.phase == JOB_SHARDS && running->run.failed != STATUS_OK)
         return running->run.failed;
     return job_given_up(controller, running);

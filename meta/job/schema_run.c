@@ -33,14 +33,15 @@ static bool run_covers(const struct controller *controller, const struct schema_
                        const struct configuration_shard *shard) {
     bool is_served = shard->is_loading && shard->shard <= controller->ddl_state->load.last_shard;
     switch (run->scope) {
-    case RUN_TO_ALL: return !shard->is_loading || is_served; /* SHARD-LOAD-1 */
+    /* A new shard takes part in schema changes once it has begun to receive the definitions. */
+    case RUN_TO_ALL: return !shard->is_loading || is_served;
     case RUN_TO_SYSTEM: return shard->shard == SHARD_SYSTEM;
     case RUN_TO_LOADING: return is_served;
     }
     UNREACHABLE();
 }
 
-/* Returns whether the run's list has exactly the shards of its scope, and counts those. */
+/* Returns whether run->shards lists exactly the shards that must get the messages. Counts those. */
 static bool run_has_scope(const struct controller *controller, const struct schema_run *run,
                           uint32_t *count_out) {
     const struct placement *placement = &controller->state.placement;
@@ -153,7 +154,7 @@ void run_work(struct controller *controller, struct schema_run *run) {
     bool is_current = run->revision == controller->state.placement.revision &&
                       run->last_shard == controller->ddl_state->load.last_shard;
     if (!is_current && run_follow_shards(controller, run)) controller->is_decision_wanted = true;
-    size_t bytes = SIZE_MAX; /* It is computed when the first message is due. */
+    size_t bytes = SIZE_MAX; /* The unacknowledged bytes of all jobs, computed on first use. */
     for (uint32_t i = 0; i < run->shard_count; i++) {
         struct run_shard *shard = &run->shards[i];
         if (shard->item == run->item_count || !is_due(controller, shard)) continue;
@@ -203,7 +204,8 @@ bool run_on_done(struct controller *controller, struct schema_run *run,
         run->has_met_busy |= status == STATUS_BUSY;
         shard->request_id = 0;
         shard->again_us = controller->now_us;
-        bool is_missing = status == STATUS_NOT_FOUND && shard->was_loading; /* SHARD-LOAD-2 */
+        /* A new shard may not have received the table yet, so this error is retried. */
+        bool is_missing = status == STATUS_NOT_FOUND && shard->was_loading;
         bool is_loaded = status == STATUS_DUPLICATE && run->scope == RUN_TO_LOADING;
         run->has_met_missing |= is_missing;
         if (status == STATUS_OK || status == STATUS_END || is_loaded)
@@ -267,8 +269,9 @@ void physical_enter(struct controller *controller, struct schema_run *run,
     const struct physical_ids before = physical_ids_of(change->before, &run->run_arena);
     struct table_definition altered = physical_for_shards(change->definition, &run->run_arena);
     struct table_slots provisional;
+    /* A provisional definition keeps the values of dropped columns, for a rollback or a backup. */
     if (physical_begins_row_version(change->before, &altered) ||
-        keeps_dropped_columns(controller, &altered)) { /* PHYSICAL-TABLE-4, PHYSICAL-TABLE-5 */
+        keeps_dropped_columns(controller, &altered)) {
         provisional = *altered.slots;
         provisional.is_provisional = 1;
         altered.slots = &provisional;

@@ -21,7 +21,7 @@ struct run_shard {
     uint64_t request_id; /* The request in flight, or 0. */
     uint64_t again_us;   /* When to send the item again. */
     uint32_t term;       /* The shard's term when the item was last sent. */
-    bool was_loading;    /* The shard was still loading then. */
+    bool was_loading;    /* At the last send, the shard was new and still lacked some tables. */
 };
 
 /* The shards to which a list of SCHEMA messages goes. */
@@ -36,11 +36,11 @@ struct schema_run {
     struct run_shard *shards;
     uint32_t shard_count;
     enum run_scope scope;
-    /* The placement's revision and shard_load.last_shard from which `shards` was made. */
+    /* The inputs from which `shards` was computed. The list is rebuilt when they change. */
     uint64_t revision;
     uint16_t last_shard;
     bool is_active;
-    bool has_met_missing; /* A loading shard lacks a table that an item changes (SHARD-LOAD-2). */
+    bool has_met_missing; /* A new shard has answered that it does not have the table yet. */
     bool has_met_busy;    /* A shard has answered that it cannot accept an item yet. */
     enum status failed;   /* A shard's refusal that a retry would not change, or STATUS_OK. */
 };

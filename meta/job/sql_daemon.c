@@ -61,7 +61,7 @@ bool sql_daemons_keep(struct controller *controller, const struct meta_drop *dro
         const struct meta_node *node = &placement->nodes[i];
         if (node->role != ROLE_SQL || !node->is_live) continue;
         const struct sql_daemon *daemon = sql_daemon_of(controller, node->node);
-        /* A daemon that has not reported to this controller may keep anything. */
+        /* A daemon that has not reported yet might be taking a backup, so assume that it is. */
         if (daemon->learned_version == 0) return true;
         if (drop->version > daemon->kept_version && drop->table_id < daemon->kept_table_id_end)
             return true;

@@ -14,15 +14,14 @@ struct transfer {
 
 struct sql_daemon {
     uint16_t node;
-    /* The newest DDL request from the node, and the incarnation that sent it (DICTIONARY-6). */
+    /* The daemon's newest DDL request, and the process that sent it, to detect reordering. */
     uint64_t ddl_request_id;
     uint32_t ddl_incarnation;
     uint32_t learned_version; /* The newest dictionary version that a SQL daemon has. */
-    /* The set of table ids of which its statements still use a definition from before that version.
-     */
+    /* The ids of the tables for which the daemon's running statements use an older definition. */
     struct map outdated;
-    /* A backup reads the tables with ids below kept_table_id_end as they were in this dictionary
-     * version (B1). Both are 0 if the daemon keeps no snapshot. */
+    /* While the daemon takes a backup, the shards must not free the data that the tables with ids
+     * below kept_table_id_end had in dictionary version kept_version (B1). Otherwise both are 0. */
     uint32_t kept_version, kept_table_id_end;
     struct transfer transfer;
 };
