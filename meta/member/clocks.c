@@ -18,23 +18,24 @@
 #include "meta/member/membership.h"
 #include "row/json/json_build.h"
 
-/* A smaller change of a node's offset waits for its next heartbeat. */
+/* A node is told at once if its clock correction changes by more than this. */
 #define URGENT_CHANGE_US 1000
 
 static bool clocks_are_compared(const struct controller *controller) {
     return controller->clocks->own.wall_offset_us != 0;
 }
 
-/* ---- voting ---- */
+/* ---- taking the median of the hosts' clocks ---- */
 
-/* A node's wall clock less the controller's monotonic clock. */
+/* One clock measurement: a node's wall clock minus the controller's monotonic clock. */
 struct reading {
     const struct meta_node *node;
     int64_t offset_us;
-    int64_t *skew_us; /* It is NULL if the node has not been measured. */
+    int64_t *skew_us; /* Where to store the node's clock error. NULL if it was not measured. */
 };
 
-/* CLOCKS-3 */
+/* Returns the offset in the range that is nearest to the current one, so that the time does not
+ * jump. Without a current one it returns the earliest, so that no row expires too soon. */
 static int64_t choose_between(const struct clocks *clocks, int64_t low_us, int64_t high_us) {
     return clocks->offset_us == 0 ? low_us : MIN(MAX(clocks->offset_us, low_us), high_us);
 }
@@ -87,11 +88,11 @@ static void hosts_vote(struct clocks *clocks, const struct reading *readings, ui
         if (readings[i].skew_us != NULL) of_host[of_host_count++] = readings[i].offset_us;
         if (i + 1 < count && slice_equal(readings[i].node->host, readings[i + 1].node->host))
             continue;
-        host_count++; /* CLOCKS-1 */
+        host_count++; /* Each host has one vote, however many daemons it runs. */
         if (of_host_count > 0) votes[vote_count++] = median_of(clocks, of_host, of_host_count);
         of_host_count = 0;
     }
-    if (2 * vote_count <= host_count) return; /* CLOCKS-2 */
+    if (2 * vote_count <= host_count) return; /* A majority of the hosts must have voted. */
     clocks->offset_us = median_of(clocks, votes, vote_count);
     clocks->is_agreed = true;
     for (uint32_t i = 0; i < vote_count; i++)
@@ -99,7 +100,7 @@ static void hosts_vote(struct clocks *clocks, const struct reading *readings, ui
     clocks->has_majority = host_count > 1 && 2 * agreeing_count > host_count;
 }
 
-/* ---- reporting ---- */
+/* ---- logging and listing wrong clocks ---- */
 
 static const char *skew_text(int64_t skew_us, struct arena *arena) {
     return arena_printf(arena, "%jd s %s the cluster time", (imaxabs(skew_us) + 500000) / 1000000,
@@ -126,7 +127,8 @@ static void note_skews(struct controller *controller, const struct reading *read
     for (uint32_t i = 0; i < count; i++) {
         if (readings[i].skew_us == NULL) continue;
         const struct meta_node *node = readings[i].node;
-        /* The reading is taken again, because it depends on the cluster time (CLOCKS-3). */
+        /* Compute the reading again, because it is rounded toward the cluster time, which has
+         * changed. */
         int64_t skew_us = reading_of(controller, node).offset_us - controller->clocks->offset_us;
         if (imaxabs(skew_us) <= CLOCK_TOLERANCE_US) skew_us = 0;
         const bool has_changed = (skew_us == 0) != (*readings[i].skew_us == 0);
@@ -164,9 +166,10 @@ void clocks_describe(const struct controller *controller, struct json_builder *j
     json_add(json, "wrong_clocks", &list.value);
 }
 
-/* ---- measuring and telling ---- */
+/* ---- measuring the nodes' clocks and sending corrections ---- */
 
-/* Returns the offset that gives the node the earliest possible cluster time, or 0. */
+/* Returns what the node must add to its monotonic clock to get the cluster time, or 0 if that is
+ * unknown. The result errs toward an earlier time. */
 static int64_t offset_for(const struct clocks *clocks, const struct member_clock *clock) {
     return clocks->is_agreed && clock->is_measured ? clocks->offset_us - clock->lead_us_max : 0;
 }
@@ -204,7 +207,7 @@ static void measure(const struct controller *controller, const struct meta_node 
         high_us >= -CLOCK_TOLERANCE_US) {
         low_us = high_us = 0; /* The processes of one machine share their monotonic clock. */
     } else if (clock->is_measured && old_low_us <= high_us && low_us <= old_high_us) {
-        /* The earlier bounds still hold, so one slow reply costs no precision. */
+        /* Intersect with the earlier bounds, so that one slow reply costs no precision. */
         low_us = MAX(low_us, old_low_us);
         high_us = MIN(high_us, old_high_us);
     }

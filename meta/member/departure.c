@@ -43,7 +43,7 @@ enum node_action departure_action(struct controller *controller, const struct me
     const struct member *member = member_of(controller, node->node);
     enum directory_state state = directory_state_of(controller, node);
     if (state == DIRECTORY_UNKNOWN) return NODE_ACTION_WAIT;
-    /* The next registration of an empty node clears its left_group. */
+    /* The node has no rows to erase. It waits, and its next registration clears left_group. */
     if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return NODE_ACTION_WAIT;
     uint16_t shard = departure_unserved_shard(&controller->state.placement, node->left_group);
     if (PLANTED(ERASE_UNSERVED)) shard = 0;
@@ -58,8 +58,8 @@ enum node_action departure_action(struct controller *controller, const struct me
 bool departure_admit(struct decision *decision, struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
     const struct meta_node *node = proposed_node(decision, request->node);
-    /* A SQL daemon that still drains must be known to a new leader. Its table locks could not be
-     * released otherwise, and all DDL would wait for it (REPLICA-MOVE-5). */
+    /* An exiting SQL daemon that is finishing its transactions may register with a new leader.
+     * Otherwise it could not release its table locks, and all DDL would wait for it. */
     bool is_draining = node != NULL && node->departure == DEPARTURE_EXITING &&
                        node->role == ROLE_SQL && node->is_live && node->nonce == request->nonce;
     if (node != NULL && node->departure >= DEPARTURE_EXITING && !is_draining) {
@@ -80,7 +80,8 @@ void departure_on_host_admitted(struct decision *decision, const struct host_rec
         struct meta_node *node = &decision->proposed.nodes[i];
         if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
             continue;
-        node->departure = DEPARTURE_NONE; /* HOSTS-6 */
+        /* The new node continues the old record, so its incarnation numbers keep rising. */
+        node->departure = DEPARTURE_NONE;
         node->leaves_alone = false;
         node->host = arena_copy(decision->arena, host->name);
         node->address = SLICE_EMPTY;

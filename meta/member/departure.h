@@ -15,13 +15,12 @@ const char *departure_reason(const struct meta_node *node);
 uint16_t departure_unserved_shard(const struct placement *placement, uint16_t group);
 /* Returns whether a node may register, and otherwise stores the reply in `pending_request`. */
 bool departure_admit(struct decision *decision, struct pending_request *pending_request);
-/* Frees the controller number that a new host takes over from a removed one (HOST-1). */
+/* Reactivates the records of removed nodes whose numbers this host now reuses. */
 void departure_on_host_admitted(struct decision *decision, const struct host_record *host);
-/* Notes whether a storage node that has just got its incarnation still has old rows
- * (REPLICA-MOVE-1). */
+/* Records whether a registering spare still has rows of a former group, which it must erase. */
 void departure_on_register(struct controller *controller, struct decision *decision,
                            const struct register_node *request);
-/* Returns what a node with a left_group must do, if it is not admitted yet. */
+/* Returns whether a node that has left its group may erase its old rows now, or must wait. */
 enum node_action departure_action(struct controller *controller, const struct meta_node *node,
                                   const char **reason_out);
 

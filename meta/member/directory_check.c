@@ -9,8 +9,8 @@
  *     is stale or damaged                   waits until other replicas serve, and is then rebuilt
  *     ... and no in-sync replica is intact  is refused, and `tessera recover` can go on (R9)
  *
- *   (DIRECTORY-CHECK-1) A verdict on a directory is not stored. The directory stays as it is while
- *       the node waits, so the next controller comes to the same verdict. And an operator who has
+ *   (DIRECTORY-CHECK-1) The result of the check is not stored. The directory stays as it is while
+ *       the node waits, so the next controller comes to the same result. And an operator who has
  *       started a node with the wrong files can still put the right ones back.
  *   (DIRECTORY-CHECK-2) A new process at another address replaces a live one only after RIVAL_US.
  *       Its connection has displaced that of the old process, which reconnects and registers in
@@ -27,15 +27,15 @@
 #include "meta/member/departure.h"
 #include "meta/member/membership.h"
 
-/* This is above the longest pause between two attempts to connect, and below the interval at which
- * a storage node repeats its registration. */
+/* How long a second process with a live node's number waits for the first to show that it runs.
+ * This exceeds the longest reconnect delay, and is below the registration's retry interval. */
 #define RIVAL_US 900000
 
 #define EMPTY_REMEDY                                                                               \
     "If this daemon's directory is lost, start it with an empty one, and it copies its rows from " \
     "another replica."
 
-/* ---- before the node has an incarnation ---- */
+/* ---- checks before a node is registered ---- */
 
 static bool refuse(struct pending_request *pending_request, const char *reason) {
     pending_request->action = NODE_ACTION_REFUSE;
@@ -77,7 +77,7 @@ bool directory_is_ahead(const struct placement *placement, const struct register
     if (node == NULL) node = &unknown;
     if (request->seen_revision > MIN(node->revision_max, placement->revision)) return true;
     if (request->recorded_incarnation > node->incarnation) return true;
-    /* Another placement has given the same number to another process. */
+    /* The same incarnation with another nonce was assigned by a diverged copy of the placement. */
     if (request->recorded_incarnation == 0) return false;
     if (request->recorded_incarnation == node->recorded_incarnation)
         return request->recorded_nonce != node->recorded_nonce;
@@ -91,7 +91,8 @@ static bool directory_predates_move(const struct placement *placement,
            placement_store_predates_move(placement, request->recorded_incarnation);
 }
 
-/* Returns whether a new process may replace the node's present one (DIRECTORY-CHECK-2). */
+/* Returns whether a registering process may replace the node's current one. A process at another
+ * address must wait RIVAL_US, and is refused if the current one turns out to be running. */
 static bool rival_check(struct controller *controller, const struct meta_node *node,
                         struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -144,9 +145,11 @@ bool directory_check(struct controller *controller, struct decision *decision,
         if ((node == NULL || node->revision_max != REVISION_ANY) &&
             !directory_predates_move(placement, request))
             return placement_refuse(controller, pending_request, "older than the one that");
-        /* This controller has already compared the placement with the node's true directory, or the
-         * numbers come from an old copy of the first controller's own store. */
-        decision_put_leader(decision); /* DIRECTORY-CHECK-4 */
+        /* Here the directory is wrong and not the placement: this leader has already accepted the
+         * node's real directory, or the numbers are from before the migration to etcd. */
+        /* Force a write, so that a deposed leader with an outdated placement fails before it
+         * refuses. */
+        decision_put_leader(decision);
         return refuse(pending_request,
                       "this directory comes from a copy of the cluster that has run on its own. "
                       "Put back this daemon's own directory. " EMPTY_REMEDY);
@@ -193,13 +196,14 @@ enum directory_state directory_classify(struct controller *controller,
     if (node != NULL && node->nonce == request->nonce) {
         if (meta_node_is_admitted(node) || request->recorded_incarnation == node->incarnation)
             return DIRECTORY_USABLE;
-        /* The evidence may have been an in-sync set that the node has left since. */
+        /* A directory stays stale, even if the node has since left the in-sync set that proved
+         * it. */
         if (directory_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
     }
     if (directory_is_empty(request)) return DIRECTORY_EMPTY;
     if (PLANTED(TRUST_DIRECTORY)) return DIRECTORY_USABLE;
     if (node != NULL && request->recorded_incarnation < node->recorded_incarnation)
-        return DIRECTORY_STALE; /* N4a */
+        return DIRECTORY_STALE; /* The node has since run with newer files than these. */
     return directory_is_short(controller, placement, request) ? DIRECTORY_STALE : DIRECTORY_USABLE;
 }
 
@@ -216,7 +220,7 @@ const char *directory_state_text(enum directory_state state) {
     return state == DIRECTORY_STALE ? "is an old copy" : "is damaged";
 }
 
-/* ---- after the node has an incarnation ---- */
+/* ---- telling a registered node what to do ---- */
 
 /* Returns whether every in-sync replica of the shard has come back without its data. */
 static bool shard_is_lost(struct controller *controller, const struct configuration_shard *shard) {
@@ -244,7 +248,8 @@ static const char *shard_lost_text(struct controller *controller,
     return arena_text(text.arena, buffer_slice(&text));
 }
 
-/* Decides about a node whose directory lacks its data (DIRECTORY-CHECK-3). */
+/* Returns the action for a node whose directory is empty, stale or damaged. It may discard its
+ * files and copy the rows anew only while other replicas serve all of its shards. */
 static enum node_action action_without_data(struct controller *controller,
                                             const struct meta_node *node, const char **reason_out) {
     const struct placement *placement = &controller->state.placement;

@@ -45,7 +45,7 @@ static bool host_is_same(const struct host_record *a, const struct host_record *
            a->port == b->port && a->is_witness == b->is_witness;
 }
 
-/* Refuses a request whose key the placement knows, unless it describes the same host. */
+/* For a host whose key is already recorded, refuses the request if it was removed or differs. */
 static bool known_host_check(struct decision *decision, struct pending_request *pending_request,
                              const struct host_record *known, const struct host_record *wanted) {
     if (known->is_removed)
@@ -98,7 +98,7 @@ static const struct join_token *token_find(const struct placement *placement, st
     return NULL;
 }
 
-/* Expired tokens stay until their place is needed, so that a late host can be told the reason. */
+/* Stores a join token. Expired ones stay until the list is full, to give a precise error. */
 static void token_add(struct decision *decision, struct slice hash, uint64_t expires_at_s) {
     struct placement *proposed = &decision->proposed;
     if (token_find(proposed, hash) != NULL) return;
@@ -139,7 +139,8 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
     }
 }
 
-/* Returns the token that a host has masked for this session, whose hash it fills in, or NULL. */
+/* Finds the join token that a host has presented, or returns NULL. The token arrives masked with a
+ * key derived from its hash, so each stored hash is tried. The match stays in `session`. */
 static const struct join_token *token_unmask(const struct placement *placement, struct slice masked,
                                              struct join_session *session) {
     uint8_t token[JOIN_TOKEN_BYTES], hash[JOIN_TOKEN_HASH_BYTES];
@@ -221,8 +222,8 @@ static bool node_number_is_free(const struct placement *placement, uint16_t numb
            (host == NULL || host->is_removed);
 }
 
-/* Chooses `wanted` consecutive node numbers among `all` (HOSTS-3). If there are not so many, it
- * returns the longest free run. */
+/* Chooses `wanted` consecutive node numbers in the range `all`, preferring those that were never
+ * used. If there are not so many, it returns the longest free run. */
 static struct host_run node_numbers_choose(const struct placement *placement, struct host_run all,
                                            uint16_t wanted) {
     const uint16_t end = all.first + all.count;
@@ -256,7 +257,8 @@ static uint32_t serial_last(const struct placement *placement) {
     return last;
 }
 
-/* Returns the place for a new record (HOSTS-7). It exceeds HOSTS_MAX if there is none. */
+/* Returns the number for a new host's record, or more than HOSTS_MAX if the list is full. It reuses
+ * the record of the oldest removed host when many of those have accumulated. */
 static uint16_t record_number_choose(const struct placement *placement) {
     const struct host_record *oldest = NULL;
     uint32_t removed_count = 0;
@@ -269,8 +271,8 @@ static uint16_t record_number_choose(const struct placement *placement) {
     return is_crowded && oldest != NULL ? oldest->number : (uint16_t)(placement->host_count + 1);
 }
 
-/* With one storage node for each node group, a host can hold a copy of all rows. Each further host
- * adds groups, so the number is limited to that of the largest host. */
+/* Returns how many storage daemons a joining host runs by default. That is one for each node group,
+ * so that it can hold a copy of all rows, but no more than the largest host has. */
 static uint16_t storage_count_default(const struct placement *placement) {
     bool is_used[NODE_GROUPS_MAX + 1] = {false};
     uint16_t group_count = 0, largest = 1;
@@ -285,7 +287,7 @@ static uint16_t storage_count_default(const struct placement *placement) {
     return MAX(MIN(group_count, largest), 1);
 }
 
-/* Completes the record of a new host with its numbers. Returns false after a refusal. */
+/* Assigns a new host its host and node numbers. Returns false after refusing the request. */
 static bool host_number(const struct placement *placement, struct pending_request *pending_request,
                         struct host_record *host) {
     struct host_nodes *nodes = &host->nodes;
@@ -323,8 +325,8 @@ static bool host_number(const struct placement *placement, struct pending_reques
     return pending_request->status == STATUS_OK;
 }
 
-/* A witness for which no vote is free may take one from a zone that has two (ZONES-1). Returns
- * false after a refusal. */
+/* A witness host exists only to vote. If all three voters exist, it replaces one in a zone that has
+ * two. Returns false after refusing the request if that is not possible. */
 static bool witness_find_vote(const struct controller *controller, struct decision *decision,
                               struct pending_request *pending_request, struct host_record *host) {
     if (!host->is_witness || host->nodes.controller != 0) return true;
@@ -383,7 +385,9 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
     if (!zones_check_label(pending_request, request.host.zone)) return;
-    if (known != NULL && !PLANTED(FORGET_KEYS)) { /* HOSTS-1 */
+    /* A repeated join gets the existing record, so an interrupted `tessera join` can be run
+     * again. */
+    if (known != NULL && !PLANTED(FORGET_KEYS)) {
         if (!known_host_check(decision, pending_request, known, &request.host)) return;
         struct host_record host = *known;
         if (request.host.zone.size > 0 && !slice_equal(host.zone, request.host.zone)) {
@@ -406,9 +410,9 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     join_grant(controller, proposed, pending_request, &request.host, &session);
 }
 
-/* ---- scaling a host (HOST-2) ---- */
+/* ---- changing the number of a host's daemons ---- */
 
-/* Makes a host use `wanted` numbers of a role. Returns why that is impossible, or NULL. */
+/* Gives a host `wanted` node numbers for daemons of this role. Returns an error text or NULL. */
 static const char *nodes_resize(const struct placement *placement, struct host_nodes *nodes,
                                 enum node_role role, uint16_t wanted) {
     uint16_t *unused = role == ROLE_STORAGE ? &nodes->storage_unused : &nodes->sql_unused;
@@ -475,11 +479,11 @@ void hosts_decide_size(struct decision *decision, struct pending_request *pendin
     pending_request->payload = host_encode(&host, &pending_request->pending_request_arena);
 }
 
-/* ---- succeeding a voter (HOSTS-8) ---- */
+/* ---- promoting a host to run a controller and a member of etcd ---- */
 
 static bool host_may_succeed(const struct placement *placement, const struct host_record *host) {
     if (host->is_removed || host->nodes.controller != 0) return false;
-    /* The supervisor of this node starts the controller. */
+    /* A live storage node shows that the host's supervisor runs, and can start a controller. */
     const struct meta_node *first = placement_node(placement, host->nodes.storage_first);
     return first != NULL && first->is_live && first->departure == DEPARTURE_NONE;
 }
@@ -545,7 +549,7 @@ bool hosts_own_is_removed(const struct controller *controller) {
     const struct host_record *own =
         host_of_key(placement->hosts, placement->host_count, controller->options.host_key);
     if (own != NULL) return own->is_removed;
-    /* Only a removed host loses its record (HOSTS-7). */
+    /* Our host has no record. If records have been reused, it was removed long ago (HOSTS-7). */
     static const uint8_t no_key[HOST_FINGERPRINT_BYTES];
     return placement->host_count > REMOVED_KEPT && serial_last(placement) > placement->host_count &&
            memcmp(controller->options.host_key, no_key, sizeof no_key) != 0;
@@ -571,5 +575,6 @@ void hosts_mark_removed(struct decision *decision, struct slice name) {
     struct host_record removed = *host;
     removed.is_removed = true;
     decision_put_host(decision, &removed);
-    if (!PLANTED(KEEP_TOKENS)) tokens_revoke(decision); /* HOSTS-4 */
+    /* The removed host may still know a token, with which it could join again. */
+    if (!PLANTED(KEEP_TOKENS)) tokens_revoke(decision);
 }

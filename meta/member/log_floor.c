@@ -23,7 +23,7 @@ static struct log_floor *floor_find(const struct member_directory *directory, ui
     return NULL;
 }
 
-/* Returns whether the floor is higher than the known one, which it then replaces. */
+/* Records a replica's durable log position if it exceeds the known one. Returns whether it did. */
 static bool floor_raise(struct controller *controller, struct member_directory *directory,
                         const struct log_floor *floor) {
     if (directory->floors == NULL)
@@ -63,7 +63,7 @@ void log_floors_on_beat(struct controller *controller, const struct message *mes
 
 enum status log_floors_on_load(struct controller *controller,
                                const struct config_store_done *done) {
-    /* This may be a reload after a write that has failed. */
+    /* This may be a reload after a failed write, so store the positions in memory again. */
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].directory.floor_count > 0)
             floors_mark_unstored(controller, &controller->members[i]);
@@ -134,7 +134,7 @@ uint64_t log_floor_of(struct controller *controller, const struct configuration_
     return position;
 }
 
-/* ---- before the controller exits (LOG-FLOOR-1) ---- */
+/* ---- storing the latest log positions before the controller exits ---- */
 
 void controller_flush(struct controller *controller, uint64_t now_us, struct effects *out) {
     controller->out = out;

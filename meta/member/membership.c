@@ -7,7 +7,7 @@
  *     suspected, and heartbeat unanswered      failure_ms or more       SQL_SILENT_US
  *
  * A node is suspected when a peer reports it, or when it misses a periodic heartbeat (BEAT). A
- * closed connection alone does not prove that the process is dead. A wrong verdict aborts
+ * closed connection alone does not prove that the process is dead. A false positive aborts
  * transactions but loses no data, because terms and incarnations fence off the node. Time during
  * which the controller itself was stalled does not count against any node (members_restart_timers).
  *
@@ -20,8 +20,8 @@
  *       than failure_ms.
  *   (MEMBERSHIP-3) One decision covers the failure of a whole host, so that no primary moves to
  *       another node of the dying host (R8). When a storage node is suspected, the controller sends
- *       heartbeats to all storage nodes of its host, so that their timeouts start together. A
- *       verdict waits up to TOGETHER_US for the verdicts on the host's other storage nodes, and
+ *       heartbeats to all storage nodes of its host, so that their timeouts start together. The
+ *       controller waits up to TOGETHER_US for the timeouts of the host's other storage nodes, and
  *       includes those whose connections are closed. It does not wait if the cluster has only one
  *       host.
  *   (MEMBERSHIP-4) The SQL daemons of that host get a heartbeat too. If all storage nodes of the
@@ -29,7 +29,7 @@
  *       locks block the clients of other hosts. This does not apply to the controller's own host.
  *   (MEMBERSHIP-5) A spare has no peers that would report it, so the controller suspects a silent
  *       spare of another host itself. The SQL daemons of that host may hold locks too.
- *   (MEMBERSHIP-6) The hosts of one zone count as one host for the heartbeats and the verdicts of
+ *   (MEMBERSHIP-6) The hosts of one zone count as one host for the heartbeats and the timeouts of
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
 #include "meta/member/membership.h"
@@ -46,7 +46,7 @@
 #define BEAT_US            1000000
 /* The grace period for reconnecting after the controller starts. */
 #define COME_BACK_US 2000000
-/* A storage node reports a peer that has been silent for this long (AGENT-4). */
+/* The silence after which a node is suspected. Storage nodes use the same for their peers. */
 #define SUSPECT_US 300000
 #define NEVER_US   UINT64_MAX
 
@@ -71,7 +71,7 @@ static const struct meta_node *node_of(const struct controller *controller, uint
     return placement_node(&controller->state.placement, node);
 }
 
-/* ---- evidence ---- */
+/* ---- collecting evidence of failures ---- */
 
 void members_on_message(struct controller *controller, const struct message *message) {
     struct member *member = member_of(controller, message->header.from_node);
@@ -79,8 +79,8 @@ void members_on_message(struct controller *controller, const struct message *mes
     member->heard_us = controller->now_us;
     member->suspect_since_us = NEVER_US;
     member->is_suspected_with_host = false;
-    /* The notice was about an earlier process, and came after its successor had connected. A
-     * process that has not registered yet shows that by its answer to a poll. */
+    /* The node was reported dead, but that was its previous process: this message has a later
+     * incarnation or answers a poll. So the connection counts as open again. */
     uint32_t incarnation = message->header.from_incarnation;
     if (member->is_closed_by_notice &&
         (incarnation > member->dead_incarnation || message->header.kind == MESSAGE_POLLED))
@@ -214,7 +214,7 @@ void members_on_claim(struct controller *controller) {
         struct member *member = &controller->members[i];
         const struct meta_node *node = node_of(controller, member->node);
         if (node == NULL || !node->is_live || !member->is_connected) continue;
-        /* A healthy node answers the heartbeat long before this time. */
+        /* Count the silence from before the election. A healthy node clears this by answering. */
         member->suspect_since_us = member->heard_us + SUSPECT_US;
         member->is_suspected_with_host = node->role == ROLE_SQL &&
                                          !slice_equal(node->host, controller->options.node_host) &&
@@ -248,7 +248,7 @@ void members_restart_timers(struct controller *controller) {
     }
 }
 
-/* ---- verdicts ---- */
+/* ---- declaring nodes dead ---- */
 
 static bool host_has_live_store(const struct placement *placement, struct slice host) {
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -363,7 +363,8 @@ static void members_beat_all(struct controller *controller) {
     }
 }
 
-/* Returns when a spare comes under suspicion, or NEVER_US for any other node (MEMBERSHIP-5). */
+/* Returns when a silent spare node becomes suspected, or NEVER_US for other nodes. The controller
+ * watches spares itself, because they have no replication peers that would report them. */
 static uint64_t spare_suspect_at(const struct controller *controller, const struct member *member,
                                  const struct meta_node *node) {
     bool is_watched = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&

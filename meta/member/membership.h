@@ -13,23 +13,22 @@ struct report_series {
     uint64_t first_us, last_us;
 };
 
-/* The part of struct member_vote that takeover.c owns (TAKEOVER-1). */
+/* Evidence of a partition: the node does not hear the leader, or the leader does not hear it. */
 struct member_partition {
     struct report_series misses_leader, is_missed;
 };
 
-/* This is the latest report of a node about the leader, from a POLL or POLLED message. */
+/* A node's latest report on whether it hears the leading controller. It acts as a pre-vote. */
 struct member_vote {
-    uint64_t at_us;    /* 0 if it has said nothing. */
-    uint64_t since_us; /* Since when its votes have arrived without a long gap. */
+    uint64_t at_us;    /* When the report arrived, or 0 if there has been none. */
+    uint64_t since_us; /* Since when its reports have arrived without a long gap. */
     bool misses_leader;
     struct member_partition partition;
 };
 
-/* The part of struct member that replica_move.c owns. Most comes from a storage node's
- * heartbeats. */
+/* A storage node's memory use and primaries, from its heartbeats, for planning replica moves. */
 struct member_storage {
-    uint32_t incarnation; /* The incarnation that has sent the sizes. */
+    uint32_t incarnation; /* The process that has reported the memory figures. */
     uint64_t memory_bytes, memory_used;
     bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
     uint64_t led_us; /* When the node last reported that it is a primary. */
@@ -37,10 +36,11 @@ struct member_storage {
         uint16_t shard;
         uint32_t term, version;
         bool is_synced;
-    } * led; /* NULL, or an array with capacity SHARDS_MAX. */
+    } * led; /* The shards of which the node is the primary. NULL, or SHARDS_MAX entries. */
     uint32_t led_count;
     uint64_t queried_us; /* When these shards were last asked for their buckets. */
-    /* When the controller first saw the node copy, or 0, and how much memory it used then. */
+    /* When the node began to copy a replica, or 0, and its memory use then, to estimate
+     * progress. */
     uint64_t copy_since_us, copy_first_bytes;
 };
 
@@ -52,7 +52,7 @@ struct member {
     /* The node has registered with this controller process, and its registration number
      * (incarnation) is the one that the configuration store has. */
     bool is_registered;
-    /* A notice of death has ended is_connected, but the connection has not closed since. */
+    /* A report that the process had exited cleared is_connected, but the socket is still open. */
     bool is_closed_by_notice;
     bool is_back; /* The node has sent a message although it was declared dead. */
     /* The node's registration number (incarnation) whose process is known to have exited, or 0. */
@@ -68,12 +68,13 @@ struct member {
     uint64_t heard_us, beat_us;
     uint64_t answer_us; /* A decaying maximum of the node's heartbeat round-trip times. */
     struct member_clock clock;
-    struct member_directory directory; /* Only for a storage node. */
+    struct member_directory directory; /* The state of a storage node's data directory. */
     struct member_reach reach;
     struct member_vote vote;
     struct member_storage storage;
     struct member_program program;
-    struct binlog_report binlog_report; /* A stream node's report that awaits a decision. */
+    /* A binlog node's latest, still unprocessed report of which binlog files it has. */
+    struct binlog_report binlog_report;
 };
 
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
@@ -85,12 +86,12 @@ void members_on_suspect(struct controller *controller, const struct suspect *sus
 /* Called after the configuration store was loaded. Gives the nodes that it records as live a grace
  * period in which to reconnect. */
 void members_on_load(struct controller *controller);
-/* A standby that claims the placement calls one of these two before members_on_load. The first
- * counts the time for which each node has not answered its polls, and the second does not
- * (ELECTION-5). */
+/* A newly elected leader calls one of these two before members_on_load. The first counts a node's
+ * silence during the election toward its failure timeout. The second restarts the timeouts, for a
+ * controller that may itself have been cut off (ELECTION-5). */
 void members_on_claim(struct controller *controller);
 void members_forget_failures(struct controller *controller);
-/* Takes over what an earlier role of this process knew about a node's connection (ELECTION-4). */
+/* Copies a node's connection state from the record that a deposed leader is discarding. */
 void member_keep_connection(struct controller *controller, const struct member *old);
 /* Restarts the failure timers after the controller itself has stalled, so that no node is declared
  * dead because of that pause. */

@@ -8,12 +8,12 @@
 #include "wire/unreached.h"
 
 #define REPORT_LIFE_US (3 * UNREACHED_REPEAT_US)
-/* An idle connection notices a cut up to this much later than a busy one. */
+/* The wait for further reports of a partition. An idle connection notices it this much later. */
 #define SETTLE_US 300000
-/* A removal cannot be taken back, so it waits this much longer for the last report. */
+/* Removing a replica from the in-sync set is costly to undo, so it waits this much longer. */
 #define REMOVAL_SETTLE_US 100000
 #define AVOID_US          30000000
-/* The longest time from the first SUSPECT message about a cut until the first report of it. */
+/* In a partition, the longest time from a node's first SUSPECT message to its UNREACHED report. */
 #define REPORT_DUE_US 1200000
 /* A storage node repeats SUSPECT, and sends heartbeats, more often than this. */
 #define SUSPICION_GAP_US 700000
@@ -25,7 +25,7 @@ static const struct meta_node *node_of(const struct controller *controller, uint
     return placement_node(&controller->state.placement, node);
 }
 
-/* Returns whether a current report of `reporter` lists `node`. */
+/* Returns whether `reporter` currently says that it cannot reach `node`. */
 static bool node_reports(struct controller *controller, const struct meta_node *reporter,
                          uint16_t node) {
     uint32_t index = node_storage_index(node);
@@ -44,7 +44,7 @@ static void reachability_on_news(struct controller *controller, const struct met
     const struct member *member = member_of(controller, node->node);
     bool is_known = member->reach.avoided_incarnation == node->incarnation &&
                     member->reach.avoided_until_us > controller->now_us;
-    if (is_known) return; /* One line for each node is enough while a link comes and goes. */
+    if (is_known) return; /* Log each node only once, even if its link keeps flapping. */
     const char *text = arena_printf(controller->out->arena,
                                     "%.*s cannot reach %.*s, although the controller reaches both. "
                                     "Check the network between them.",

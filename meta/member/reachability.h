@@ -23,37 +23,40 @@
 
 struct controller;
 
-/* The part of struct member that reachability.c owns. */
+/* A node's reports of peers that it cannot reach, and the effects of reports about itself. */
 struct member_reach {
-    /* The storage nodes that this node has reported, as a bit set, and when that report expires. */
+    /* The storage nodes that this node cannot reach, as a bit set, and when that report expires. */
     uint64_t unreached[(NODES_MAX + 63) / 64];
     uint64_t report_until_us;
     uint32_t report_incarnation;
-    /* Until when balancing avoids this incarnation of the node (REACHABILITY-3). */
+    /* This process was reported unreachable, so balancing gives it no primaries until then. */
     uint32_t avoided_incarnation;
     uint64_t avoided_until_us;
-    /* The first and the last of a series of SUSPECT messages about this node (REACHABILITY-4). */
+    /* When peers first and last reported this node as silent, in the current series of reports. */
     uint64_t first_suspected_us, last_suspected_us;
 };
 
 struct reachability {
-    uint64_t reports_until_us; /* When the last report expires. */
-    uint64_t settled_us;       /* No primary moves before this time (REACHABILITY-2). */
-    bool is_decision_due;      /* No decision has been made yet at or after settled_us. */
+    uint64_t reports_until_us; /* When the newest report of an unreachable node expires. */
+    uint64_t settled_us; /* No primary moves before then, so that both sides have time to report. */
+    bool is_decision_due; /* The primaries must be reviewed once settled_us has passed. */
 };
 
 void reachability_on_report(struct controller *controller, const struct message *message);
 void reachability_on_suspect(struct controller *controller, const struct suspect *suspect);
-/* Returns whether there are reports on which the controller may act now. */
+/* Returns whether a partition is reported, and all nodes have had time to send their reports. */
 bool reachability_is_settled(const struct controller *controller);
-/* Returns whether either of two storage nodes reports the other. */
+/* Returns whether either of two storage nodes reports that it cannot reach the other. */
 bool reachability_is_cut(struct controller *controller, uint16_t one, uint16_t other);
-/* Returns how badly placed a primary of `shard` would be on `node`, or 0 if all nodes reach it. */
+/* Returns a penalty for making `node` the shard's primary: the number of hosts that cannot reach
+ * it, or more if it cannot reach the system shard. */
 uint32_t reachability_isolation(struct controller *controller, const struct placement *placement,
                                 uint16_t shard, uint16_t node);
 bool reachability_avoids(struct controller *controller,
                          const struct configuration_replica *replica);
-/* Returns whether the removal of a shard's last backup must wait (REACHABILITY-4). */
+/* Returns whether to delay removing a shard's last backup replica. During a new partition the
+ * primary may be the isolated side, and the backup would then have to replace it
+ * (REACHABILITY-4). */
 bool reachability_keeps_backup(struct controller *controller, uint16_t primary, uint16_t backup);
 
 #endif

@@ -57,8 +57,8 @@ static enum status incarnation_decide(struct decision *decision,
     node->is_live = true;
     node->name = request->name;
     node->address = request->address;
-    /* The controller chooses the host of a stream node. If a leaving one could claim another host,
-     * that whole host would leave with it. */
+    /* A binlog node keeps the host that the controller assigned. If a leaving node could name
+     * another host, the controller would remove that whole host with it. */
     if (node->role != ROLE_STREAM || node->host.size == 0) node->host = request->host;
     decision_put_node(decision, node);
     return STATUS_OK;
@@ -73,8 +73,11 @@ void registration_decide_own(struct controller *controller, struct decision *dec
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
         bool needs_limit = node->role == ROLE_STORAGE && node->revision_max == REVISION_ANY;
-        if (needs_limit) node->revision_max = proposed->revision; /* REGISTRATION-2 */
-        if (has_moved) node->address = SLICE_EMPTY;               /* REGISTRATION-3 */
+        /* The node cannot have seen a later revision. If it reports one, our store is an old
+         * copy. */
+        if (needs_limit) node->revision_max = proposed->revision;
+        /* The cluster may have been copied, so do not connect to the original's daemons. */
+        if (has_moved) node->address = SLICE_EMPTY;
         if (needs_limit || has_moved) decision_put_node(decision, node);
     }
     const struct register_node request = {.node = options->node,
@@ -129,7 +132,7 @@ static void registration_note(struct controller *controller, const struct placem
     controller_on_registering(controller, request->node);
 }
 
-/* Admits a storage node whose directory records the present incarnation (REGISTRATION-1). */
+/* Lets a storage node serve once it has written its new incarnation to its data directory. */
 static void storage_admit(struct decision *decision, const struct register_node *request) {
     struct meta_node *node = proposed_node(decision, request->node);
     if (request->recorded_incarnation != node->incarnation || request->is_damaged) return;
@@ -212,7 +215,7 @@ void registration_answer(struct controller *controller,
     const struct meta_node *node = placement_node(placement, request->node);
     bool is_storage = request->role == ROLE_STORAGE, is_ok = pending_request->status == STATUS_OK;
     bool is_current = node != NULL && node->nonce == request->nonce;
-    /* A later process of the node has registered in the same decision. */
+    /* Send no reply to a process that a newer one of the same node has already replaced. */
     if (is_storage && is_ok && !is_current) return;
     struct message *answer = controller_message(controller, MESSAGE_REGISTERED, request->node);
     answer->header.request_id = pending_request->message->header.request_id;

@@ -13,7 +13,7 @@ struct controller;
 struct member;
 struct pending_request;
 
-/* What the controller makes of the directory of a storage node. The order matters, because all
+/* The condition of a storage node's data directory. The order matters, because all
  * states from DIRECTORY_EMPTY on lack the node's data. */
 enum directory_state {
     DIRECTORY_UNKNOWN,
@@ -32,7 +32,7 @@ struct log_end {
 static inline bool member_store_is_higher(const struct log_end *a, const struct log_end *b) {
     return a->term != b->term ? a->term > b->term : a->position > b->position;
 }
-/* A position up to which that incarnation of a replica had confirmed and synced its log. */
+/* A position up to which a replica's log was durable. A shorter log reveals an old copy. */
 struct log_floor {
     uint16_t shard;
     uint32_t incarnation;
@@ -41,25 +41,23 @@ struct log_floor {
 
 /* The controller's volatile knowledge about the directory of a storage node. */
 struct member_directory {
-    uint64_t nonce; /* The process that has reported `state` and `stores`. */
+    uint64_t nonce; /* Identifies the process that has reported `state` and `stores`. */
     enum directory_state state;
-    struct log_end *stores; /* NULL, or an array with capacity SHARDS_MAX. */
+    struct log_end *stores; /* The end of each shard's log. NULL, or SHARDS_MAX entries. */
     uint32_t store_count;
-    struct log_floor *floors; /* Likewise. */
+    struct log_floor *floors; /* Each log's known durable position. NULL, or SHARDS_MAX entries. */
     uint32_t floor_count;
     bool are_floors_unstored;
-    bool owes_floors; /* The controller is about to exit, and awaits the node's last floors. */
-    /* A second process that wants to replace the running one, when it first asked, and whether the
-     * running one has registered since (DIRECTORY-CHECK-2). */
+    bool owes_floors; /* The exiting controller awaits this node's final log positions. */
+    /* A second process that registers as this node, when it first did, and whether the original
+     * process has shown since that it still runs (DIRECTORY-CHECK-2). */
     uint64_t rival_nonce, rival_since_us;
     bool is_rival_refuted;
-    uint64_t logged_hash; /* The last reason for a refusal or a wait that was logged. */
+    uint64_t logged_hash; /* The hash of the last logged refusal, to avoid repeating the line. */
 };
 
-/* ---- registration.c ---- */
-
-/* Registers the controller itself as the leader. Each claim gets a new incarnation, which is its
- * epoch (N3). */
+/* Writes this controller into the placement as the leader. It gets a new registration number
+ * (incarnation), which also serves as its election term (epoch). */
 void registration_decide_own(struct controller *controller, struct decision *decision);
 /* Decides a REGISTER message, and stores the result in `pending_request`. */
 void registration_decide(struct controller *controller, struct decision *decision,
@@ -69,16 +67,16 @@ void registration_answer(struct controller *controller,
                          const struct pending_request *pending_request);
 /* Tells the registered SQL daemons the version of the dictionary that has just been loaded (V5). */
 void registration_confirm_all(struct controller *controller);
-/* Reads the next entry of the field `stores` of a REGISTER message. */
+/* Reads the end of the next shard's log from a REGISTER message. Returns false after the last. */
 bool registration_next_store(struct reader *stores, struct log_end *store_out);
 
-/* ---- directory_check.c ---- */
+/* ---- checks of a storage node's data directory (directory_check.c) ---- */
 
 /* Returns whether a storage node may get an incarnation. If not, it stores the reply in
  * `pending_request`, or stops the controller because the placement is old. */
 bool directory_check(struct controller *controller, struct decision *decision,
                      struct pending_request *pending_request);
-/* Returns whether a directory of this cluster has a later history than the placement (R6). */
+/* Returns whether the node has seen a later placement than ours, so that ours is an old copy. */
 bool directory_is_ahead(const struct placement *placement, const struct register_node *request);
 enum directory_state directory_classify(struct controller *controller,
                                         const struct placement *placement,
@@ -93,22 +91,22 @@ enum node_action directory_action_of(struct controller *controller, const struct
 /* Returns a phrase such as "is empty" for a directory that lacks the node's data. */
 const char *directory_state_text(enum directory_state state);
 
-/* ---- log_floor.c ---- */
+/* ---- the replicas' last known log positions (log_floor.c) ---- */
 
 struct log_floors {
     uint64_t store_at_us; /* The earliest time of the next write to the configuration store. */
     bool are_unstored;
-    uint64_t flush_sequence; /* The heartbeat that controller_flush has sent, or 0. */
+    uint64_t flush_sequence; /* The heartbeat that requests final log positions at exit, or 0. */
 };
 
 void log_floors_on_beat(struct controller *controller, const struct message *message);
-/* Merges the stored floors into those in memory. Returns CORRUPT if they cannot be decoded. */
+/* Merges the stored log positions into those in memory. Returns CORRUPT if they are damaged. */
 MUST_USE enum status log_floors_on_load(struct controller *controller,
                                         const struct config_store_done *done);
 void log_floors_decide(struct controller *controller, struct decision *decision);
 uint64_t log_floors_deadline(const struct controller *controller);
 void log_floors_forget(struct controller *controller);
-/* Forgets the floors of a node that has erased its files. */
+/* Forgets the known log positions of a node that has erased its files. */
 void log_floors_forget_node(struct controller *controller, uint16_t node);
 /* Returns a position that the log of this in-sync replica must have reached. */
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,

@@ -9,7 +9,7 @@
 
 enum { RELEASE_BYTES_MAX = 40, RESTARTER_BYTES_MAX = 120, NAMES_BYTES_MAX = 300 };
 
-/* ---- the level of a placement ---- */
+/* ---- the format level of a new or recovered cluster ---- */
 
 void upgrade_form(struct controller *controller, struct decision *decision) {
     decision->proposed.format_level =
@@ -20,12 +20,12 @@ void upgrade_form(struct controller *controller, struct decision *decision) {
 
 void upgrade_rebuild(struct decision *decision, uint8_t level) {
     decision->proposed.format_level = MAX(decision->proposed.format_level, level);
-    /* A storage daemon does not start from a directory that records other weights than its own. */
+    /* Our collation version must be the data's, because storage daemons refuse any other. */
     decision->proposed.weights_version = COLLATION_WEIGHTS_VERSION;
     decision_put_level(decision);
 }
 
-/* ---- admitting programs (UPGRADE-1) ---- */
+/* ---- refusing programs that cannot read the cluster's formats ---- */
 
 /* Returns why the program of a registration cannot be part of the cluster, or NULL. */
 static const char *program_obstacle(const struct placement *placement,
@@ -77,9 +77,9 @@ void upgrade_note_program(struct controller *controller, const struct register_n
                                                   {request->level_lowest, request->level_highest}};
 }
 
-/* ---- raising the level (UPGRADE-2) ---- */
+/* ---- raising the format level after all nodes were upgraded ---- */
 
-/* Returns the highest level that the node's running process reads, or 0 if that is unknown. */
+/* Returns the highest format level that the node's running process reads, or 0 if unknown. */
 static uint8_t node_level(struct controller *controller, const struct meta_node *node) {
     if (node->node == controller->options.node)
         return format_range_up_to(controller->options.format_level_max).highest;
@@ -134,7 +134,7 @@ void upgrade_decide_raise(struct controller *controller, struct decision *decisi
     }
 }
 
-/* ---- the lease on restarts (UPGRADE-4) ---- */
+/* ---- the lease that allows only one rolling restart at a time ---- */
 
 void upgrade_decide_lease(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request) {

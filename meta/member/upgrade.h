@@ -1,5 +1,7 @@
 /* meta/member/upgrade.h: the cluster's format level, and the lease on rolling restarts (E7).
  *
+ * The format level is the version of the disk and wire formats that all nodes may write.
+ *
  *   (UPGRADE-1) A node gets an incarnation only if its program reads the cluster's level and has
  *       the cluster's collation weights. A controller checks the same before it uses a placement.
  *   (UPGRADE-2) The level rises only if every node is live, and has reported from its present
@@ -17,26 +19,26 @@
 struct controller;
 struct pending_request;
 
-/* The program of a node, as the process with this registration nonce has reported it. */
+/* The format versions that a node's program can read, and the process that reported them. */
 struct member_program {
     uint64_t nonce;
-    struct format_range levels; /* Both are 0 if no process has reported. */
+    struct format_range levels; /* The range is 0 to 0 until a process has reported. */
 };
 
-/* Adds the level of a new cluster to the decision. */
+/* Chooses the format level (data format version) of a new cluster. */
 void upgrade_form(struct controller *controller, struct decision *decision);
-/* Adds the level of a rebuilt placement, which is at least `level`, to the decision (R9). */
+/* Sets the format level to at least `level` in a placement that `tessera recover` rebuilds. */
 void upgrade_rebuild(struct decision *decision, uint8_t level);
 /* Returns why this controller must not use the placement in memory, or NULL. The text lives as long
  * as the controller. */
 const char *upgrade_own_obstacle(struct controller *controller);
-/* Returns whether the sender of a REGISTER may get an incarnation. If not, it stores the reply in
- * `pending_request`. */
+/* Returns whether a registering node's program can read the cluster's data formats. If not, it
+ * stores the refusal in `pending_request`. */
 bool upgrade_admit(const struct placement *placement, struct pending_request *pending_request);
-/* Notes the program of a process that has got an incarnation. */
+/* Records which format levels a newly registered process can read. */
 void upgrade_note_program(struct controller *controller, const struct register_node *request);
 
-/* These decide the commands ADMIN_RAISE_LEVEL, ADMIN_LEASE_RESTARTS and ADMIN_RELEASE_RESTARTS. */
+/* These handle the commands that raise the format level, and take or release the restart lease. */
 void upgrade_decide_raise(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request);
 void upgrade_decide_lease(struct controller *controller, struct decision *decision,

@@ -8,11 +8,9 @@
 #include "meta/member/hosts.h"
 #include "row/json/json_build.h"
 
-/* The driver needs up to three seconds to notice that a member of etcd does not work. */
+/* How long etcd must look healthy before a member moves. Noticing a failure takes up to 3 s. */
 #define STEADY_US 4000000
 #define TICK_US   500000
-
-/* ---- commands ---- */
 
 bool zones_check_label(struct pending_request *pending_request, struct slice zone) {
     if (zone.size == 0) return true;
@@ -65,13 +63,13 @@ void zones_decide_preference(struct decision *decision, struct pending_request *
     decision_put_primary_zone(decision);
 }
 
-/* ---- voters ---- */
+/* ---- spreading the voters (hosts with a controller and etcd) over the zones ---- */
 
 static bool host_votes(const struct host_record *host) {
     return !host->is_removed && host->nodes.controller != 0;
 }
 
-/* Returns how many voters the host's zone has. */
+/* Returns how many hosts in this host's zone run a controller. */
 static uint32_t zone_vote_count(const struct placement *placement, const struct host_record *host) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->host_count; i++)
@@ -145,7 +143,7 @@ uint64_t zones_deadline(const struct controller *controller) {
 /* A summary of the zones of the present hosts. */
 struct zone_summary {
     uint32_t zone_count, storage_zone_count, labelled_count;
-    const struct host_record *unlabelled; /* A host without a label, or NULL. */
+    const struct host_record *unlabelled; /* A host that has no zone, or NULL. */
 };
 
 static struct zone_summary zones_summarize(const struct placement *placement) {
@@ -167,7 +165,7 @@ static struct zone_summary zones_summarize(const struct placement *placement) {
     return summary;
 }
 
-/* The members of one group, as far as they have been counted. */
+/* The distinct zones of one node group's members, each represented by its first member. */
 struct group_zones {
     const struct meta_node *first_in_zone[GROUP_NODES_MAX];
     uint32_t zone_count;
