@@ -8,14 +8,14 @@
 #include "row/json/json_build.h"
 
 #define TICK_US 1000000
-/* A silent member is replaced after this time, which is enough for a reboot. */
+/* A silent stream node is replaced after this time, which is long enough for a reboot. */
 #define GONE_MS_DEFAULT 120000
-/* A leaving member that has been silent for this long is not just restarting. */
+/* A stream node on a leaving host counts as gone, and not as restarting, after this silence. */
 #define LEFT_US 3000000
 
 static uint16_t stream_index_of(uint16_t node) { return (uint16_t)(node - NODE_STREAM_FIRST + 1); }
 
-/* ---- streams ---- */
+/* ---- starting and ending a binlog ---- */
 
 static void stream_begin(const struct controller *controller, struct decision *decision) {
     struct placement *proposed = &decision->proposed;
@@ -27,7 +27,8 @@ static void stream_begin(const struct controller *controller, struct decision *d
                                     .first_file = 1};
     binlog_uuid_make(hash_pair(controller->options.registration_nonce, proposed->revision),
                      binlog->uuid);
-    /* By this half, a SQL daemon recognizes the GTIDs of the cluster's earlier streams. */
+    /* All binlogs of a cluster share the first half of their UUID, so old GTIDs are
+     * recognizable. */
     binlog_server_uuid(proposed->dictionary_id, server_uuid);
     memcpy(binlog->uuid, server_uuid, BINLOG_UUID_BYTES / 2);
     decision_put_binlog(decision);
@@ -57,7 +58,7 @@ void binlog_decide_on(struct controller *controller, struct decision *decision,
         limits.file_bytes > BINLOG_FILE_BYTES_MAX) {
         admin_refuse(pending_request, STATUS_INVALID, "the size of a file must be from 4K to 1G.");
     } else if (binlog_is_on(binlog) && limits.file_bytes != binlog->limits.file_bytes) {
-        admin_refuse(pending_request, STATUS_INVALID, /* BINLOG-STATE-3 */
+        admin_refuse(pending_request, STATUS_INVALID,
                      "the size of a file cannot change while the binlog is on, because it decides "
                      "the positions of all consumers.");
     } else if (decision->proposed.dictionary_id == 0) {
@@ -85,17 +86,16 @@ void binlog_rebuild(const struct controller *controller, struct decision *decisi
     if (binlog->generation != 0) decision_put_binlog(decision);
 }
 
-/* ---- hosts ---- */
+/* ---- choosing hosts for the stream nodes ---- */
 
-/* Returns whether a storage node is the first one of its host. */
 static bool store_is_first(const struct placement *placement, const struct meta_node *store) {
     for (const struct meta_node *node = placement->nodes; node < store; node++)
         if (node->role == ROLE_STORAGE && slice_equal(node->host, store->host)) return false;
     return true;
 }
 
-/* Returns the number of the stream node beside a storage node, or 0 if there can be none. Hosts
- * without records count in the order of their first storage nodes. */
+/* Returns the node number for a stream node on this storage node's host, or 0 if there is none. If
+ * the cluster has no host records, hosts are numbered in the order of their storage nodes. */
 static uint16_t stream_node_beside(const struct placement *placement,
                                    const struct meta_node *store) {
     const struct host_record *host =
@@ -127,7 +127,8 @@ static bool port_reserve(struct decision *decision, uint16_t number) {
     return true;
 }
 
-/* Returns a storage node on the best host for a further member, or NULL. Another zone is best. */
+/* Chooses a host for another stream node, preferably in another zone than the first. Returns one of
+ * its storage nodes, or NULL. */
 static const struct meta_node *host_choose(const struct placement *placement) {
     const struct binlog_state *binlog = &placement->binlog;
     const struct meta_node *first =
@@ -145,7 +146,7 @@ static const struct meta_node *host_choose(const struct placement *placement) {
     return chosen;
 }
 
-/* ---- members ---- */
+/* ---- adding and replacing stream nodes ---- */
 
 static void member_add(struct controller *controller, struct decision *decision,
                        const struct meta_node *store) {
@@ -153,7 +154,7 @@ static void member_add(struct controller *controller, struct decision *decision,
     const uint16_t number = stream_node_beside(&decision->proposed, store);
     struct member *member = member_of(controller, number);
     if (member == NULL || !port_reserve(decision, number)) return;
-    member->heard_us = controller->now_us; /* Its daemon gets the whole time to start. */
+    member->heard_us = controller->now_us; /* Restart the timeout, so the daemon can start. */
     const struct slice host = store->host;
     struct meta_node *node = proposed_node(decision, number);
     if (node == NULL) node = proposed_add_node(decision, number);
@@ -188,7 +189,8 @@ static bool member_must_go(struct controller *controller, const struct placement
     const bool is_needless =
         !binlog->members[index].has_files || (binlog->member_count == 2 && other->has_files &&
                                               placement_node(placement, other->node)->is_live);
-    if (node->departure != DEPARTURE_NONE) /* META-BINLOG-1, META-BINLOG-2 */
+    /* A leaving node stays while it has the only copy of the binlog files, unless it is dead. */
+    if (node->departure != DEPARTURE_NONE)
         return is_needless || member_is_silent_for(controller, node, LEFT_US);
     const uint32_t gone_ms = controller->options.stream_gone_ms;
     return is_needless &&
@@ -197,7 +199,8 @@ static bool member_must_go(struct controller *controller, const struct placement
            (!host_is_usable(placement, node->host) || host_choose(placement) != NULL);
 }
 
-/* Drops at most one member, and replaces it at once, so that its host is not chosen again. */
+/* Replaces at most one dead or leaving stream node. The new host is chosen before the old node is
+ * dropped, so that the same host is not picked again. */
 static void members_replace(struct controller *controller, struct decision *decision) {
     struct binlog_state *binlog = &decision->proposed.binlog;
     for (uint32_t i = 0; i < binlog->member_count; i++) {
@@ -227,11 +230,13 @@ static void report_apply(struct controller *controller, struct decision *decisio
     struct member *member = member_of(controller, listed->node);
     if (member == NULL) return;
     const struct binlog_report report = member->binlog_report;
-    member->binlog_report =
-        (struct binlog_report){0}; /* The node repeats it if this write fails. */
+    /* The report is consumed. If the decision is not committed, the node sends it again. */
+    member->binlog_report = (struct binlog_report){0};
     if (report.generation != binlog->generation) return;
     if (binlog->stage == BINLOG_STARTING && report.holding == BINLOG_HOLDS_NOTHING) {
-        stream_begin(controller, decision); /* The founder cannot read this stream's logs. */
+        /* The first stream node cannot read the shards' logs for this binlog, so start a new
+         * one. */
+        stream_begin(controller, decision);
         return;
     }
     const bool has_files = report.holding == BINLOG_HOLDS_UNKNOWN
@@ -251,7 +256,7 @@ static bool stream_is_lost(const struct binlog_state *binlog) {
     return binlog->stage == BINLOG_RUNNING;
 }
 
-/* Removes the dead stream nodes that are no members, so that no upgrade or status awaits them. */
+/* Removes dead stream nodes that the binlog no longer uses, so that no upgrade waits for them. */
 static void former_members_remove(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
@@ -279,12 +284,12 @@ void binlog_decide(struct controller *controller, struct decision *decision) {
         report_apply(controller, decision, &binlog->members[i]);
     members_replace(controller, decision);
     if (stream_is_lost(binlog)) stream_begin(controller, decision);
-    const uint32_t wanted = binlog->stage == BINLOG_RUNNING
-                                ? BINLOG_MEMBERS_MAX
-                                : binlog_is_on(binlog); /* BINLOG-STATE-1 */
+    /* A starting binlog has a single node, because one node must choose where it begins. */
+    const uint32_t wanted =
+        binlog->stage == BINLOG_RUNNING ? BINLOG_MEMBERS_MAX : binlog_is_on(binlog);
     const struct meta_node *store = binlog->member_count < wanted ? host_choose(proposed) : NULL;
     if (store != NULL) member_add(controller, decision, store);
-    /* The first host gets its record, or a new one, when it gets an address. */
+    /* Reserve the ports again, because giving the first host an address replaces its record. */
     for (uint32_t i = 0; i < binlog->member_count; i++)
         (void)port_reserve(decision, binlog->members[i].node);
     former_members_remove(decision);
@@ -298,7 +303,7 @@ uint64_t binlog_deadline(const struct controller *controller) {
     return UINT64_MAX;
 }
 
-/* ---- reports ---- */
+/* ---- log lines and status ---- */
 
 static void line_log(struct controller *controller, enum log_level level, const char *format,
                      uint32_t number) {

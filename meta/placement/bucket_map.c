@@ -4,11 +4,11 @@
 #include "meta/core/context.h"
 #include "meta/member/membership.h"
 
-/* The sizes in the status are at most about this old. */
+/* How often each shard is asked for its buckets and their size, which the status shows. */
 #define QUERY_US  1000000
 #define REPAIR_US 50000 /* The least time between two rounds of ASSIGN_BUCKETS. */
 
-/* ---- reports ---- */
+/* ---- the shards' reports of the buckets that they own ---- */
 
 const struct shard_report *bucket_map_report(const struct controller *controller, uint16_t shard) {
     struct shard_report *const *reports = controller->bucket_map->reports;
@@ -69,7 +69,7 @@ void bucket_map_on_beat(struct controller *controller, const struct message *mes
     }
 }
 
-/* ---- following the reports ---- */
+/* ---- updating the bucket map from the reports ---- */
 
 uint16_t *bucket_map_counts(const struct placement *placement, struct arena *arena) {
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;
@@ -85,7 +85,8 @@ static const struct shard_report *report_pending(const struct controller *contro
     const struct shard_report *report = bucket_map_report(controller, shard->shard);
     if (report == NULL || report->ownership.ownership_version == shard->ownership_version)
         return NULL;
-    /* The version 0 would make a shard that has lost its moves trust the map again. */
+    /* During a repair, ignore a report with ownership version 0. Publishing that version would tell
+     * a shard whose log has lost its bucket moves that the map is correct for it. */
     bool is_old =
         shard->ownership_version == OWNERSHIP_UNSURE
             ? report->ownership.ownership_version == 0 && controller->state.placement.is_repair_due
@@ -101,7 +102,8 @@ struct follower {
     bool is_any_changed;
 };
 
-/* Returns whether the holder of a bucket yields it to the shard that claims it (BUCKET-MAP-2). */
+/* Returns whether the map may give a bucket to the shard that reports owning it. The previous owner
+ * must have reported giving it up, or be down, because the claim may be a delayed message. */
 static bool holder_yields(const struct follower *follower, uint32_t bucket,
                           const struct configuration_shard *claimant) {
     const struct placement *proposed = follower->proposed;
@@ -124,7 +126,8 @@ static void claims_follow(struct follower *follower, const struct configuration_
     }
 }
 
-/* Returns the ownership version that describes the shard's part of the new map (BUCKET-MAP-1). */
+/* Returns the version of the shard's report if the new map agrees with that report. Otherwise it
+ * returns OWNERSHIP_UNSURE if the shard's buckets in the map have changed, or the old version. */
 static uint32_t version_follow(const struct follower *follower,
                                const struct configuration_shard *shard) {
     const struct shard_report *report = report_pending(follower->controller, shard);
@@ -161,10 +164,9 @@ static void reports_follow(struct controller *controller, struct decision *decis
     decision_put_map(decision, MAP_DEFAULT);
 }
 
-/* ---- after `tessera recover` (BUCKET-MAP-4) ---- */
+/* ---- giving each bucket exactly one owner after `tessera recover` ---- */
 
-/* Returns whether the reports show the final sets. Without orders, only a target can still change.
- */
+/* Returns whether every current primary has reported its buckets, and none is receiving more. */
 static bool reports_are_final(const struct controller *controller,
                               const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++) {
@@ -176,8 +178,8 @@ static bool reports_are_final(const struct controller *controller,
     return true;
 }
 
-/* A bucket stays with its holder in the map if that reports it. The map has already followed all
- * other claims, so any other bucket has no owner, and goes where the wanted map says. */
+/* Returns the owner of each bucket after the repair. A bucket stays with the shard in the map if
+ * that shard reports it. Otherwise no shard has it, and the target map (`wanted`) decides. */
 static const uint16_t *repair_plan(const struct controller *controller,
                                    const struct decision *decision) {
     const struct placement *proposed = &decision->proposed;

@@ -1,6 +1,9 @@
 /* meta/placement/bucket_map.h: keeps the bucket map equal to what the shards own, and orders the
  * moves that turn it into the wanted map (E3).
  *
+ * Rows are hashed into buckets, and the bucket map assigns each bucket to a shard. The wanted map
+ * is the target of rebalancing. An order tells one shard to send buckets to another.
+ *
  *     wanted map --(bucket_order.c)--> MOVE_BUCKETS --> source --> target
  *     bucket map <--(bucket_map.c)---- OWNERSHIP <-------'-----------'
  *
@@ -32,60 +35,60 @@
 struct controller;
 struct pending_request;
 
-/* The newest OWNERSHIP message of a shard. */
+/* A shard's latest report of the buckets that it owns. */
 struct shard_report {
-    struct ownership ownership; /* Its field `owned` is empty. */
+    struct ownership ownership; /* The message, whose bucket list is decoded into `owned`. */
     struct bucket_set owned;
     uint32_t term; /* The term of the primary that has sent it. */
 };
 
 struct bucket_map {
-    struct shard_report **reports; /* NULL, or an array that is indexed by shard id. */
-    uint64_t sent_bytes;           /* The rows that all sources have sent to their targets. */
-    uint64_t repair_us; /* The earliest time of the next attempt to repair (BUCKET-MAP-4). */
+    struct shard_report **reports; /* The latest report of each shard, by shard id, or NULL. */
+    uint64_t sent_bytes;           /* The bytes of rows that all bucket moves have sent so far. */
+    uint64_t repair_us; /* When to retry giving each bucket one owner after `tessera recover`. */
 };
 
 struct bucket_order {
     uint16_t source, target;
-    uint32_t bucket_count; /* The buckets that the map still lacks at the target. */
-    uint64_t advanced_us;  /* When that number last changed. */
-    uint64_t again_us;     /* When to repeat the order. */
+    uint32_t bucket_count; /* How many buckets still have to move from source to target. */
+    uint64_t advanced_us;  /* When bucket_count last changed, to detect a blocked move. */
+    uint64_t again_us;     /* When to send the MOVE_BUCKETS message again. */
 };
 
 struct bucket_orders {
     struct bucket_order list[BUCKET_ORDERS_MAX];
     uint32_t count;
-    uint64_t revision;    /* The placement from which the list was made. */
-    uint32_t next_bucket; /* The search for another order begins here. */
-    uint64_t tick_us;     /* When to look at the orders again, if there are any. */
+    uint64_t revision;    /* The placement's revision from which `list` was computed. */
+    uint32_t next_bucket; /* The search for more buckets to move begins at this one. */
+    uint64_t tick_us;     /* When to check and resend the running moves. */
     /* The rate of progress, and the start of the interval over which the next one is measured. */
     uint64_t bytes_per_second, measured_us, measured_bytes;
     /* When buckets began to move, or 0 if none has to, and bucket_map.sent_bytes at that time. */
     uint64_t began_us, began_bytes;
 };
 
-/* ---- bucket_map.c ---- */
+/* ---- tracking which shard owns each bucket (bucket_map.c) ---- */
 
 void bucket_map_on_report(struct controller *controller, const struct message *message);
-/* Asks the sender for the reports of its shards, if the known ones are old. */
+/* On a node's heartbeat, periodically asks its primaries which buckets they own. */
 void bucket_map_on_beat(struct controller *controller, const struct message *message);
-/* Returns the newest report of a shard, or NULL. */
+/* Returns a shard's latest report of the buckets that it owns, or NULL. */
 const struct shard_report *bucket_map_report(const struct controller *controller, uint16_t shard);
-/* Adds the changes of the map and of the ownership versions that follow from the reports. */
+/* Updates the bucket map in the decision to match what the shards report that they own. */
 void bucket_map_decide(struct controller *controller, struct decision *decision);
 /* Returns how many buckets the map assigns to each shard, in an array that is indexed by its id. */
 uint16_t *bucket_map_counts(const struct placement *placement, struct arena *arena);
 
-/* ---- bucket_order.c ---- */
+/* ---- telling shards to move buckets (bucket_order.c) ---- */
 
-/* Brings the orders up to date with the committed placement, and sends those that are due. */
+/* Chooses which shards move buckets next, and sends or resends their MOVE_BUCKETS messages. */
 void bucket_orders_work(struct controller *controller);
 uint64_t bucket_orders_deadline(const struct controller *controller);
-/* Returns the number of buckets that are not where the wanted map has them. */
+/* Returns the number of buckets that rebalancing still has to move. */
 uint32_t bucket_orders_count_left(const struct placement *placement);
-/* Returns whether the target of some order has refused rows for lack of memory. */
+/* Returns whether a shard that is receiving buckets has refused rows for lack of memory. */
 bool bucket_orders_lack_memory(const struct controller *controller);
-/* Decides ADMIN_MOVE_BUCKETS. */
+/* Handles the command that moves the given buckets to a given shard. */
 void bucket_orders_decide_move(struct decision *decision, struct pending_request *pending_request);
 
 #endif

@@ -1,12 +1,12 @@
-/* bucket_order.c: orders the moves from the bucket map to the wanted map. bucket_map.h has the
- * invariants. */
+/* bucket_order.c: tells shards to move buckets until the bucket map equals the target map of
+ * rebalancing. bucket_map.h has the invariants. */
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/placement/bucket_map.h"
 
 #define REPEAT_US 250000
 static_assert(4 * REPEAT_US < MOVE_ORDER_US, "an order survives a few lost messages");
-/* An order that has been blocked for this long lets other orders of its two shards go first. */
+/* A bucket move that is blocked for this long is set aside, so its shards can do other moves. */
 #define BLOCKED_US 5000000
 #define MEASURE_US 2000000
 
@@ -39,7 +39,8 @@ static bool order_is_possible(const struct placement *placement, const struct bu
            shard_has_live_primary(placement, placement_shard(placement, order->source));
 }
 
-/* A wait for a snapshot does not count, because a new copy would have to wait again. */
+/* Returns whether a move has been stuck for BLOCKED_US. Waiting for an old snapshot to end does not
+ * count, because a restarted move would have to wait again. */
 static bool order_is_blocked(const struct controller *controller,
                              const struct bucket_order *order) {
     const struct shard_report *report = bucket_map_report(controller, order->source);
@@ -57,7 +58,7 @@ bool bucket_orders_lack_memory(const struct controller *controller) {
     return false;
 }
 
-/* Removes the orders that are finished, impossible or blocked. */
+/* Removes the bucket moves that are finished, impossible or blocked from the active list. */
 static void orders_review(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     struct bucket_orders *orders = controller->bucket_orders;
@@ -85,7 +86,7 @@ static bool orders_involve(const struct bucket_orders *orders, uint16_t shard) {
     return false;
 }
 
-/* Adds orders between the shards that have none (BUCKET-MAP-3). */
+/* Starts further bucket moves. Each shard takes part in at most one move at a time. */
 static void orders_fill(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const uint16_t *map = placement->maps[MAP_DEFAULT].shard_of_bucket;

@@ -1,4 +1,4 @@
-/* bucket_plan.c: plans the wanted bucket map (REBALANCE-PLAN-3).
+/* bucket_plan.c: computes the target assignment of buckets to shards (REBALANCE-PLAN-3).
  *
  * The buckets are first dealt out to the groups in rounds, like cards, and a group whose memory is
  * used up is passed over. Each group's share is then divided among its shards. Last, every shard
@@ -48,14 +48,14 @@ uint64_t group_room_bytes(const struct group_planner *planner, const struct grou
     return (least == UINT64_MAX ? group->memory_bytes : least) / 4 * 3;
 }
 
-/* Those with the most buckets come first, so that they keep what does not divide evenly. */
+/* Sorts by descending bucket count, so that the remainder of a division stays where it is. */
 static int holder_order(const void *left, const void *right) {
     const struct holder *a = left, *b = right;
     if (a->present_count != b->present_count) return a->present_count > b->present_count ? -1 : 1;
     return (a->index > b->index) - (a->index < b->index);
 }
 
-/* Deals out `count` buckets, for which the limits of the holders must suffice. */
+/* Distributes `count` buckets by weighted round-robin. The holders' limits must allow that many. */
 static void holders_deal(struct holder *holders, uint32_t holder_count, uint32_t count) {
     qsort(holders, holder_count, sizeof *holders, holder_order);
     while (count > 0) {
@@ -72,8 +72,8 @@ static void holders_deal(struct holder *holders, uint32_t holder_count, uint32_t
     }
 }
 
-/* Limits each group to the buckets that fit into its room. If the rows need more than all the room,
- * the limits are proportional to it. A group that has reported no memory has no limit. */
+/* Limits each group to the buckets that fit into its memory. If the rows exceed the total, the
+ * limits are proportional to each group's memory. A group with unknown memory has no limit. */
 static void groups_limit(const struct group_planner *planner, struct holder *holders,
                          uint32_t count) {
     double row_bytes = 1, room_bytes = 0;
@@ -92,7 +92,7 @@ static void groups_limit(const struct group_planner *planner, struct holder *hol
 struct dealer {
     struct group_planner planner;
     uint32_t kept_count;
-    uint32_t *present_counts, *wanted_counts; /* One for each shard of the placement. */
+    uint32_t *present_counts, *wanted_counts; /* The current and target buckets of each shard. */
 };
 
 static void group_divide(struct dealer *dealer, const struct group *group, uint32_t count,

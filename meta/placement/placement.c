@@ -45,8 +45,6 @@
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
 
-/* ---- helpers ---- */
-
 static uint32_t primary_count(const struct placement *placement, uint16_t node) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < placement->shard_count; i++)
@@ -231,7 +229,6 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         if (state != DIRECTORY_USABLE) continue;
         const struct member *member = member_of(controller, node->node);
         const struct log_end *store = member_store_find(member, shard->shard);
-        /* A replica with an empty log has no data. */
         if (store != NULL && store->position == 0) store = NULL;
         if (store == NULL &&
             (shard->is_loading || controller_knows_empty(controller, shard->shard)))
@@ -241,19 +238,21 @@ static void shard_restart(struct controller *controller, struct decision *decisi
         best = node;
         best_store = store;
     }
-    /* The cluster's mode counts here. A shard switches to `sync` mode while the backup that it is
-     * about to lose is still in sync, and that backup may never have synced its log (R7). */
+    /* Use the cluster's durability mode and not the shard's. A shard switches to `sync` just before
+     * it drops its last backup, so that backup may be listed as in sync with an unsynced log
+     * (R7). */
     uint8_t durability = PLANTED(RESTART_FIRST) ? shard->durability : proposed->durability;
     if (best == NULL || (durability == DURABILITY_REPLICATED && back < shard->replica_count))
         return;
-    if (!meta_node_is_admitted(best)) return; /* It is still recording its incarnation. */
+    /* Wait until the node has written its new incarnation to disk. */
+    if (!meta_node_is_admitted(best)) return;
     shard->replicas[0] = (struct configuration_replica){best->node, best->incarnation};
     shard->replica_count = 1;
     shard->durability = DURABILITY_SYNC;
     shard_elect(decision, shard, best->node, best->incarnation);
 }
 
-/* ---- all shards ---- */
+/* ---- reviewing and balancing the primaries of all shards ---- */
 
 static void shard_decide(struct controller *controller, struct decision *decision,
                          struct configuration_shard *shard) {
@@ -307,7 +306,7 @@ void hand_over_request(struct controller *controller, const struct configuration
                            primary != NULL && primary->storage.is_forced};
 }
 
-/* Returns the replica that should take over the shard now, or NULL. */
+/* Returns the replica to which balancing should move the shard's primary now, or NULL. */
 static const struct configuration_replica *
 shard_successor(struct controller *controller, const struct decision *decision,
                 const struct configuration_shard *shard) {
@@ -325,8 +324,9 @@ static bool hand_over_enters_zone(const struct placement *placement,
            !node_is_unpreferred(placement, successor->node);
 }
 
-/* The search begins after the shard that was asked last, because that one may have to wait. For the
- * same reason, the system shard goes first only in every other round. */
+/* Asks primaries to hand over to better placed replicas. The search is round-robin, so that a shard
+ * that cannot hand over does not block the others. The system shard (index 0) moves to the
+ * preferred zone first, unless it was the last one asked. */
 static void placement_balance(struct controller *controller, const struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     if (controller->now_us < controller->balancer->tried_us + BALANCE_US) return;
@@ -379,7 +379,7 @@ uint64_t placement_deadline(const struct controller *controller) {
     return reachability->is_decision_due ? MIN(at_us, reachability->settled_us) : at_us;
 }
 
-/* ---- proposals (PLACEMENT-4) ---- */
+/* ---- the replicas' requests to change the in-sync set or the primary ---- */
 
 static enum status propose_add_in_sync(struct decision *decision, struct configuration_shard *shard,
                                        const struct propose *propose) {
@@ -427,8 +427,8 @@ static enum status propose_remove_in_sync(struct decision *decision,
     return STATUS_OK;
 }
 
-/* Returns whether the replica is the last backup outside the primary's host, and may yet have to
- * succeed an isolated primary (REACHABILITY-4). The primary repeats its proposal meanwhile. */
+/* Returns whether to keep a replica in sync although the primary asks to remove it. That is so if
+ * it is the last one on another host, and the primary may be the isolated side of a partition. */
 static bool shard_needs_backup(struct controller *controller, const struct placement *proposed,
                                const struct configuration_shard *shard,
                                const struct propose *propose) {
@@ -480,8 +480,8 @@ static enum status propose_hand_over(struct controller *controller, struct decis
         shard_elect(decision, shard, successor->node, successor->incarnation);
         return STATUS_OK;
     }
-    /* A more isolated successor would be replaced at once (PLACEMENT-7), and that failover would
-     * abort the transactions that it has just received. */
+    /* Refuse a successor that fewer hosts can reach. The controller would replace it at once, and
+     * that failover would abort the transactions that it has just received (PLACEMENT-7). */
     const struct placement *proposed = &decision->proposed;
     if (reachability_isolation(controller, proposed, shard->shard, successor->node) >
         reachability_isolation(controller, proposed, shard->shard, shard->primary))

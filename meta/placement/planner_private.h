@@ -1,5 +1,5 @@
-/* meta/placement/planner_private.h: the survey of the node groups, on which the planners of members
- * (replica_plan.c), of groups (rebalance_plan.c) and of buckets (bucket_plan.c) work. */
+/* meta/placement/planner_private.h: the summary of the node groups, on which the planners of
+ * members (replica_plan.c), of groups (rebalance_plan.c) and of buckets (bucket_plan.c) work. */
 #ifndef META_PLACEMENT_PLANNER_PRIVATE_H
 #define META_PLACEMENT_PLANNER_PRIVATE_H
 
@@ -11,13 +11,14 @@ enum { MEMBERS_MAX = 2 * GROUP_NODES_MAX };
 struct group_member {
     const struct meta_node *node;
     const struct planner_node *facts;
-    uint32_t listed_count;  /* The in-sync sets that name any incarnation of the node. */
-    uint32_t in_sync_count; /* Those that name the present one. */
+    /* The shards that list the node as in sync, even from before a restart. */
+    uint32_t listed_count;
+    uint32_t in_sync_count; /* The shards that list its current process as in sync. */
     uint32_t primary_count;
     bool must_go; /* It is leaving or displaced, or the rows do not fit into its memory. */
 };
 
-/* A group number that is not in use has no shards. */
+/* A node group: the storage nodes that replicate the same shards. An unused one has no shards. */
 struct group {
     struct group_member members[MEMBERS_MAX];
     uint32_t member_count, staying_count;
@@ -26,7 +27,7 @@ struct group {
     /* The most memory that an in-sync member uses, and the least that one has. */
     uint64_t row_bytes, memory_bytes;
     bool is_draining;
-    bool is_donor; /* This plan displaces one of its members. */
+    bool is_donor; /* This plan replaces one of its members, to free it for another group. */
 };
 
 struct group_planner {
@@ -39,40 +40,40 @@ struct group_planner {
 };
 
 struct group_planner planner_open(const struct planner_facts *facts, struct arena *arena);
-/* Works like replica_plan_shortage, but takes the groups as the planner has changed them. */
+/* Counts the missing storage nodes, assuming the changes that the planner has made so far. */
 struct node_shortage planner_find_shortage(struct group_planner *planner);
 
 /* A group that can take a spare, and the member that it would release in return. */
 struct spare_swap {
-    struct group *donor; /* NULL if there is none. */
+    struct group *donor; /* NULL if no group can make such a swap. */
     const struct meta_node *member;
 };
-/* Finds the member of another group that would crowd `needy` least in the place of `spare`
- * (REPLICA-PLAN-5). The spare may already be among the members of `needy`. */
+/* Finds a member of another group that `spare` could replace, and that shares fewer hosts and zones
+ * with the group `needy` than `spare` does. The spare may already be listed in `needy`. */
 struct spare_swap planner_find_exchange(const struct group_planner *planner,
                                         const struct group *needy, const struct meta_node *spare);
 
 static inline bool group_is_kept(const struct group *group) {
     return group->shard_count > 0 && !group->is_draining;
 }
-/* Returns whether the group is kept, and has just the wanted members, all in sync and present. */
+/* Returns whether the group is not being dissolved, and has exactly the wanted, healthy members. */
 bool group_is_settled(const struct group_planner *planner, const struct group *group);
 const struct configuration_shard *group_shard(const struct group_planner *planner,
                                               const struct group *group, uint32_t index);
-/* Returns the highest crowding of a staying member. */
+/* Scores how much the group's members share hosts or zones. It is their highest node_crowding. */
 uint32_t group_crowding(const struct group *group);
-/* Returns the closeness of the node to all other members that will stay in the group. */
+/* Scores how many of the group's staying members share a host or zone with the node. 0 is best. */
 uint32_t node_crowding(const struct group *group, const struct meta_node *node);
 bool member_is_healthy(const struct group *group, const struct group_member *member);
 bool node_is_spare(const struct meta_node *node);
 /* Returns whether the node at this index of the placement could join a group now. */
 bool spare_is_usable(const struct group_planner *planner, uint32_t place);
 
-/* Returns the bytes of rows that a kept group may be given (bucket_plan.c). `newcomer_bytes` is the
- * memory of a member that it still has to get. */
+/* Returns the group's capacity for rows, which is 3/4 of its smallest member's memory. If it lacks
+ * a member, `newcomer_bytes` is the memory to assume for that one. */
 uint64_t group_room_bytes(const struct group_planner *planner, const struct group *group,
                           uint64_t newcomer_bytes);
-/* Returns how many members of the group should be primaries of shards with buckets. */
+/* Returns the group's relative share of the buckets: the members that can lead user shards. */
 uint32_t group_weight(const struct group_planner *planner, const struct group *group,
                       uint32_t kept_count);
 uint32_t planner_count_kept(const struct group_planner *planner);

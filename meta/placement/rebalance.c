@@ -107,7 +107,7 @@ static bool members_are_changing(const struct controller *controller) {
     return false;
 }
 
-/* Forms groups, or prepares that. It clears shape.may_grow if the spares allow neither. */
+/* Forms node groups from spares, or first swaps nodes so that the new groups span several hosts. */
 static void groups_grow(struct controller *controller, struct decision *decision,
                         const struct planner_facts *facts) {
     const struct growth_plan plan = rebalance_plan_growth(facts, decision->arena);
@@ -119,7 +119,7 @@ static void groups_grow(struct controller *controller, struct decision *decision
     if (plan.group_count > 0) rebalance_want_plan(decision);
 }
 
-/* Ends the displacement of a member whose successor has gone. */
+/* Cancels the replacement of a group member if the node that was to replace it has gone. */
 static void displaced_review(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < proposed->node_count; i++) {
@@ -135,7 +135,7 @@ static void displaced_review(struct decision *decision) {
     }
 }
 
-/* ---- dissolving groups (REBALANCE-3, REBALANCE-4) ---- */
+/* ---- dissolving node groups ---- */
 
 enum group_stage { GROUP_KEPT, GROUP_DRAINING, GROUP_RETIRING };
 
@@ -164,7 +164,7 @@ static void group_remove(struct decision *decision, uint16_t group) {
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
         if (node->group != group) continue;
-        node->left_group = group; /* REPLICA-MOVE-1 */
+        node->left_group = group; /* The node must erase these rows before it joins another. */
         node->group = 0;
         node->is_displaced = false;
         decision_put_node(decision, node);
@@ -184,7 +184,8 @@ struct group_drain {
     bool is_draining, is_retiring, has_buckets, is_needed;
 };
 
-/* Takes the draining groups without buckets to their next stage. Returns whether there were any. */
+/* Marks emptied groups as retiring, and removes them once their shards confirm. Returns whether
+ * anything has changed. */
 static bool groups_retire(const struct controller *controller, struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     const uint16_t *counts = bucket_map_counts(proposed, decision->arena);
@@ -220,7 +221,7 @@ static bool group_revive(struct decision *decision, const struct planner_facts *
     return true;
 }
 
-/* ---- the wanted map (REBALANCE-2) ---- */
+/* ---- planning the target bucket map ---- */
 
 static bool placement_has_draining(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++)
@@ -230,7 +231,8 @@ static bool placement_has_draining(const struct placement *placement) {
 
 static void buckets_plan(struct decision *decision, const struct planner_facts *facts) {
     struct placement *proposed = &decision->proposed;
-    /* No later plan would give such a group its shards. A draining group cannot wait for that. */
+    /* Wait for a group that can get its missing shards only once its members are in sync, because
+     * the map is planned only once. Dissolving a group is too urgent for that wait. */
     if (!placement_has_draining(proposed) && rebalance_plan_defers_shards(facts, decision->arena))
         return;
     const uint8_t *counts = rebalance_plan_shards(facts, decision->arena);
@@ -244,7 +246,7 @@ static void buckets_plan(struct decision *decision, const struct planner_facts *
     decision_put_rebalance(decision);
 }
 
-/* Plans with the present size of the rows, which gives a full group fewer buckets. */
+/* Plans the bucket map again after a group ran out of memory, so that it gets fewer buckets. */
 static void buckets_replan(struct controller *controller, struct decision *decision,
                            const struct planner_facts *facts) {
     struct placement *proposed = &decision->proposed;
@@ -256,7 +258,7 @@ static void buckets_replan(struct controller *controller, struct decision *decis
     decision_put_wanted(decision);
 }
 
-/* The facts are stale once the list of shards has changed, so each decision takes one step. */
+/* Takes only one step in each decision, because a change of the shards invalidates `facts`. */
 void rebalance_decide(struct controller *controller, struct decision *decision,
                       const struct planner_facts *facts) {
     const struct placement *proposed = &decision->proposed;
@@ -268,7 +270,8 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
     if (has_draining && groups_retire(controller, decision)) return;
     if (!facts->may_rebalance || !knows_sizes || proposed->is_repair_due) return;
     if (is_quiet && controller->rebalance->may_grow) groups_grow(controller, decision, facts);
-    /* The members that are changing may be waiting for those of a draining group. */
+    /* Plan the buckets when the groups have stopped changing. While a group is being dissolved,
+     * plan at once, because other groups may be waiting for its nodes. */
     bool is_last_change = has_draining || (is_quiet && !controller->rebalance->may_grow);
     if (proposed->is_plan_due && is_last_change)
         buckets_plan(decision, facts);

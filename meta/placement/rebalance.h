@@ -31,38 +31,36 @@ struct controller;
 struct pending_request;
 
 struct rebalance {
-    uint64_t spares_hash; /* Identifies the spares and their states. */
-    uint64_t quiet_us;    /* From then on, they count as settled (REBALANCE-1). */
-    uint64_t replan_us;   /* From then on, a full target may change the wanted map (REBALANCE-2). */
-    bool may_grow;        /* Spares may yet form a group. */
+    uint64_t spares_hash; /* A hash of the spare nodes and their states, to detect changes. */
+    uint64_t quiet_us;    /* Spares form no group before then, in case more are starting. */
+    uint64_t replan_us;   /* The earliest time to plan again because a shard is out of memory. */
+    bool may_grow;        /* There may be enough spare nodes to form another node group. */
 };
-
-/* ---- rebalance.c ---- */
 
 /* Returns whether rebalancing is enabled and not paused. */
 bool rebalance_may_change(const struct controller *controller, const struct placement *placement);
-/* Adds the next change of the groups or of the wanted map. Call it after the planner of members. */
+/* Takes the next step in forming or dissolving groups. Call it after replica_plan has run. */
 void rebalance_decide(struct controller *controller, struct decision *decision,
                       const struct planner_facts *facts);
-/* Begins to dissolve a group. */
+/* Begins to dissolve a node group, by moving its buckets to the other groups. */
 void rebalance_drain_group(struct decision *decision, uint16_t group);
-/* Makes a plan due (REBALANCE-2). */
+/* Requests a new target bucket map, because the node groups have changed. */
 void rebalance_want_plan(struct decision *decision);
-/* Decides ADMIN_PAUSE_REBALANCING and ADMIN_RESUME_REBALANCING. */
+/* Handles `tessera scale --pause` and `--resume`. */
 void rebalance_decide_pause(struct decision *decision, struct pending_request *pending_request);
-/* Counts the loading shards, except for those that are draining. */
+/* Counts the new shards that still await the table definitions and are not being dissolved. */
 uint32_t rebalance_count_loading(const struct placement *placement);
 
-/* ---- rebalance_report.c ---- */
+/* ---- status and log lines (rebalance_report.c) ---- */
 
-/* Adds the member "rebalancing" to the controller's status. */
+/* Adds the progress of rebalancing to the controller's status. */
 void rebalance_describe(const struct controller *controller, struct json_builder *json);
-/* Appends the present step, if there is one, to the list of the changes under way. */
+/* Appends the current step of rebalancing, if any, to the status's list of running changes. */
 void rebalance_describe_step(const struct controller *controller, struct json_builder *steps);
 /* Adds the group, the stage and the size of a shard to its status. */
 void rebalance_describe_shard(const struct controller *controller,
                               const struct configuration_shard *shard, struct json_builder *json);
-/* Logs how the placement `after` differs from the present one. */
+/* Logs the progress of rebalancing between the current placement and `after`. */
 void rebalance_log(struct controller *controller, const struct placement *after);
 
 #endif

@@ -11,7 +11,7 @@ bool rebalance_plan_knows_sizes(const struct planner_facts *facts) {
     return true;
 }
 
-/* ---- growing (REBALANCE-PLAN-1) ---- */
+/* ---- forming new node groups ---- */
 
 struct pool_spare {
     const struct meta_node *node;
@@ -43,8 +43,8 @@ static struct spare_pool spare_pool_gather(const struct group_planner *planner,
     return pool;
 }
 
-/* Takes the spare that crowds the group least. Among those, it prefers the zone and then the host
- * with the most spares, because these would otherwise be left to form groups among themselves. */
+/* Takes the spare that shares the fewest hosts and zones with the group. Ties go to the zone and
+ * then the host with the most spares, which would otherwise end up in one group together. */
 static const struct meta_node *spare_pool_take(struct spare_pool *pool, const struct group *group) {
     uint32_t best = 0;
     uint64_t best_cost = UINT64_MAX;
@@ -68,8 +68,8 @@ static const struct meta_node *spare_pool_take(struct spare_pool *pool, const st
     return node;
 }
 
-/* Plans exchanges that bring the crowding of a future group down to `allowed`. Returns false, and
- * plans none, if that is impossible. */
+/* Plans swaps with existing groups until the new group's members share hosts and zones no more than
+ * the score `allowed`. Returns false, and plans none, if that is impossible. */
 static bool candidate_spread(struct group_planner *planner, struct group *candidate,
                              uint32_t allowed, struct growth_plan *plan) {
     struct spare_swap exchanges[REPLICAS_MAX] = {0};
@@ -156,10 +156,10 @@ bool rebalance_plan_defers_shards(const struct planner_facts *facts, struct aren
     return false;
 }
 
-/* ---- shrinking (REBALANCE-PLAN-2) ---- */
+/* ---- choosing node groups to dissolve ---- */
 
-/* Returns the group whose end spares the most copying, or NULL if only that of the system shard is
- * left. Each member that a kept group lacks costs a copy of all its rows. */
+/* Returns the group with the fewest staying members, because refilling it would copy the most rows.
+ * The system shard's group is never dissolved, so the result is NULL if only that is left. */
 static struct group *group_choose_dissolved(const struct group_planner *planner) {
     struct group *best = NULL;
     for (uint32_t i = 0; i < planner->group_count; i++) {
@@ -171,7 +171,7 @@ static struct group *group_choose_dissolved(const struct group_planner *planner)
     return best;
 }
 
-/* Returns the least memory of a node that may fill a vacancy in a kept group. */
+/* Returns the smallest memory of the nodes that could replace a remaining group's lost member. */
 static uint64_t newcomer_bytes_least(const struct group_planner *planner) {
     uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
@@ -206,7 +206,7 @@ struct shrink_plan rebalance_plan_shrink(const struct planner_facts *facts, stru
         if (group == NULL) break;
         group->is_draining = true;
         plan.groups[plan.group_count++] = (uint16_t)(group - planner.groups + 1);
-        /* One group makes up for at most `wanted` nodes, so counting again can wait until then. */
+        /* A dissolved group frees at most `wanted` nodes, so recount only when that may suffice. */
         lacking -= MIN(lacking, wanted);
         if (lacking == 0) lacking = planner_find_shortage(&planner).node_count;
     }

@@ -5,9 +5,10 @@
  * facts about the nodes. Each member of a group holds all its rows, so N storage nodes make N /
  * replicas groups, and the remainder stay spares.
  *
- *   (REBALANCE-PLAN-1) A new group is no more crowded than the worst existing one, so that growing
- *       never lowers the tolerance for the loss of a host or a zone. If the spares are too close to
- *       each other, some of them first take the places of members of other groups (REPLICA-PLAN-5).
+ *   (REBALANCE-PLAN-1) A new group shares hosts and zones no more than the worst existing one, so
+ *       that growing never lowers the tolerance for the loss of a host or a zone. If the spares are
+ *       too close to each other, some of them first take the places of members of other groups
+ *       (REPLICA-PLAN-5).
  *   (REBALANCE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never
  *       that of the system shard. The rows must then fit into three quarters of the remaining
  *       memory.
@@ -15,7 +16,7 @@
  *       memory allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and its
  *       group the share of one member less (N6). A shard either gives or takes buckets, so no
  *       bucket moves twice.
- *   (REBALANCE-PLAN-4) When a cluster with several groups changes its shape, each group gets at
+ *   (REBALANCE-PLAN-4) When a cluster with several groups is rebalanced, each group gets at
  *       least as many shards as members, so that every member can be a primary.
  */
 #ifndef META_PLACEMENT_REBALANCE_PLAN_H
@@ -28,10 +29,9 @@
 /* Returns whether every live storage node has reported its memory, which all planners need. */
 bool rebalance_plan_knows_sizes(const struct planner_facts *facts);
 
-/* A plan has either exchanges or new groups. The groups follow when the exchanges are complete. */
+/* Either new node groups, or the swaps of nodes that must first free spares on suitable hosts. */
 struct growth_plan {
-    struct replica_move
-        *exchanges; /* For each existing group number, REPLICA_ADD or REPLICA_NONE. */
+    struct replica_move *exchanges; /* The swap, if any, of each existing group. */
     uint32_t exchange_count;
     struct new_group {
         uint16_t group;
@@ -45,22 +45,22 @@ struct growth_plan rebalance_plan_growth(const struct planner_facts *facts, stru
 struct shrink_plan {
     uint16_t *groups; /* The groups to dissolve, besides those that are already draining. */
     uint32_t group_count;
-    struct node_shortage shortage; /* The shortage that remains without them. */
+    struct node_shortage shortage; /* The nodes still missing after these groups are dissolved. */
     /* The size of one copy of all rows, and the room for it in the remaining groups. Both are 0 if
      * the plan has no groups. */
     uint64_t row_bytes, room_bytes;
 };
 /* Plans which groups to dissolve, so that the staying storage nodes suffice for the others. */
 struct shrink_plan rebalance_plan_shrink(const struct planner_facts *facts, struct arena *arena);
-/* Returns a draining group for which there are enough storage nodes after all, or 0. */
+/* Returns a group whose dissolution can be cancelled, since there are enough nodes again, or 0. */
 uint16_t rebalance_plan_revival(const struct planner_facts *facts, struct arena *arena);
-/* Returns, for each group number from 1 on, how many shards it should gain (REBALANCE-PLAN-4). */
+/* Returns how many shards each group must gain so that each of its members can be a primary. */
 uint8_t *rebalance_plan_shards(const struct planner_facts *facts, struct arena *arena);
 /* Returns whether a group lacks shards that it can gain only after its members are in sync. */
 bool rebalance_plan_defers_shards(const struct planner_facts *facts, struct arena *arena);
 
-/* Returns the wanted bucket map, which differs from the present one as little as REBALANCE-PLAN-3
- * allows (bucket_plan.c). */
+/* Returns a target bucket map that spreads the buckets evenly over the groups, as far as their
+ * memory allows, and moves as few as possible (bucket_plan.c). */
 uint16_t *bucket_plan(const struct planner_facts *facts, struct arena *arena);
 
 #endif

@@ -64,7 +64,7 @@ static struct progress progress_of(const struct controller *controller, struct a
 static const char *progress_text(const struct controller *controller, struct arena *arena) {
     const struct progress progress = progress_of(controller, arena);
     uint64_t rate = controller->bucket_orders->bytes_per_second;
-    if (rate < MIB / 10) rate = 0; /* It would be printed as 0.0. */
+    if (rate < MIB / 10) rate = 0; /* Omit a rate that would be printed as 0.0 MiB/s. */
     struct buffer text = buffer_of(arena);
     buffer_printf(&text, "moving buckets: %u left, with about %llu MiB", progress.bucket_count,
                   (unsigned long long)((progress.bytes + MIB - 1) / MIB));
@@ -76,7 +76,7 @@ static const char *progress_text(const struct controller *controller, struct are
     return arena_text(arena, buffer_slice(&text));
 }
 
-/* ---- the present step ---- */
+/* ---- the current step of rebalancing ---- */
 
 static const struct configuration_shard *draining_first(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++)
@@ -182,7 +182,7 @@ void rebalance_describe_shard(const struct controller *controller,
     json_add_text(json, "stage", stage_name(shard));
 }
 
-/* ---- the log ---- */
+/* ---- log lines ---- */
 
 static void log_line(struct controller *controller, const char *text) {
     event_log_print(controller, CLUSTER_EVENT_CLUSTER, LOG_LEVEL_INFO, text);

@@ -6,7 +6,7 @@
  * has chosen, so the usual restart (R5) does the rest.
  *
  *   (RECOVER-1) Until that write, the controller changes nothing and gives out no incarnation. A
- *       storage node that already has one must restart, so that no log grows during the survey.
+ *       storage node that already has one must restart, so that no log grows while it is compared.
  *   (RECOVER-2) The lost placement may have given out numbers that no directory has seen. Terms,
  *       incarnations and revisions therefore continue NUMBER_GAP above the highest known one, and
  *       at least at a value from the clock. The clock separates two recoveries that start from
@@ -29,7 +29,7 @@
 
 #define NUMBER_GAP 65536
 static_assert(NUMBER_GAP > 2 * PLACEMENT_MIGRATED_FLOOR, "no directory may have seen the move");
-/* The reported timestamps leave out the records that a replica has not applied yet. */
+/* A safety margin above the reported timestamps, which omit log records not yet applied. */
 #define TIMESTAMP_GAP ((uint64_t)1 << 32)
 #define TABLE_ID_GAP  4096
 
@@ -56,7 +56,8 @@ void recover_on_register(struct controller *controller, const struct message *me
     const struct register_node *request = &message->register_node;
     uint32_t index = node_storage_index(request->node);
     if (request->role != ROLE_STORAGE || index >= NODES_MAX) return;
-    if (message->header.from_incarnation != 0) { /* RECOVER-1 */
+    /* A running node must restart, so that its logs cannot grow while they are compared. */
+    if (message->header.from_incarnation != 0) {
         controller_message(controller, MESSAGE_REGISTERED, request->node)->registered =
             (struct registered){
                 .status = STATUS_INVALID,
@@ -78,8 +79,8 @@ void recover_on_load(struct controller *controller) {
         placement_node(&controller->state.placement, controller->options.node);
     if (!controller->is_recovering) return;
     if (own == NULL || own->nonce != controller->options.registration_nonce) {
-        /* Another controller may have let the nodes serve since they reported. They report again
-         * within a second (RECOVER-1). */
+        /* The placement is not rebuilt yet. Discard the nodes' reports, because another controller
+         * may have let their logs grow since. They report again within a second. */
         for (uint32_t i = 0; i < NODES_MAX && placement_store_is_shared(controller); i++) {
             if (recover->reports[i] != NULL) pending_request_give(controller, recover->reports[i]);
             recover->reports[i] = NULL;
@@ -115,14 +116,16 @@ static void storage_rebuild(struct decision *decision, const struct recover_inve
     proposed->storage_nodes = (uint16_t)(node_storage_index(node->node) + 1);
     node->revision_max = proposed->revision;
     if (found->flaw != NULL && !node_is_chosen(inventory, node->node)) {
-        node->incarnation = node->recorded_incarnation = proposed->incarnation_last; /* RECOVER-4 */
+        /* This high incarnation makes any old files of the node count as stale if they turn up
+         * later. */
+        node->incarnation = node->recorded_incarnation = proposed->incarnation_last;
         return;
     }
     node->incarnation = node->recorded_incarnation = found->report->recorded_incarnation;
     node->nonce = node->recorded_nonce = found->report->recorded_nonce;
 }
 
-/* Compares two versions of one place in the list of hosts, so that no removed host is admitted. */
+/* Returns whether `host` is the newer of two records with the same number. A removal wins a tie. */
 static bool host_is_later(const struct host_record *host, const struct host_record *other) {
     return host->serial == other->serial ? host->is_removed : host->serial > other->serial;
 }
@@ -142,11 +145,13 @@ static void nodes_rebuild(struct decision *decision, const struct recover_invent
         node->name = known->name;
         const struct host_record *host =
             host_of_node(newest->hosts, newest->host_count, node->node);
-        if (host != NULL) node->host = host->name; /* `tessera leave` must find an absent node. */
+        /* Record the host now, so that `tessera leave` can remove a node that never returns. */
+        if (host != NULL) node->host = host->name;
         storage_rebuild(decision, inventory, node);
         decision_put_node(decision, node);
     }
-    /* RECOVER-3 */
+    /* Also declare dead the SQL daemons that may have registered without any storage node knowing,
+     * so that the shards resolve their open transactions (RECOVER-3). */
     uint32_t seen = inventory->incarnation_max;
     if (newest->is_placement_shared) seen = MAX(seen, (uint32_t)PLACEMENT_MIGRATED_FLOOR);
     uint32_t last = MIN(seen + SQL_NODES_MAX, proposed->incarnation_last);
@@ -196,9 +201,9 @@ static void groups_rebuild(struct decision *decision) {
     }
 }
 
-/* A log from before a shard's first move names no buckets, so the shard will report none. Its rows
- * are kept by giving it those of its original buckets that no other shard claims. The directory's
- * own configuration tells which they are. */
+/* Assigns a shard its original buckets in `wanted`, if its surviving directory predates its first
+ * bucket move. Such a log lists no buckets, so the shard would report none and lose its rows. The
+ * configuration that was saved in that directory says which buckets it had. */
 static void orphans_note(struct decision *decision, const struct register_node *report,
                          uint16_t shard, uint16_t *wanted) {
     struct cluster_configuration *own;
@@ -215,7 +220,7 @@ static void orphans_note(struct decision *decision, const struct register_node *
     arena_close(&scratch);
 }
 
-/* Lets the shards' logs correct the bucket map (RECOVER-5). */
+/* Schedules a repair of the bucket map from the shards' reports, since it may be outdated. */
 static void buckets_rebuild(struct decision *decision, const struct recover_inventory *inventory) {
     struct placement *proposed = &decision->proposed;
     const struct cluster_configuration *newest = inventory->newest;
@@ -253,7 +258,8 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     proposed->replicas_wanted = inventory->newest->replicas_wanted;
     proposed->incarnation_last = (uint32_t)incarnation;
     proposed->revision = number_after(controller, inventory->revision_max);
-    /* Without this mark, a system shard that lacks the dictionary would get an empty one. */
+    /* Assume that a dictionary existed, so that its loss is an error and no empty one is
+     * created. */
     proposed->has_dictionary |= !inventory->is_placement_current;
     proposed->dictionary_id = inventory->cluster_id;
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */
@@ -274,7 +280,7 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     registration_decide_own(controller, decision);
 }
 
-/* ---- the plan ---- */
+/* ---- showing and confirming the recovery plan ---- */
 
 static bool plan_can_be_confirmed(const struct recover_plan *plan) {
     return plan->state == RECOVER_LOSSLESS || plan->state == RECOVER_LOSSY;
@@ -310,7 +316,7 @@ const struct recover_plan *controller_recover_plan(const struct controller *cont
     return &controller->recover->plan;
 }
 
-/* Returns a storage node that is connected but has not reported, or 0. It reads its files. */
+/* Returns a connected storage node that is still reading its files and has not reported, or 0. */
 static uint16_t awaited_find(const struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count && controller->is_recovering; i++) {
         const struct member *member = &controller->members[i];

@@ -12,7 +12,7 @@
 struct controller;
 struct pending_request;
 
-/* A storage node, as the plan sees it. */
+/* What the recovery knows about one storage node's data directory. */
 struct inventory_node {
     /* Its registration, or NULL if there is none with a directory of this cluster. */
     const struct register_node *report;
@@ -20,35 +20,35 @@ struct inventory_node {
     const char *flaw;
 };
 
-/* What the directories and the configuration store say, and what follows from it. */
+/* The input and the choices of a recovery, from the storage nodes and the configuration store. */
 struct recover_inventory {
     uint64_t cluster_id;
-    bool is_placement_current; /* No directory is ahead of the configuration store. */
+    bool is_placement_current; /* No storage node has seen a newer placement than the stored one. */
     /* The newest known configuration, which gives the node groups and the bucket maps. */
     const struct cluster_configuration *newest;
-    struct inventory_node nodes[NODES_MAX]; /* by node_storage_index */
-    uint16_t *chosen; /* For each shard of `shape`, the node to continue from, or 0. */
-    /* The highest numbers that were found anywhere. */
+    struct inventory_node nodes[NODES_MAX]; /* Indexed by node_storage_index. */
+    uint16_t *chosen; /* For each shard of `newest`, the node whose log it continues from, or 0. */
+    /* The highest values that any node has seen. The rebuilt placement continues above them. */
     uint64_t revision_max, timestamp_max;
     uint32_t term_max, incarnation_max, table_id_max;
 };
 
 struct recover {
-    struct pending_request *reports[NODES_MAX]; /* by node_storage_index */
+    struct pending_request *reports[NODES_MAX]; /* Each storage node's REGISTER message, or NULL. */
     struct recover_plan plan;
-    struct arena plan_arena; /* Holds the text of the plan. */
+    struct arena plan_arena;
 };
 
 void recover_open(struct controller *controller);
 void recover_close(struct controller *controller);
 void recover_on_register(struct controller *controller, const struct message *message);
-/* Called after the configuration store was loaded. Ends the recovery if it has been written. */
+/* Called after the store was loaded. Ends the recovery if it holds the rebuilt placement. */
 void recover_on_load(struct controller *controller);
 /* Updates the plan. If the operator has confirmed that plan, it adds it to the decision. */
 void recover_decide(struct controller *controller, struct decision *decision);
 void recover_describe(const struct controller *controller, struct json_builder *json);
 
-/* Makes a plan from the reports so far. Both results are in `arena`. */
+/* Plans a recovery from the storage nodes' reports so far. Both results are in `arena`. */
 void recover_plan_make(struct controller *controller, struct arena *arena,
                        struct recover_inventory *inventory_out, struct recover_plan *plan_out);
 

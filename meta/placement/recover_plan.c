@@ -40,7 +40,7 @@ static struct inventory_node *inventory_node_of(const struct recover_planner *pl
     return index < NODES_MAX ? &planner->inventory->nodes[index] : NULL;
 }
 
-/* ---- the cluster and its shape ---- */
+/* ---- finding the cluster's id and its newest configuration ---- */
 
 /* Finds out which cluster is to be recovered. Returns false after saying why that is unclear. */
 static bool cluster_choose(struct recover_planner *planner) {
@@ -73,7 +73,7 @@ static bool cluster_choose(struct recover_planner *planner) {
     return obstacle == NULL;
 }
 
-/* Notes the numbers in a configuration, and returns it. Returns NULL if it cannot be decoded. */
+/* Decodes a configuration, and raises the highest known counters from it. NULL if it is invalid. */
 static const struct cluster_configuration *configuration_note(struct recover_planner *planner,
                                                               struct slice bytes) {
     struct recover_inventory *inventory = planner->inventory;
@@ -134,9 +134,9 @@ static bool newest_find(struct recover_planner *planner) {
     return inventory->newest != NULL;
 }
 
-/* ---- nodes ---- */
+/* ---- checking each node's directory ---- */
 
-/* Returns whether the newest configuration has a later incarnation of the node in sync. */
+/* Returns whether the directory is an old copy, because a later process of the node was in sync. */
 static bool is_outlived(const struct recover_inventory *inventory,
                         const struct register_node *report) {
     for (uint32_t i = 0; i < inventory->newest->shard_count; i++) {
@@ -182,7 +182,7 @@ static void nodes_judge(struct recover_planner *planner) {
     }
 }
 
-/* ---- shards ---- */
+/* ---- choosing a replica for each shard ---- */
 
 /* Returns the node with the newest log of the shard, or 0 if none has one. */
 static uint16_t replica_choose(const struct recover_planner *planner, uint16_t shard,
@@ -232,7 +232,7 @@ static struct commit_holders holders_of(const struct recover_planner *planner,
     return holders;
 }
 
-/* Says what continuing from `log` may lose, if anything. */
+/* Tells the operator which commits may be lost if the shard continues from `log`. */
 static void shard_judge(struct recover_planner *planner, const struct configuration_shard *shard,
                         const struct log_end *log) {
     const struct commit_holders holders = holders_of(planner, shard);
@@ -268,8 +268,8 @@ static bool shard_is_empty(const struct cluster_configuration *newest,
     return shard->shard != SHARD_SYSTEM && bucket_set_is_empty(&owned);
 }
 
-/* Plans to go on without an empty shard. The map may lag behind its log (RECOVER-5), so it is only
- * certain to have no rows if it could not take any. */
+/* Plans to remove a shard that has no replica left and no buckets. The bucket map may be outdated,
+ * so the plan warns of lost rows unless the shard was in a stage that accepts none. */
 static void shard_plan_removal(struct recover_planner *planner,
                                const struct configuration_shard *shard) {
     planner->is_needed = true;
@@ -350,5 +350,7 @@ void recover_plan_make(struct controller *controller, struct arena *arena,
     for (uint32_t i = 0; i < NODES_MAX; i++)
         plan_out->report_count += report_of(&planner, i) != NULL;
     plan_out->text = buffer_slice(&planner.text);
-    plan_out->id = MAX((uint32_t)hash_bytes(plan_out->text), 1u); /* RECOVER-PLAN-2 */
+    /* The id is a hash of the text, so a confirmation applies only to what the operator has
+     * read. */
+    plan_out->id = MAX((uint32_t)hash_bytes(plan_out->text), 1u);
 }

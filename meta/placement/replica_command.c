@@ -40,9 +40,9 @@ static void shortage_refuse(const struct controller *controller, const struct pl
                  needed - shortage->node_count, remedy, pause);
 }
 
-/* Returns whether the proposed placement has enough storage nodes for its wanted state, for which
- * it may begin to dissolve groups. If not, it refuses the command. `remedy` names another way out.
- */
+/* Returns whether enough storage nodes and memory remain after the command, and begins to dissolve
+ * node groups if that is needed. Otherwise it refuses, and appends `remedy` to the error
+ * message. */
 static bool nodes_suffice(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request, const char *remedy) {
     const struct planner_facts facts = replica_moves_gather(controller, decision);
@@ -87,12 +87,12 @@ void replica_moves_decide_replicas(struct controller *controller, struct decisio
         return;
     }
     decision->is_placement_changed = true;
-    /* The new members need shards of which they can be the primaries (REBALANCE-PLAN-4). */
+    /* Rebalance, so that each group gets enough shards for its new members to be primaries too. */
     if (wanted > before && rebalance_may_change(controller, proposed))
         rebalance_want_plan(decision);
 }
 
-/* ---- leaving ---- */
+/* ---- removing a host ---- */
 
 static bool node_stays_on(const struct meta_node *node, struct slice host) {
     return node->departure == DEPARTURE_NONE && slice_equal(node->host, host);
@@ -164,8 +164,8 @@ static const char *controller_duty(const struct controller *controller,
         return has_first ? "its controller holds the only copy of the placement. Add hosts or "
                            "witnesses with `tessera invite` until there are three"
                          : NULL;
-    /* A dead host adds nothing to the quorum. It has to leave before a successor can get its
-     * number, even if another one is dead too. */
+    /* Two other controllers must remain. They need not be live if the leaving host is dead, because
+     * it adds nothing to the quorum, and must leave before it can be replaced. */
     if ((is_live ? other_live_count : other_count) >= 2) return NULL;
     return is_other_leaving
                ? "etcd would lose its quorum. Another host with a controller is leaving, so wait "
@@ -197,8 +197,8 @@ static bool host_may_leave(const struct controller *controller, const struct pla
 
 /* The nodes that a command is about to make leave. */
 struct leavers {
-    struct slice name;     /* Their name in messages. */
-    const bool *is_marked; /* One for each node of the placement. */
+    struct slice name;     /* How error messages refer to these nodes. */
+    const bool *is_marked; /* For each node of the placement, whether it is to leave. */
     bool leave_alone;
 };
 
@@ -214,7 +214,7 @@ static bool shards_survive(const struct placement *placement, const struct leave
     return shard == 0;
 }
 
-/* Makes the nodes leave, or refuses the command if the rows cannot do without them. */
+/* Marks the nodes as leaving. Refuses if rows would be lost or would not fit on the others. */
 static void leavers_decide(struct controller *controller, struct decision *decision,
                            const struct leavers *leavers, struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
@@ -265,7 +265,7 @@ void replica_moves_decide_leave(struct controller *controller, struct decision *
     }
     /* No daemon of the host has ever registered, for example because `tessera join` has failed. */
     if (has_record && !is_new && !is_departing) hosts_mark_removed(decision, host);
-    /* A repeated command looks again, because a spare that it has counted on may have died. */
+    /* A repeated command checks the capacity again, because a spare may have died since. */
     if (!is_new && is_departing) shortage_review(controller, decision);
     if (!is_new || !cluster_is_formed(decision, pending_request)) return;
     if (host_may_leave(controller, proposed, host, pending_request))
@@ -294,7 +294,7 @@ void replica_moves_decide_stay(struct decision *decision, struct pending_request
             SLICE_ARGUMENTS(host));
 }
 
-/* ---- single daemons ---- */
+/* ---- removing single daemons ---- */
 
 /* Returns, for each node of the placement, whether the command lists it. Unknown numbers are left
  * out, because such a daemon has never registered. Returns NULL after a refusal. */
@@ -356,7 +356,7 @@ void replica_moves_decide_stay_nodes(struct decision *decision,
     }
 }
 
-/* ---- forcing ---- */
+/* ---- forcing a change that waits for open transactions ---- */
 
 void replica_moves_decide_force(struct controller *controller, const struct decision *decision,
                                 const struct pending_request *pending_request) {

@@ -1,5 +1,5 @@
-/* replica_move.c: carries out the planner's steps, and takes leaving hosts through their stages.
- * replica_move.h has the invariants. */
+/* replica_move.c: carries out the planned changes of node groups, and removes leaving hosts step by
+ * step. replica_move.h has the invariants. */
 #include "meta/placement/replica_move.h"
 #include "base/planted.h"
 #include "meta/core/context.h"
@@ -12,12 +12,12 @@
 #include "meta/placement/rebalance.h"
 
 #define TICK_US 100000
-/* How long a former primary stays in its group, to hand waiting requests back (E2). */
+/* How long a former primary stays in its group, to redirect the requests that it had queued. */
 #define LINGER_US 2000000
-/* A dead node that has been silent for this long is not just restarting. */
+/* After this much silence, a dead node counts as gone and not as restarting. */
 #define GONE_US 3000000
 
-/* ---- facts ---- */
+/* ---- collecting the planner's input ---- */
 
 static void node_tell(struct controller *controller, const struct meta_node *node,
                       enum node_action action) {
@@ -120,14 +120,14 @@ struct planner_facts replica_moves_gather(struct controller *controller,
                                   rebalance_may_change(controller, proposed)};
 }
 
-/* ---- the steps of a group ---- */
+/* ---- changing the members of a node group ---- */
 
 static void group_release(struct decision *decision, struct meta_node *node) {
     for (uint32_t i = 0; i < decision->proposed.shard_count; i++) {
         struct configuration_shard *shard = &decision->proposed.shards[i];
         const struct configuration_replica *replica = configuration_replica_find(shard, node->node);
         if (replica == NULL) continue;
-        CHECK(shard->primary != node->node); /* REPLICA-PLAN-3 */
+        CHECK(shard->primary != node->node); /* The planner never releases a primary. */
         shard->replicas[replica - shard->replicas] = shard->replicas[shard->replica_count - 1];
         shard->replica_count--;
         shard->version++;
@@ -160,8 +160,8 @@ static void group_switch_to_sync(struct decision *decision, uint16_t group) {
     }
 }
 
-/* A new member lacks the row versions of older snapshots. If the planner's successor does not take
- * over, the other staying replicas therefore get turns too. */
+/* Asks a leaving primary to hand over. Repeated attempts rotate through the staying replicas,
+ * because a new replica refuses while it lacks the row versions that open snapshots need. */
 static void group_hand_over(struct controller *controller, struct decision *decision,
                             const struct replica_move *move) {
     struct configuration_shard *shard = proposed_shard(decision, move->shard);
@@ -204,7 +204,7 @@ static void group_step(struct controller *controller, struct decision *decision,
     }
 }
 
-/* ---- leaving hosts (REPLICA-MOVE-3) ---- */
+/* ---- removing hosts from the cluster ---- */
 
 void controller_set_failing_members(struct controller *controller, uint32_t mask) {
     controller->failing_members = mask;
@@ -228,13 +228,13 @@ bool replica_moves_await_etcd(const struct controller *controller,
     return working_count < HOST_CONTROLLERS_MAX && !PLANTED(IGNORE_QUORUM);
 }
 
-/* Returns the stage that a leaving node may reach, as far as it alone is concerned. */
+/* Returns how far a node may advance in leaving, without regard to its host's other nodes. */
 static enum departure node_next_stage(struct controller *controller,
                                       const struct placement *placement,
                                       const struct meta_node *node) {
     bool is_gone = node_is_gone(controller, node);
-    if (binlog_member_find(&placement->binlog, node->node) != NULL) /* META-BINLOG-2 */
-        return DEPARTURE_LEAVING;
+    /* A node that writes the binlog may not exit until it has been replaced. */
+    if (binlog_member_find(&placement->binlog, node->node) != NULL) return DEPARTURE_LEAVING;
     if (node->group != 0 || replica_moves_await_etcd(controller, placement, node))
         return DEPARTURE_LEAVING;
     if (node->left_group != 0 && !is_gone && node->departure < DEPARTURE_EXITING)
@@ -264,7 +264,7 @@ static void node_advance(struct controller *controller, struct decision *decisio
     decision_put_node(decision, node);
 }
 
-/* This also covers the nodes that have first registered after their host began to leave. */
+/* Advances all nodes of a leaving host together, even those that registered after it began. */
 static void host_advance(struct controller *controller, struct decision *decision,
                          struct slice host) {
     struct placement *proposed = &decision->proposed;
@@ -285,8 +285,8 @@ static void sql_node_grant_time(struct controller *controller, uint16_t node) {
         controller_message(controller, MESSAGE_RESTART, node)->restart.only_prepares = 1;
 }
 
-/* Tells the nodes what the committed placement requires of them. The controller's own process exits
- * last, so that it can tell the others. */
+/* Tells removed nodes to exit, and nodes that have left a group to erase their rows. If this
+ * controller is removed too, it exits last, so that it can tell the others. */
 static void nodes_tell(struct controller *controller, struct decision *decision) {
     const struct placement *placement = &controller->state.placement;
     bool must_exit = false, are_others_told = true;
@@ -302,7 +302,7 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
         } else if (node->left_group != 0 && meta_node_is_admitted(node) &&
                    departure_unserved_shard(placement, node->left_group) == 0) {
             node_tell(controller, node, NODE_ACTION_ERASE);
-            if (!PLANTED(TRUST_ERASE)) continue; /* REPLICA-MOVE-2 */
+            if (!PLANTED(TRUST_ERASE)) continue;
             struct meta_node *trusted = proposed_node(decision, node->node);
             trusted->left_group = 0;
             decision_put_node(decision, trusted);
@@ -312,7 +312,7 @@ static void nodes_tell(struct controller *controller, struct decision *decision)
         effects_stop_as(controller->out, STOP_REMOVED, REMOVED_REASON);
 }
 
-/* ---- all changes ---- */
+/* ---- planning and running the next steps ---- */
 
 static bool placement_may_change(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->node_count; i++) {
@@ -324,7 +324,7 @@ static bool placement_may_change(const struct placement *placement) {
            rebalance_count_loading(placement) > 0;
 }
 
-/* Forgets ADMIN_FORCE once nothing is under way, so that it cannot affect a later change. */
+/* Clears the operator's --force once its change is over, so that it cannot affect a later one. */
 static void replica_moves_review_force(struct controller *controller,
                                        const struct placement *placement) {
     for (uint32_t i = 0; i < controller->replica_moves->count; i++)

@@ -1,9 +1,12 @@
 /* meta/placement/replica_move.h: changes the members of node groups, and removes hosts from the
  * cluster (E1).
  *
+ * A node group is a set of storage nodes, its members, that hold replicas of the same shards. A
+ * spare is a storage node in no group.
+ *
  *     replica_plan.c      decides the next step of each group
  *     replica_move.c           gathers the facts for it, and carries the steps out
- *     replica_command.c   checks and records the operator's wishes
+ *     replica_command.c   checks and records the operator's commands
  *     replica_report.c    describes the progress
  *
  *   (REPLICA-MOVE-1) A node that has left its group joins another one only after it has registered
@@ -27,27 +30,24 @@ struct controller;
 struct pending_request;
 
 struct replica_moves {
-    struct replica_move list[NODE_GROUPS_MAX]; /* The last plan. */
+    struct replica_move list[NODE_GROUPS_MAX]; /* The next step of each node group. */
     uint32_t count;
-    /* For each group, the last hand-over that was requested, and how often. */
+    /* For each group, the shard whose primary was last asked to hand over, and how many times. */
     struct hand_over_attempts {
         uint16_t shard;
         uint32_t term, count;
     } requests[NODE_GROUPS_MAX];
     bool is_busy;     /* Some change is under way, so the plan is made again at tick_us. */
-    uint64_t tick_us; /* Until then, no message to a node is repeated. */
+    uint64_t tick_us; /* When to plan again, and to resend the orders to the nodes. */
 };
-
-/* ---- replica_move.c ---- */
 
 void replica_moves_on_beat(struct controller *controller, const struct message *message);
 /* Adds the next steps to the decision, and repeats the messages that nodes have to act on. */
 void replica_moves_decide(struct controller *controller, struct decision *decision);
-/* Carries out a REPLICA_ADD. */
+/* Adds the spare move->node to a node group, and marks the member that it replaces, if any. */
 void replica_moves_add_member(struct decision *decision, uint16_t group,
                               const struct replica_move *move);
-/* Returns whether the node is a leaving controller whose member etcd still needs
- * (REPLICA-MOVE-4). */
+/* Returns whether a leaving controller must wait, because etcd needs its host for a quorum. */
 bool replica_moves_await_etcd(const struct controller *controller,
                               const struct placement *placement, const struct meta_node *node);
 uint64_t replica_moves_deadline(const struct controller *controller);
@@ -55,9 +55,9 @@ uint64_t replica_moves_deadline(const struct controller *controller);
 bool replica_moves_avoid(const struct controller *controller, const struct meta_node *node);
 struct planner_facts replica_moves_gather(struct controller *controller, struct decision *decision);
 
-/* ---- replica_command.c ---- */
+/* ---- the operator's commands (replica_command.c) ---- */
 
-/* These decide ADMIN_REPLICAS, ADMIN_LEAVE, ADMIN_STAY and ADMIN_FORCE. */
+/* These handle the commands that set the replica count, and begin, cancel or force a removal. */
 void replica_moves_decide_replicas(struct controller *controller, struct decision *decision,
                                    struct pending_request *pending_request);
 void replica_moves_decide_leave(struct controller *controller, struct decision *decision,
@@ -65,15 +65,15 @@ void replica_moves_decide_leave(struct controller *controller, struct decision *
 void replica_moves_decide_stay(struct decision *decision, struct pending_request *pending_request);
 void replica_moves_decide_force(struct controller *controller, const struct decision *decision,
                                 const struct pending_request *pending_request);
-/* These decide ADMIN_LEAVE_NODES and ADMIN_STAY_NODES. */
+/* These handle the commands that remove single daemons, and that cancel such a removal. */
 void replica_moves_decide_leave_nodes(struct controller *controller, struct decision *decision,
                                       struct pending_request *pending_request);
 void replica_moves_decide_stay_nodes(struct decision *decision,
                                      struct pending_request *pending_request);
 
-/* ---- replica_report.c ---- */
+/* ---- status and log lines (replica_report.c) ---- */
 
-/* Adds the member "moves" to the controller's status. */
+/* Adds the replica moves and host removals in progress to the controller's status. */
 void replica_moves_describe(const struct controller *controller, struct json_builder *json);
 /* Formats the time that a move still needs, such as "40 s" or "3 min". */
 const char *replica_duration_text(uint64_t seconds, struct arena *arena);

@@ -26,14 +26,14 @@ bool replica_plan_is_complete(const struct placement *placement) {
     return true;
 }
 
-/* ---- the present state ---- */
+/* ---- summarizing the current node groups ---- */
 
 const struct configuration_shard *group_shard(const struct group_planner *planner,
                                               const struct group *group, uint32_t index) {
     return &planner->placement->shards[group->shard_places[index]];
 }
 
-/* A displaced member stays if its successor has to go after all. */
+/* Lets a member that is being replaced go only if enough other members will stay. */
 static void group_summarize_displaced(const struct group_planner *planner, struct group *group) {
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct group_member *member = &group->members[i];
@@ -62,8 +62,9 @@ static void group_summarize(const struct group_planner *planner, struct group *g
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct group_member *member = &group->members[i];
         uint64_t bytes = member->facts->memory_bytes;
+        /* A node that is still copying must go if the rows no longer fit into its memory. */
         bool is_outgrown = member->listed_count == 0 && bytes != 0 &&
-                           bytes < MIN(group->row_bytes, group->memory_bytes); /* REPLICA-PLAN-4 */
+                           bytes < MIN(group->row_bytes, group->memory_bytes);
         member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
         group->staying_count += !member->must_go;
     }
@@ -133,7 +134,7 @@ uint32_t group_crowding(const struct group *group) {
     return most;
 }
 
-/* Returns the closeness of `node` to `member`, or 0 if that is no member of the group. */
+/* Returns how likely `node` is to fail together with `member`, or 0 if that is not in the group. */
 static uint32_t closeness_within(const struct group *group, const struct meta_node *member,
                                  const struct meta_node *node) {
     for (uint32_t i = 0; i < group->member_count; i++)
@@ -141,8 +142,8 @@ static uint32_t closeness_within(const struct group *group, const struct meta_no
     return 0;
 }
 
-/* Returns whether the spare would be less crowded in the place of some member. Each such exchange
- * lowers the sum of the closeness over all pairs of members, so the exchanges come to an end. */
+/* Returns whether replacing some member by the spare would spread the group over more hosts or
+ * zones. Each such swap strictly lowers the sum of nodes_closeness, so the swaps cannot loop. */
 static bool spare_spreads(const struct group *group, const struct meta_node *spare) {
     uint32_t crowding = node_crowding(group, spare);
     for (uint32_t i = 0; i < group->member_count; i++) {
@@ -167,7 +168,7 @@ bool group_is_settled(const struct group_planner *planner, const struct group *g
     return true;
 }
 
-/* ---- adding a member (REPLICA-PLAN-1) ---- */
+/* ---- adding a spare to a group ---- */
 
 bool node_is_spare(const struct meta_node *node) {
     return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
@@ -181,13 +182,13 @@ bool spare_is_usable(const struct group_planner *planner, uint32_t place) {
            node->left_group == 0 && facts->is_present && facts->memory_bytes != 0;
 }
 
-/* Returns the least memory that a new member must have (REPLICA-PLAN-4). */
+/* Returns the memory that a new member needs: that of the smallest one, or 4/3 of the rows. */
 static uint64_t group_needs_bytes(const struct group *group) {
     return MIN(group->memory_bytes, group->row_bytes / 3 * 4);
 }
 
-/* Returns how badly a spare suits the group. Among the least crowded hosts, the one
- * with the most spares is best, and then the one that is of least use to other groups. */
+/* Ranks a spare for the group, and lower is better. It first avoids the members' hosts and zones.
+ * It then prefers the host with the most spares, and then the one that is in the most groups. */
 static uint64_t spare_cost(const struct group_planner *planner, const struct group *group,
                            const struct meta_node *spare) {
     uint64_t spare_count = 0, member_count = 0;
@@ -227,7 +228,7 @@ static bool group_plan_add(struct group_planner *planner, const struct group *gr
     return true;
 }
 
-/* ---- exchanging a spare for a member that is better placed (REPLICA-PLAN-5) ---- */
+/* ---- swapping a spare for another group's member on a more suitable host ---- */
 
 struct spare_swap planner_find_exchange(const struct group_planner *planner,
                                         const struct group *needy, const struct meta_node *spare) {
@@ -252,7 +253,8 @@ struct spare_swap planner_find_exchange(const struct group_planner *planner,
     return best;
 }
 
-/* Takes a node that is about to become a spare, and would crowd the group less than `crowding`. */
+/* Reserves a node that will soon be a spare, if it shares fewer hosts and zones with the group than
+ * the score `crowding`. Returns whether there is one. */
 static bool group_await_better(struct group_planner *planner, const struct group *group,
                                uint32_t crowding) {
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
@@ -266,7 +268,8 @@ static bool group_await_better(struct group_planner *planner, const struct group
     return false;
 }
 
-/* Replaces the plan to add a spare that would crowd the group, if a better one can be had. */
+/* If the spare chosen for the group shares a host or zone with a member, waits for a better node
+ * instead, or puts the spare into another group to free one. */
 static void group_plan_exchange(struct group_planner *planner, const struct group *group,
                                 struct replica_move *moves) {
     struct replica_move *move = &moves[group - planner->groups];
@@ -286,9 +289,10 @@ static void group_plan_exchange(struct group_planner *planner, const struct grou
     move->node = 0;
 }
 
-/* ---- releasing a member (REPLICA-PLAN-2, REPLICA-PLAN-3) ---- */
+/* ---- removing a member from a group ---- */
 
-/* Returns how much the group should prefer to do without the member. */
+/* Ranks a member for removal. Highest is one that must go, then one that shares a host or zone,
+ * then one that is not in sync, and then the one with the fewest primaries. */
 static uint32_t member_dispensability(const struct group *group,
                                       const struct group_member *member) {
     uint32_t crowding = member->must_go ? 0 : node_crowding(group, member->node);
@@ -317,7 +321,7 @@ static bool group_can_spare(const struct group_planner *planner, const struct gr
     return healthy_count >= planner->placement->replicas_wanted;
 }
 
-/* Returns the in-sync member that should take over a shard of `surplus`. */
+/* Returns the in-sync member that should become primary in place of the leaving `surplus`. */
 static uint16_t group_successor(const struct group *group, const struct group_member *surplus) {
     uint16_t best = 0;
     uint32_t best_cost = UINT32_MAX;
@@ -331,7 +335,7 @@ static uint16_t group_successor(const struct group *group, const struct group_me
     return best;
 }
 
-/* Plans the next step by which a member that the group can spare leaves it. */
+/* Plans the next step in removing a member: moving its primaries away, syncing, or releasing it. */
 static void group_plan_release(const struct group_planner *planner, const struct group *group,
                                const struct group_member *surplus, struct replica_move *move) {
     move->node = surplus->node->node;
@@ -357,7 +361,7 @@ static void group_plan_release(const struct group_planner *planner, const struct
     if (needs_sync && surplus->primary_count == 0) move->kind = REPLICA_SYNC;
 }
 
-/* ---- the plan ---- */
+/* ---- choosing each group's next step ---- */
 
 /* Names the staying member that the group is waiting for, if there is one. */
 static void group_plan_wait(const struct group *group, struct replica_move *move) {
@@ -391,7 +395,7 @@ static void group_plan(struct group_planner *planner, const struct group *group,
     if (move->kind == MOVE_AWAIT_SPARE && planner->expects_spare) move->kind = MOVE_AWAIT_EXCHANGE;
 }
 
-/* Adds spares to the groups that have no other step, in descending order of their crowding. */
+/* Gives spares to idle groups whose members share hosts or zones, beginning with the worst. */
 static void plan_spreading(struct group_planner *planner, struct replica_move *moves) {
     for (uint32_t level = UINT32_MAX, next; level > 0; level = next) {
         next = 0;
@@ -416,11 +420,11 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
     for (uint32_t i = 0; i < planner.group_count && facts->may_rebalance; i++)
         if (moves_out[i].kind == REPLICA_ADD && !planner.groups[i].is_donor)
             group_plan_exchange(&planner, &planner.groups[i], moves_out);
-    /* Groups that lack members get the spares first, and then the most crowded groups. */
+    /* Spares improve the spread over hosts only if no group needs one for a missing replica. */
     if (!is_any_added) plan_spreading(&planner, moves_out);
 }
 
-/* ---- whether the wanted state can be reached ---- */
+/* ---- whether there are enough storage nodes ---- */
 
 /* Takes the smallest spare that has enough memory for the group. */
 static bool shortage_take(struct group_planner *planner, const struct group *group,
@@ -469,7 +473,8 @@ struct node_shortage planner_find_shortage(struct group_planner *planner) {
         for (uint32_t count = group->staying_count; count < wanted; count++)
             shortage.node_count += !shortage_take(planner, group, &shortage);
     }
-    /* A spare is down for a moment when it has erased its files. */
+    /* Also count the spares that are briefly down, because they restart after erasing their
+     * files. */
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         const struct meta_node *node = &planner->placement->nodes[i];
         surplus_count += node->group == 0 && !node->is_live && node->departure == DEPARTURE_NONE &&

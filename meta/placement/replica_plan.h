@@ -1,6 +1,9 @@
 /* meta/placement/replica_plan.h: the planner that compares the wanted members of each node group
  * with the present ones, and names the next step (E1).
  *
+ * A node group's members hold replicas of the same shards, and a spare is in no group. A group is
+ * crowded if members share a host or a zone, so that one failure would take several replicas.
+ *
  *     spare --ADD--> member, copies --> in sync ... HAND_OVER, SYNC --RELEASE--> erases --> spare
  *
  * The planner is a pure function. It remembers nothing, so a new controller continues any change,
@@ -25,19 +28,19 @@
 
 #include "meta/state/state.h"
 
-/* These facts describe a storage node. The sizes are 0 until the node has reported them. */
+/* The planner's input about one storage node. The sizes are 0 until the node reports them. */
 struct planner_node {
     bool is_present;   /* It is live, connected, not suspected, and all hosts reach it. */
-    bool has_just_led; /* It may still be handing requests back after a hand-over (E2). */
-    /* It is displaced, or has left its group and is expected back with an empty directory. */
+    bool has_just_led; /* It was a primary a moment ago, and may still be redirecting requests. */
+    /* The node will soon be a spare: it is being replaced in its group, or is erasing its rows. */
     bool is_becoming_spare;
     uint64_t memory_bytes, memory_used;
 };
 
-/* These facts come from the reports of the primary of a shard. */
+/* The planner's input about one shard, from the heartbeats of its primary. */
 struct planner_shard {
-    bool is_served; /* It serves in the present term. */
-    bool is_synced; /* It knows the present version, and has synced all confirmed records. */
+    bool is_served; /* The primary has finished its failover and serves requests. */
+    bool is_synced; /* The primary has the current configuration, and all commits on disk. */
 };
 
 struct planner_facts {
@@ -51,9 +54,9 @@ enum replica_move_kind {
     REPLICA_NONE,
     REPLICA_ADD,         /* The spare `node` joins the group. */
     REPLICA_HAND_OVER,   /* The member `node` passes `shard` to `successor`. */
-    REPLICA_SYNC,        /* The group's shards switch to `sync` mode, so that `node` can go. */
+    REPLICA_SYNC,        /* The shards switch to fsync on commit before their last backup goes. */
     REPLICA_RELEASE,     /* The member `node` leaves the group and its in-sync sets. */
-    MOVE_AWAIT_COPY,     /* The member `node` is not in sync yet. */
+    MOVE_AWAIT_COPY,     /* The member `node` is still copying the rows. */
     MOVE_AWAIT_NODE,     /* The member `node` is down or cannot be reached. */
     MOVE_AWAIT_PRIMARY,  /* `shard` is not ready for the member `node` to go. */
     MOVE_AWAIT_SPARE,    /* The group needs a member, and no spare is suitable. */
@@ -64,7 +67,7 @@ enum replica_move_kind {
 struct replica_move {
     enum replica_move_kind kind;
     uint16_t node, shard, successor;
-    uint16_t displaced; /* With REPLICA_ADD, the member that has to go in return, or 0. */
+    uint16_t displaced; /* With REPLICA_ADD, the member that `node` replaces, or 0. */
     uint64_t row_bytes; /* The memory that the group's rows take, or 0 if that is unknown. */
 };
 
@@ -74,14 +77,14 @@ bool replica_plan_is_complete(const struct placement *placement);
 void replica_plan(const struct planner_facts *facts, struct arena *arena,
                   struct replica_move *moves_out);
 
-/* Why the wanted state of a placement cannot be reached. */
+/* The storage nodes that are missing to give every node group the wanted number of replicas. */
 struct node_shortage {
     uint32_t node_count;   /* The storage nodes that are lacking, or 0 if none is. */
     uint32_t needed_count; /* The storage nodes that all groups need together. */
     uint16_t small_node;   /* A spare that would help if it had more memory, or 0. */
-    uint64_t small_bytes;  /* The memory that it needs. */
+    uint64_t small_bytes;  /* The memory that small_node would need. */
 };
-/* Counts the members that the groups need, and that neither spares nor surplus members can give. */
+/* Counts the replicas that the groups lack even after all spares and surplus members are used. */
 struct node_shortage replica_plan_shortage(const struct planner_facts *facts, struct arena *arena);
 
 #endif

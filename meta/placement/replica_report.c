@@ -6,7 +6,7 @@
 #include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 
-/* A copy must have run for this long before its rate predicts anything. */
+/* The remaining time of a replica's copy is estimated only after it has run for this long. */
 #define ESTIMATE_US 500000
 
 static const char *node_text(const struct meta_node *node, struct arena *arena) {
@@ -21,7 +21,7 @@ const char *replica_duration_text(uint64_t seconds, struct arena *arena) {
     return arena_printf(arena, "%llu min", (unsigned long long)(seconds + 30) / 60);
 }
 
-/* Measures a copy by the memory that the new replica uses, compared with the old ones. */
+/* Describes a copy's progress, by comparing the new replica's memory use with the old ones'. */
 static const char *copy_describe(const struct controller *controller,
                                  const struct replica_move *move, struct json_builder *json) {
     static const struct member_storage unknown;
