@@ -284,7 +284,8 @@ static struct access_path *path_of_arms(const struct access_input *input, uint32
     path->slots = arena_alloc_zeroed(input->sets, MAX(input->slot_words, 1u) * sizeof(uint64_t));
     for (uint32_t i = 0; i < any->arg_count; i++) {
         uint32_t own_count;
-        if (*input->arm_work > ARM_WORK_MAX) return NULL;
+        const uint64_t later_work = (uint64_t)(any->arg_count - 1 - i) * input->conjunct_count;
+        if (*input->arm_work + later_work > ARM_WORK_MAX) return NULL;
         *input->arm_work += input->conjunct_count;
         const struct access_input arm = arm_input(input, any->args[i], &own_count);
         struct access_path *found = access_of_index(&arm, index);

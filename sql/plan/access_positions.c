@@ -34,6 +34,7 @@ struct maker {
     struct value *values; /* the points chosen so far, one for each index part */
     struct access_position *positions;
     uint32_t count, capacity;
+    uint32_t *step_count;   /* values evaluated so far, by this maker and its copies */
     uint32_t element_count; /* array elements that have been turned into keys so far */
     /* The whole multi-valued index must be read. The JSON condition (such as JSON_OVERLAPS) cannot
      * be reduced to a list of array elements, or would need more than ACCESS_POSITIONS_MAX keys. */
@@ -42,6 +43,11 @@ struct maker {
      * not the range from 1 to 2 (K3). */
     bool keeps_apart;
 };
+
+/* All loops share one count, because many short loops in a product make a long one. */
+static enum status maker_count_step(struct maker *maker) {
+    return ++*maker->step_count % POINTS_A_TURN == 0 ? expr_yield(maker->context) : STATUS_OK;
+}
 
 static void maker_add(struct maker *maker, const struct access_position *position) {
     if (maker->count == maker->capacity) {
@@ -446,8 +452,7 @@ static enum status add_except(struct maker *maker, uint32_t part, const struct e
         status =
             point_value(&listed, part, &(struct access_interval){.low = list->args[i]}, &is_empty);
         if (status == STATUS_OK && !is_empty) add_point(&listed, part + 1);
-        if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
-            status = expr_yield(maker->context);
+        if (status == STATUS_OK) status = maker_count_step(maker);
     }
     positions_invert(&listed);
     positions_intersect(&ranges, &listed);
@@ -489,8 +494,7 @@ static enum status make_elements(struct maker *maker, uint32_t part,
             status = make_part(maker, part + 1, 0);
         maker->element_count++;
         maker->is_whole = MAX(maker->count, maker->element_count) > ACCESS_POSITIONS_MAX;
-        if (status == STATUS_OK && maker->element_count % POINTS_A_TURN == 0)
-            status = expr_yield(maker->context);
+        if (status == STATUS_OK) status = maker_count_step(maker);
     }
     return status;
 }
@@ -515,8 +519,7 @@ static enum status make_intervals(struct maker *maker, uint32_t part, uint32_t p
             status = point_value(maker, part, interval, &is_empty);
             if (status == STATUS_OK && !is_empty) status = make_part(maker, part + 1, i);
         }
-        if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
-            status = expr_yield(maker->context);
+        if (status == STATUS_OK) status = maker_count_step(maker);
         if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
@@ -534,8 +537,7 @@ static enum status make_part(struct maker *maker, uint32_t part, uint32_t place)
         struct maker allowed = maker_beside(maker);
         for (uint32_t i = 0; i < other->interval_count && status == STATUS_OK; i++) {
             status = add_interval(&allowed, part, &other->intervals[i]);
-            if (status == STATUS_OK && i % POINTS_A_TURN == POINTS_A_TURN - 1)
-                status = expr_yield(maker->context);
+            if (status == STATUS_OK) status = maker_count_step(maker);
         }
         positions_intersect(&common, &allowed);
     }
@@ -615,7 +617,9 @@ static void positions_to_entries(struct maker *maker) {
 
 enum status access_find(const struct access_path *path, struct eval_context *context,
                         struct arena *arena, struct access_list *out) {
+    uint32_t step_count = 0;
     struct maker maker = {.kind = path->kind,
+                          .step_count = &step_count,
                           .context = context,
                           .arena = arena,
                           .keys = path->table->index_keys[path->index]};
