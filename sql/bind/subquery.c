@@ -79,6 +79,15 @@ static void keep_all_places(struct binder *binder, const struct bound_query *que
 
 /* ---- scalar, row and EXISTS subqueries ---- */
 
+/* Returns the expression that gives a text column of the query's first row, or NULL. It decides
+ * whether a string that is no number is reported (expr/operand.c). */
+static const struct expr *text_origin(const struct bound_query *query, uint32_t column,
+                                      const struct expr *node) {
+    const struct bound_arm *arm = &query->arms[0];
+    if (!coerce_is_text(node) || arm->query != NULL) return NULL;
+    return arm->select != NULL ? arm->select->items[column].expr : arm->rows[0][column];
+}
+
 static struct expr *result_node(struct binder *binder, const struct bound_subquery *subquery,
                                 uint32_t column) {
     const struct bound_item *item = &subquery->query->items[column];
@@ -90,6 +99,10 @@ static struct expr *result_node(struct binder *binder, const struct bound_subque
     node->coercibility =
         item->expr != NULL ? item->expr->coercibility : bind_item_coercibility(item);
     keep_all_places(binder, subquery->query, column, node);
+    /* MySQL replaces a subquery without tables by its expression. */
+    const struct bound_select *select = subquery->query->arms[0].select;
+    if (subquery->query->arm_count == 1 && (select == NULL || select->from == NULL))
+        node->origin = text_origin(subquery->query, column, node);
     return node;
 }
 
@@ -146,9 +159,7 @@ static struct expr *inner_node(struct binder *binder, const struct bound_query *
 static struct expr *member_node(struct binder *binder, const struct bound_query *query,
                                 uint32_t column, const struct expr *operand) {
     struct expr *node = inner_node(binder, query, column);
-    const struct bound_select *select = query->arms[0].select;
-    /* The select item decides whether a string that is no number is reported (expr/operand.c). */
-    if (select != NULL && coerce_is_text(node)) node->origin = select->items[column].expr;
+    node->origin = text_origin(query, column, node);
     /* The members are hashed, so a constant cannot be compared with a tolerance (COERCE-4). */
     bool is_rounded = coerce_is_fixed_real(node) && operand->type.kind == COLUMN_DECIMAL &&
                       (operand->flags & EXPR_STATEMENT_CONSTANT) != 0;

@@ -32,6 +32,7 @@ static bool is_exempt_function(const struct function *function) {
                                         "DAYNAME", "GREATEST", "LEAST",     "SUBDATE",  "SUBTIME"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         if (strcmp(function->name, names[i]) == 0) return true;
+    if (strcmp(function->name, "GROUP_CONCAT") == 0) return false;
     return function->class == FUNCTION_AGGREGATE || function->class == FUNCTION_WINDOW;
 }
 
