@@ -112,13 +112,16 @@ inside() {
     local result
     # shellcheck disable=SC2016 # the inner shell's
     cache=$cache unshare --mount --pid --fork --kill-child bash -ec '
-        mount --bind "$0" "$0" # Tests that make mounts need a root that is a mount point.
+        mount --bind "$0" "$0"
         cd "$0"
         if [ -n "$cache" ]; then mount --bind "$cache" ccache; fi
         mount -t proc proc proc
         mount --rbind /sys sys
         mount --rbind /dev dev
-        chroot . env -i -C /tessera "$@"' "$debian" "${environment[@]}" "$@" &
+        # After a mere chroot, a test that enters a mount namespace would see the files of this machine.
+        pivot_root . mnt
+        /usr/bin/umount --lazy /mnt
+        /usr/bin/env -i -C /tessera "$@"' "$debian" "${environment[@]}" "$@" &
     running=$!
     wait $running
     result=$?

@@ -5,7 +5,7 @@ import pymysql
 def run(connection, sql):
     with connection.cursor() as cursor:
         cursor.execute(sql)
-        return cursor.fetchall()
+        return tuple(cursor.fetchall())  # Without a result set, newer versions of PyMySQL return a list.
 
 
 def error_of(connection, sql):
