@@ -21,8 +21,11 @@
 
 /* The leader sends heartbeats at this interval if the cluster has other controllers. */
 #define LEADER_BEAT_US 100000
-/* A node that has not heard the leader for this long says in a poll that it misses the leader. */
-#define LEADER_MISSED_US 250000
+/* The election timeout. A standby may replace a leader that it has not heard for this long. */
+#define LEADER_TIMEOUT_US 300000
+/* A node that has not heard the leader for this long says in a poll that it misses the leader. Its
+ * vote is thus ready when the standby's timeout expires. */
+#define LEADER_MISSED_US (LEADER_TIMEOUT_US - LEADER_BEAT_US / 2)
 
 #define LEADER_EPOCH_RECOVERY UINT32_MAX
 

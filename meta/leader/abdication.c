@@ -4,15 +4,12 @@
 #include "meta/core/context.h"
 #include "meta/core/placement_store.h"
 #include "meta/leader/election.h"
+#include "meta/leader/timing.h"
 #include "meta/member/membership.h"
 #include "meta/member/zones.h"
 
 /* A primary proposes within 60 ms of the approval, or gives up. */
 #define PROMISE_US 150000
-/* A member of etcd notices new voters within 200 ms. Once it is down, the check itself waits. */
-#define VOTERS_US 1000000
-/* A standby polls every LEADER_BEAT_US. */
-#define NOMINEE_SILENT_US (3 * LEADER_BEAT_US)
 
 static bool controller_is_going(const struct controller *controller) {
     const struct meta_node *own =
@@ -43,8 +40,9 @@ void abdication_on_placement(struct controller *controller) {
     for (uint32_t i = 0; i < placement->host_count; i++)
         if (placement->hosts[i].nodes.controller != 0 && !placement->hosts[i].is_removed)
             voters = voters << 16 | placement->hosts[i].number;
+    /* A member of etcd notices new voters within 200 ms. Once it is down, the check waits. */
     if (abdication->voters != 0 && voters != abdication->voters && placement->is_shared)
-        abdication->voters_settled_us = controller->now_us + VOTERS_US;
+        abdication->voters_settled_us = controller->now_us + ELECTION_REQUEST_US;
     abdication->voters = voters;
 }
 
@@ -61,7 +59,7 @@ static uint16_t nominee_of(const struct controller *controller) {
             continue;
         const struct meta_node *node = placement_node(&controller->state.placement, member->node);
         bool follows = member->vote.at_us != 0 && !member->vote.misses_leader &&
-                       controller->now_us < member->vote.at_us + NOMINEE_SILENT_US;
+                       controller->now_us < member->vote.at_us + LEADER_TIMEOUT_US;
         if (follows && node != NULL && node->is_live && node->departure == DEPARTURE_NONE)
             return member->node;
     }

@@ -8,35 +8,12 @@
 #include "meta/core/mediator.h"
 #include "meta/core/placement_store.h"
 #include "meta/core/request.h"
+#include "meta/leader/timing.h"
 #include "meta/member/membership.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
-#define MISSED_US 300000
-/* Each standby with a lower number goes first by this much, so that two rarely compete. */
-#define RANK_US 50000
-/* A new standby allows this long for its connections to open. */
-#define CONNECT_US 1000000
-/* A standby polls faster while an election is near. */
-#define HURRY_FROM_US  200000
-#define HURRY_UNTIL_US 1500000
-#define HURRY_TICK_US  20000
-#define VOTE_LIFE_US   150000
-#define VOTE_GAP_US    500000
-/* A standby trusts its view of the nodes after it has heard another controller for this long. */
-#define CONTACT_US    1500000
-#define READ_SOON_US  40000
-#define READ_LATER_US 500000
-#define QUIET_US      3000000
-#define REWRITE_US    1000000
-#define YIELD_US      1000000
-#define REGISTER_US   1000000
-/* This bridges the restart with which `tessera recover` confirms a plan. */
-#define RECOVERY_US 2000000
-/* This is above the longest pause between two attempts of another controller to connect. */
-#define ASK_US           2000000
-#define TAKEOVER_READ_US 200000
-#define NEVER_US         UINT64_MAX
+#define NEVER_US UINT64_MAX
 
 #define OUTDATED_REASON "its meta.sqlite is an old copy, and the placement has moved to etcd since"
 
@@ -67,9 +44,9 @@ void election_open(struct controller *controller) {
     machine_open(&election->machine, states, CLAIMING);
     leader_open(&election->leader);
     arena_open(&election->configuration_arena, controller->options.source, 0);
-    election->missed_since_us = controller->now_us + CONNECT_US;
+    election->missed_since_us = controller->now_us + ELECTION_REQUEST_US;
     election->has_heard_of_migration = controller->options.knows_migration;
-    election->asks_until_us = controller->now_us + ASK_US;
+    election->asks_until_us = controller->now_us + ELECTION_SETTLE_US;
     if (controller->options.is_joined && !controller->is_recovering) standby_begin(controller);
     placement_store_read(controller);
     effects_deadline(controller->out, election_deadline(controller));
@@ -168,7 +145,7 @@ static void vote_note(struct controller *controller, uint16_t node, const struct
     if (member == NULL) return;
     takeover_on_vote(controller, node, polled);
     struct member_vote *vote = &member->vote;
-    if (vote->at_us == 0 || controller->now_us > vote->at_us + VOTE_GAP_US)
+    if (vote->at_us == 0 || controller->now_us > vote->at_us + ELECTION_GAP_US)
         vote->since_us = controller->now_us;
     vote->at_us = controller->now_us;
     vote->misses_leader = polled->misses_leader != 0;
@@ -177,7 +154,7 @@ static void vote_note(struct controller *controller, uint16_t node, const struct
 struct tally {
     uint32_t heard, missing;      /* The other nodes that vote, and those that miss the leader. */
     uint32_t controllers, before; /* The controllers among the latter, and those that go first. */
-    bool has_contact;             /* Another controller has been voting for CONTACT_US. */
+    bool has_contact;             /* Another controller has been voting for ELECTION_CONTACT_US. */
 };
 
 static struct tally tally_of(const struct controller *controller) {
@@ -185,10 +162,10 @@ static struct tally tally_of(const struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
         const struct member *member = &controller->members[i];
         const struct member_vote *vote = &member->vote;
-        if (vote->at_us == 0 || controller->now_us > vote->at_us + VOTE_LIFE_US) continue;
+        if (vote->at_us == 0 || controller->now_us > vote->at_us + ELECTION_RECENT_US) continue;
         bool is_controller = node_is_controller(member->node);
         tally.heard++;
-        tally.has_contact |= is_controller && vote->at_us >= vote->since_us + CONTACT_US;
+        tally.has_contact |= is_controller && vote->at_us >= vote->since_us + ELECTION_CONTACT_US;
         if (!vote->misses_leader) continue;
         tally.missing++;
         tally.controllers += is_controller;
@@ -206,7 +183,8 @@ enum support {
 static enum support support_of(const struct controller *controller) {
     const struct election *election = controller->election;
     struct tally tally = tally_of(controller);
-    if (controller->now_us < election->missed_since_us + MISSED_US + tally.before * RANK_US)
+    if (controller->now_us <
+        election->missed_since_us + LEADER_TIMEOUT_US + tally.before * ELECTION_RANK_US)
         return SUPPORT_NONE;
     if (PLANTED(SKIP_POLL)) return SUPPORT_FULL;
     if (tally.missing == 0 || 2 * (tally.missing + 1) <= tally.heard + 1) return SUPPORT_NONE;
@@ -218,7 +196,7 @@ static enum support support_of(const struct controller *controller) {
 static void standby_register(struct controller *controller) {
     const struct controller_options *options = &controller->options;
     struct election *election = controller->election;
-    election->register_at_us = controller->now_us + REGISTER_US;
+    election->register_at_us = controller->now_us + ELECTION_REQUEST_US;
     if (election->leader.node == options->node) return;
     struct arena *arena = controller->out->arena;
     struct message *message =
@@ -303,9 +281,9 @@ static bool member_may_listen(const struct member *member) {
 static void standby_poll(struct controller *controller, uint16_t nominee) {
     struct election *election = controller->election;
     uint64_t now_us = controller->now_us;
-    bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + HURRY_FROM_US + RANK_US &&
-                   now_us < election->missed_since_us + HURRY_UNTIL_US;
-    election->tick_us = now_us + (hurries ? HURRY_TICK_US : LEADER_BEAT_US);
+    bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + LEADER_MISSED_US &&
+                   now_us < election->missed_since_us + ELECTION_SETTLE_US;
+    election->tick_us = now_us + (hurries ? ELECTION_RETRY_US : LEADER_BEAT_US);
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (member_may_listen(&controller->members[i]))
             controller_message(controller, MESSAGE_POLL, controller->members[i].node)->leader_poll =
@@ -324,9 +302,10 @@ static void standby_work(struct controller *controller) {
         placement_store_read(controller);
     bool wants_takeover = takeover_is_wanted(controller);
     if (controller->operation_tag != 0) return;
-    if (!wants_takeover && now_us < election->missed_since_us + MISSED_US) return;
-    uint64_t pause_us = support_of(controller) == SUPPORT_FULL ? READ_SOON_US : READ_LATER_US;
-    if (wants_takeover) pause_us = TAKEOVER_READ_US;
+    if (!wants_takeover && now_us < election->missed_since_us + LEADER_TIMEOUT_US) return;
+    uint64_t pause_us =
+        support_of(controller) == SUPPORT_FULL ? ELECTION_RETRY_US : ELECTION_GAP_US;
+    if (wants_takeover) pause_us = ELECTION_RECENT_US;
     if (now_us >= election->last_read_us + pause_us) placement_store_read(controller);
 }
 
@@ -343,7 +322,8 @@ static bool standby_should_claim(struct controller *controller) {
     if (own == NULL || own->departure == DEPARTURE_REMOVED) return false;
     if (election->nominated_epoch == placement->epoch) return true; /* ABDICATION-3 */
     enum support support = support_of(controller);
-    bool is_quiet = controller->now_us >= election->quiet_since_us + QUIET_US; /* ELECTION-2 */
+    bool is_quiet =
+        controller->now_us >= election->quiet_since_us + ELECTION_QUIET_US; /* ELECTION-2 */
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
            takeover_decide(controller);
 }
@@ -376,7 +356,7 @@ static bool leader_must_rewrite(struct controller *controller) {
         if (!is_other_controller(controller, node->node)) continue;
         const struct member *member = member_of(controller, node->node);
         has_lost_standby |= member == NULL || member->vote.misses_leader ||
-                            controller->now_us > member->vote.at_us + VOTE_GAP_US;
+                            controller->now_us > member->vote.at_us + ELECTION_GAP_US;
     }
     return has_lost_standby && 2 * live_count >= store_count;
 }
@@ -395,7 +375,8 @@ static void leader_tick(struct controller *controller) {
     takeover_report(controller);
     placement_store_probe(controller);
     if (placement_store_is_shared(controller) &&
-        controller->now_us >= store->written_us + REWRITE_US && leader_must_rewrite(controller))
+        controller->now_us >= store->written_us + ELECTION_REQUEST_US &&
+        leader_must_rewrite(controller))
         store->is_write_due = controller->is_placement_due = true;
 }
 
@@ -440,7 +421,8 @@ static void recovery_on_announced(struct controller *controller) {
     struct election *election = controller->election;
     if (!election_is_standby(controller))
         election_yield(controller, "`tessera recover` runs on another host");
-    election->missed_since_us = controller->now_us + RECOVERY_US;
+    /* This bridges the restart with which `tessera recover` confirms a plan. */
+    election->missed_since_us = controller->now_us + ELECTION_SETTLE_US;
     election->nominated_epoch = 0;
     election->quiet_since_us = NEVER_US;
     controller->operation_tag = 0;
@@ -489,7 +471,7 @@ static bool own_store_check(struct controller *controller) {
     state_clear_placement(&controller->state);
     log_floors_forget(controller);
     if (!is_outdated) {
-        controller->retry_at_us = controller->now_us + READ_SOON_US;
+        controller->retry_at_us = controller->now_us + ELECTION_RETRY_US;
         return false;
     }
     if (!election_is_standby(controller)) election_yield(controller, OUTDATED_REASON);
@@ -548,7 +530,7 @@ void election_on_read_failed(struct controller *controller) {
     election->quiet_since_us = NEVER_US;
     election->nominated_epoch = 0;
     if (!election_is_standby(controller) || election->has_logged_no_store ||
-        controller->now_us < election->missed_since_us + YIELD_US)
+        controller->now_us < election->missed_since_us + ELECTION_REQUEST_US)
         return;
     election->has_logged_no_store = true;
     effects_log(controller->out, LOG_LEVEL_ERROR,
@@ -630,7 +612,8 @@ void election_work(struct controller *controller) {
     if (election->machine.state == LEADING && election->epoch_seen > controller->epoch)
         election_yield(controller, "another one was elected");
     if (!election_is_standby(controller) && placement_store_is_shared(controller) &&
-        placement_store_fails_for(controller, YIELD_US) && has_other_controllers(controller))
+        placement_store_fails_for(controller, ELECTION_REQUEST_US) &&
+        has_other_controllers(controller))
         election_yield(controller, "it cannot reach etcd");
     if (election_is_standby(controller)) {
         standby_work(controller);

@@ -4,16 +4,14 @@
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/leader/election.h"
+#include "meta/leader/timing.h"
 #include "meta/member/membership.h"
 
 /* Polls and reports come every LEADER_BEAT_US, so a series of this length has two at least. */
-#define SERIES_US 90000
-/* A longer pause in a node's votes or in the leader's reports ends a series. */
-#define PAUSE_US  190000
-#define STEADY_US 2000000
+#define SERIES_US (ELECTION_RECENT_US - LEADER_BEAT_US)
 
 static bool is_recent(const struct controller *controller, uint64_t at_us) {
-    return at_us != 0 && controller->now_us <= at_us + PAUSE_US;
+    return at_us != 0 && controller->now_us <= at_us + ELECTION_RECENT_US;
 }
 
 static bool hears_leader(const struct controller *controller) {
@@ -69,7 +67,7 @@ void takeover_on_vote(struct controller *controller, uint16_t node, const struct
 static bool member_is_cut_off(const struct controller *controller, const struct member *member) {
     const struct member_vote *vote = &member->vote;
     if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
-        vote->at_us < vote->since_us + STEADY_US) /* TAKEOVER-3 */
+        vote->at_us < vote->since_us + ELECTION_SETTLE_US) /* TAKEOVER-3 */
         return false;
     const struct report_series *is_missed = &vote->partition.is_missed;
     return series_is_long(controller, &vote->partition.misses_leader) ||
@@ -82,8 +80,8 @@ bool takeover_is_wanted(struct controller *controller) {
     struct takeover *takeover = &election->takeover;
     if (takeover->epoch != election->epoch_seen)
         *takeover = (struct takeover){election->epoch_seen, controller->now_us};
-    if (controller->now_us < takeover->epoch_since_us + STEADY_US || !hears_leader(controller) ||
-        PLANTED(SKIP_TAKEOVER))
+    if (controller->now_us < takeover->epoch_since_us + ELECTION_SETTLE_US ||
+        !hears_leader(controller) || PLANTED(SKIP_TAKEOVER))
         return false;
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (member_is_cut_off(controller, &controller->members[i])) return true;
