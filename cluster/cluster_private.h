@@ -15,7 +15,6 @@
 #include "cluster/rpc/recall.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
-#include "cluster/txn/deferred_write.h"
 #include "cluster/txn/low_watermark.h"
 #include "cluster/txn/named_lock.h"
 #include "cluster/txn/nearest.h"
@@ -64,7 +63,7 @@ struct cluster {
     struct watermark_tracker low_watermark;
     struct name_requests name_requests;
     struct sequences sequences;
-    struct deferred_writes deferred;
+    uint64_t deferred_write_count;
     size_t row_cache_bytes;     /* The memory of all transactions' caches (ROW-CACHE-5). */
     uint64_t cached_read_count; /* The scans that such a cache has answered. */
     struct ddl_watch ddl_watch; /* Its `run` is NULL if none was set. */

@@ -8,7 +8,6 @@ cluster_sources = files(
     'scan/cached_scan.c',
     'txn/change.c',
     'txn/deferred_write.c',
-    'txn/dirty_reads.c',
     'txn/row_cache.c',
     'cluster.c',
     'expiry/filter.c',

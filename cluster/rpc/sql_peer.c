@@ -125,7 +125,7 @@ void sql_peer_on_query(struct cluster *cluster, const struct message *message) {
     if (cluster->query_waiter != NULL) waiter_wake(cluster->query_waiter);
 }
 
-static struct incoming_query *query_take(struct cluster *cluster, struct waiter *waiter) {
+struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter) {
     enum wait_result result = WAIT_WOKEN;
     cluster->query_waiter = waiter;
     while (list_is_empty(&cluster->incoming_queries) && result == WAIT_WOKEN)
@@ -135,15 +135,6 @@ static struct incoming_query *query_take(struct cluster *cluster, struct waiter 
     struct list_link *link = list_pop_first(&cluster->incoming_queries);
     cluster->incoming_query_count--;
     return CONTAINER_OF(link, struct incoming_query, link);
-}
-
-struct incoming_query *cluster_next_peer_query(struct cluster *cluster, struct waiter *waiter) {
-    for (;;) {
-        struct incoming_query *query = query_take(cluster, waiter);
-        if (query == NULL || query->topic != DIRTY_READS_TOPIC) return query;
-        dirty_reads_serve(cluster, waiter);
-        cluster_answer(cluster, query, STATUS_OK, SLICE_EMPTY);
-    }
 }
 
 void cluster_answer(struct cluster *cluster, struct incoming_query *incoming_query,

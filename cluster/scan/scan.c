@@ -499,10 +499,6 @@ enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, s
         enum status cached = cached_scan_open(txn, spec, arena, scan_out);
         if (cached != STATUS_NOT_FOUND) return cached;
     }
-    if (txn_reads_dirty(txn) && scan_lock_mode(txn, spec) == LOCK_NONE) {
-        enum status admitted = dirty_reads_admit(txn);
-        if (admitted != STATUS_OK) return admitted;
-    }
     const struct split_spec split_spec = scan_split_spec(spec);
     struct scan_split one;
     struct scan_targets all = {.map = route_map_of(&cluster->route, spec->table)};

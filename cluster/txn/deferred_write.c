@@ -57,8 +57,7 @@ static bool delete_needs_no_lock(const struct table *table) {
 
 static bool batch_open(struct deferred_batch *batch, struct txn *txn, const struct table *table) {
     *batch = (struct deferred_batch){txn, table, row_cache_table(txn, table), NULL, 0, 0};
-    return batch->cached != NULL &&
-           txn->cluster->now_us >= txn->cluster->deferred.suspended_until_us;
+    return batch->cached != NULL && !txn_reads_dirty(txn); /* DEFERRED-WRITE-4 */
 }
 
 /* Adds a write that replaces the cached row `old`, or returns false if it cannot be deferred. */
@@ -125,7 +124,7 @@ static void batch_send_shard(struct deferred_batch *batch, uint32_t first, uint3
                                     .op_count = op_count,
                                     .ops = buffer_slice(&ops),
                                     .is_deferred = 1};
-    cluster->deferred.count++;
+    cluster->deferred_write_count++;
 }
 
 static bool batch_send(struct deferred_batch *batch) {

@@ -46,6 +46,7 @@
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
+#include "cluster/txn/deferred_write.h"
 #include "cluster/txn/reroute.h"
 #include "row/format/key_list.h"
 #include "row/format/stub.h"

@@ -168,7 +168,7 @@ static void check_range(struct sql_client *client) {
     sql_roll_back(&answer);
 }
 
-/* The result proves nothing, but the read takes a lease from the other daemon (X20). */
+/* Any sum is allowed, but the shards must survive a dirty read among deferred writes. */
 static void read_dirty(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     if (sql_run(&answer, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED") &&

@@ -49,11 +49,11 @@ static struct txn *lock_rows(struct test_cluster_fiber *fiber, int64_t count) {
 /* Deletes locked rows, and checks that none of these statements has needed a reply. */
 static void defer_deletes(struct test_cluster_fiber *fiber, struct txn *txn,
                           const struct table *table, int64_t count) {
-    const uint64_t deferred_count = fiber->cluster->deferred.count;
+    const uint64_t deferred_count = fiber->cluster->deferred_write_count;
     const uint64_t read_count = txn_read_count(txn);
     for (int64_t id = 0; id < count; id++)
         CHECK(test_cluster_delete(fiber, txn, table, id) == STATUS_OK);
-    CHECK(fiber->cluster->deferred.count == deferred_count + (uint64_t)count);
+    CHECK(fiber->cluster->deferred_write_count == deferred_count + (uint64_t)count);
     CHECK(txn_read_count(txn) == read_count);
 }
 

@@ -100,6 +100,7 @@ def test_every_isolation_level_keeps_its_meaning(sessions):
     assert run(bob, rate) == ((1,),) and run(bob, f"{rate} FOR UPDATE") == ((100,),)
     run(bob, "UPDATE countries SET rate = 200 WHERE id = 1")
     assert run(bob, rate) == ((200,),) and run(ann, rate) == ((100,),)
+    run(bob, "SELECT SUM(rate) FROM countries")  # This scan takes the deferred write to its shard (X19).
     run(ann, "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
     assert run(ann, rate) == ((200,),)
     run(bob, "ROLLBACK")

@@ -1,4 +1,4 @@
-"""Tests the cache of locked rows and deferred writes on a pool with two SQL daemons (X18 to X20).
+"""Tests the cache of locked rows and deferred writes on a pool with two SQL daemons (X18 and X19).
 
 The tests count the requests that a session waits for, and check that nothing else shows the saving.
 """
@@ -229,14 +229,28 @@ def test_an_upsert_makes_at_most_twice_the_requests_of_an_insert(sessions):
     assert ann.counted(f"REPLACE INTO features VALUES {rows}, (100, 1)")[1] <= 2 * inserting
 
 
-def test_a_dirty_read_sees_a_deferred_write_of_another_daemon():
-    with Cluster("--storage", "2", "--shards", "2", "--sql", "2") as pool, sessions_of(pool) as (ann, bob):
-        bob("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED")
+DIRTY = "SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"
+
+
+def test_only_a_dirty_read_of_another_daemon_may_miss_a_deferred_write(sessions):
+    ann, bob = sessions
+    neighbour = Session(ann.connection.port)
+    with neighbour.connection:
         ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
         assert ann.counted("UPDATE t SET v = 1 WHERE id = 1") == (1, 0)
-        for value in range(1, 20):
-            assert bob("SELECT v FROM t WHERE id = 1") == [value]
-            ann("UPDATE t SET v = v + 1 WHERE id = 1")
+        assert bob(DIRTY, "SELECT v FROM t WHERE id = 1") in ([0], [1])
+        assert neighbour(DIRTY, "SELECT v FROM t WHERE id = 1") == [1]
+    assert ann.counted("UPDATE t SET v = 2 WHERE id = 1") == (1, 0)
+    ann("COMMIT")
+    assert bob("SELECT v FROM t WHERE id = 1") == [2]
+
+
+def test_a_writer_under_read_uncommitted_defers_nothing(sessions):
+    ann, bob = sessions
+    ann(DIRTY, "BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
+    for value in range(1, 20):
+        assert ann.counted("UPDATE t SET v = v + 1 WHERE id = 1") == (1, 1)
+        assert bob(DIRTY, "SELECT v FROM t WHERE id = 1") == [value]
 
 
 def test_a_lost_lock_aborts_the_transaction():
