@@ -107,6 +107,7 @@ static void directory_note(struct controller *controller, const struct placement
                            struct member_directory *directory,
                            const struct register_node *request) {
     directory->state = directory_classify(controller, proposed, request);
+    if (directory->nonce != request->nonce) directory->reported_us = controller->now_us;
     directory->nonce = request->nonce;
     if (directory->stores == NULL)
         directory->stores = arena_array(&controller->controller_arena, struct log_end, SHARDS_MAX);

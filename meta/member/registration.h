@@ -41,7 +41,8 @@ struct log_floor {
 
 /* The controller's volatile knowledge about the directory of a storage node. */
 struct member_directory {
-    uint64_t nonce; /* Identifies the process that has reported `state` and `stores`. */
+    uint64_t nonce;       /* Identifies the process that has reported `state` and `stores`. */
+    uint64_t reported_us; /* When that process first registered with this controller. */
     enum directory_state state;
     struct log_end *stores; /* The end of each shard's log. NULL, or SHARDS_MAX entries. */
     uint32_t store_count;

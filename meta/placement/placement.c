@@ -8,11 +8,11 @@
  *       controller waits until they return or are declared dead, because they may have the only
  *       copy of acknowledged commits. The same decision removes dead members from the set. A set of
  *       one replica uses `sync` mode (R7).
- *   (PLACEMENT-2) When all in-sync replicas have restarted (R5), any of them that returns with its
- *       log may become the primary in `sync` mode. In `replicated` mode all must return, and the
- *       one with the highest (term, position) wins. It becomes the only in-sync replica, and the
- *       others catch up as learners. A replica whose directory is empty, stale or damaged is no
- *       candidate, and is not waited for (N4).
+ *   (PLACEMENT-2) When all in-sync replicas have stopped (R5), the controller waits for them to
+ *       return, and the one with the highest (term, position) becomes the only in-sync replica. The
+ *       others catch up as learners. In `sync` mode the wait ends RESTART_WAIT_US after the first
+ *       candidate has returned. A replica whose directory is empty, stale or damaged is no
+ *       candidate (N4a).
  *   (PLACEMENT-3) A shard gets its first primary when all nodes of its group are live and
  *       admitted. They all start in sync.
  *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
@@ -44,6 +44,8 @@
 
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
+/* This is half of the time for which a statement waits for a shard without a primary. */
+#define RESTART_WAIT_US 5000000
 
 static uint32_t primary_count(const struct placement *placement, uint16_t node) {
     uint32_t count = 0;
@@ -212,6 +214,22 @@ static const struct log_end *member_store_find(const struct member *member, uint
     return NULL;
 }
 
+/* Returns whether a shard still waits for its missing in-sync replicas. The first candidate has
+ * returned at `since_us`. */
+static bool restart_must_wait(struct controller *controller, const struct placement *proposed,
+                              const struct configuration_shard *shard, uint64_t since_us) {
+    if (PLANTED(RESTART_FIRST) && shard->durability == DURABILITY_SYNC) return false;
+    /* Use the cluster's durability mode and not the shard's. A shard switches to `sync` just before
+     * it drops its last backup, so that backup may be in sync with an unsynced log (R7). */
+    if (proposed->durability == DURABILITY_REPLICATED) return true;
+    /* The candidate has every commit, unless it is an old copy that no log floor reveals (N4b). */
+    uint64_t until_us = since_us + RESTART_WAIT_US;
+    if (controller->now_us >= until_us || PLANTED(SKIP_RESTART_WAIT)) return false;
+    if (controller->balancer->restart_at_us == 0 || until_us < controller->balancer->restart_at_us)
+        controller->balancer->restart_at_us = until_us;
+    return true;
+}
+
 /* Chooses a primary from the in-sync replicas that have restarted, if enough of them are back. */
 static void shard_restart(struct controller *controller, struct decision *decision,
                           struct configuration_shard *shard) {
@@ -219,6 +237,7 @@ static void shard_restart(struct controller *controller, struct decision *decisi
     const struct meta_node *best = NULL;
     const struct log_end *best_store = NULL;
     uint32_t back = 0;
+    uint64_t since_us = UINT64_MAX;
     static const struct log_end nothing;
     for (uint32_t i = 0; i < shard->replica_count; i++) {
         const struct meta_node *node = placement_node(proposed, shard->replicas[i].node);
@@ -234,15 +253,13 @@ static void shard_restart(struct controller *controller, struct decision *decisi
             (shard->is_loading || controller_knows_empty(controller, shard->shard)))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
+        since_us = MIN(since_us, member->directory.reported_us);
         if (best != NULL && !member_store_is_higher(store, best_store)) continue;
         best = node;
         best_store = store;
     }
-    /* Use the cluster's durability mode and not the shard's. A shard switches to `sync` just before
-     * it drops its last backup, so that backup may be listed as in sync with an unsynced log
-     * (R7). */
-    uint8_t durability = PLANTED(RESTART_FIRST) ? shard->durability : proposed->durability;
-    if (best == NULL || (durability == DURABILITY_REPLICATED && back < shard->replica_count))
+    if (best == NULL) return;
+    if (back < shard->replica_count && restart_must_wait(controller, proposed, shard, since_us))
         return;
     /* Wait until the node has written its new incarnation to disk. */
     if (!meta_node_is_admitted(best)) return;
@@ -364,6 +381,7 @@ void placement_decide(struct controller *controller, struct decision *decision) 
     if (controller->now_us >= controller->reachability->settled_us)
         controller->reachability->is_decision_due = false;
     if (placement_group_count(proposed) == 0) groups_form(decision);
+    controller->balancer->restart_at_us = 0;
     for (uint32_t i = 0; i < proposed->shard_count; i++)
         shard_decide(controller, decision, &proposed->shards[i]);
     bool is_quiet = controller->now_us >= controller->balancer->placement_changed_us + BALANCE_US;
@@ -375,6 +393,8 @@ uint64_t placement_deadline(const struct controller *controller) {
     uint64_t quiet_us =
         MAX(controller->balancer->placement_changed_us, controller->balancer->tried_us);
     uint64_t at_us = controller->balancer->is_unbalanced ? quiet_us + BALANCE_US : UINT64_MAX;
+    if (controller->balancer->restart_at_us != 0)
+        at_us = MIN(at_us, controller->balancer->restart_at_us);
     const struct reachability *reachability = controller->reachability;
     return reachability->is_decision_due ? MIN(at_us, reachability->settled_us) : at_us;
 }

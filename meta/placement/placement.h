@@ -4,12 +4,14 @@
 
 #include "meta/state/state.h"
 
-/* The state of the balancing of primaries among the nodes. */
+/* The state of the choice of primaries, and of their balancing among the nodes. */
 struct balancer {
     bool is_unbalanced; /* The primaries were unevenly spread after the last change. */
     uint64_t placement_changed_us;
     uint64_t tried_us; /* When balancing last looked for a primary to move. */
     uint32_t place;    /* The index of the shard at which the next such search begins. */
+    /* When the next wait for the in-sync replicas of a shard ends (PLACEMENT-2), or 0. */
+    uint64_t restart_at_us;
 };
 
 /* Forms the node groups, replaces dead primaries, and balances the primaries among the nodes. */

@@ -5,9 +5,9 @@
  *       commits. The node is rebuilt when the others return. It also accepts its true directory
  *       again.
  *   (MIX-UP-2) A node stops for good if it has the directory of another node or another cluster.
- *   (MIX-UP-3) A copy that was taken while the controller was down destroys no commit. With `sync`
- *       durability it leads, and the other replicas stop (BACKUP-7). With `replicated` durability
- *       it waits for them, and then catches up (R5).
+ *   (MIX-UP-3) A copy that was taken while the controller was down destroys no commit. It waits for
+ *       the other replicas, and then catches up (R5). Only if they are late in `sync` mode does it
+ *       lead, and they then stop (BACKUP-7).
  */
 #include "sim/fault/mix_up.h"
 
@@ -18,9 +18,12 @@
 /* The time within which the controller learns and stores the log floors (LOG-FLOOR-1). */
 #define FLOORS_US 1300000
 /* A restarted controller waits two seconds for the replicas that it believes to be alive. */
-#define ALONE_US  2500000
-#define REFUSE_US 1000000
-#define REST_US   300000 /* By then all replicas have logged which records are confirmed. */
+#define ABSENT_US 2500000
+/* These lie below and above the five seconds for which a returned replica waits in `sync` mode. */
+#define IN_TIME_US 4000000
+#define ALONE_US   5500000
+#define REFUSE_US  1000000
+#define REST_US    300000 /* By then all replicas have logged which records are confirmed. */
 
 struct mix_up {
     struct sim_cluster *sim_cluster;
@@ -170,17 +173,22 @@ static void start_unrecognized_first(struct mix_up *mix_up) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct history *history = sim_cluster_history(sim_cluster);
     sim_start(mix_up->sim, 0);
+    if (random_chance(&mix_up->random, 0.5)) outage_wait(sim_cluster, ABSENT_US);
     sim_start(mix_up->sim, mix_up->process);
-    outage_wait(sim_cluster, ALONE_US);
+    bool are_others_late = random_chance(&mix_up->random, 0.5);
+    outage_wait(sim_cluster, are_others_late ? ALONE_US : IN_TIME_US);
     bool leads = sim_cluster_leads(sim_cluster, mix_up->store);
-    if (leads && options->durability == DURABILITY_REPLICATED)
+    bool should_lead = are_others_late && options->durability == DURABILITY_SYNC;
+    if (should_lead && !leads)
+        history_violation(history, FOUND_PROGRESS, "the wait for the other replicas does not end");
+    if (leads && !should_lead)
         history_violation(history, FOUND_IDENTITY, "an old copy leads without the other replicas");
     for (uint32_t i = 0; i < options->store_count; i++) {
         uint32_t process = sim_cluster_process_of_store(sim_cluster, i);
         if (i == mix_up->store) continue;
         if (leads) sim_cluster_allow_stop(sim_cluster, process);
         sim_start(mix_up->sim, process);
-        if (leads && !outage_await_stop(sim_cluster, process, ALONE_US))
+        if (leads && !outage_await_stop(sim_cluster, process, ABSENT_US))
             history_violation(history, FOUND_IDENTITY, "node %u follows an old copy",
                               NODE_STORAGE_FIRST + i);
     }

@@ -117,9 +117,17 @@ Test(placement, a_member_that_a_new_controller_hears_of_again_leads_at_once) {
     meta_world_close(&world);
 }
 
-Test(placement, in_sync_mode_the_first_member_to_return_leads) {
+Test(placement, in_sync_mode_a_longer_log_that_returns_in_time_leads) {
     restart(DURABILITY_SYNC, 5);
-    meta_world_live(&world, 3000000, A, 0); /* B is declared dead meanwhile. */
+    meta_world_live(&world, 4000000, A, 0); /* B is declared dead meanwhile. */
+    meta_world_register(&world, B, 202, 9);
+    cr_assert_eq(meta_world_shard(&world, 1)->primary, B);
+    meta_world_close(&world);
+}
+
+Test(placement, in_sync_mode_one_member_leads_after_a_bounded_wait) {
+    restart(DURABILITY_SYNC, 5);
+    meta_world_live(&world, 5200000, A, 0);
     cr_assert_eq(meta_world_shard(&world, 1)->primary, A);
     cr_assert_eq(meta_world_shard(&world, 1)->replica_count, 1);
     meta_world_close(&world);
