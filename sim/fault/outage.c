@@ -22,7 +22,7 @@
 #define LOAD_US        200000
 #define ALONE_US       3000000
 #define POLL_US        50000
-#define EMPTY_ALONE_US 1500000
+#define EMPTY_ALONE_US 5500000 /* This outlasts the wait for the other replicas (R5). */
 #define RESYNC_US      10000000
 
 void outage_wait(struct sim_cluster *sim_cluster, uint64_t us) {

@@ -70,7 +70,7 @@ Test(directory_check, an_old_copy_waits_however_often_it_starts_and_is_then_rebu
     for (int starts = 0; starts < 3; starts++, copy.nonce++) {
         meta_world_restart(&world);
         cr_assert_eq(present(copy), NODE_ACTION_WAIT);
-        meta_world_live(&world, 5000000, A, 0);
+        meta_world_live(&world, 6000000, A, 0);
         cr_assert_not(leads(A));
     }
     meta_world_register(&world, B, 202, 9);
@@ -86,7 +86,7 @@ Test(directory_check, the_true_directory_is_accepted_after_a_wrong_one) {
     cr_assert_eq(present(copy), NODE_ACTION_WAIT);
     cr_assert_eq(present(empty_directory(A, 302)), NODE_ACTION_WAIT);
     meta_world_register(&world, A, 303, 9);
-    meta_world_live(&world, 3000000, A, 0);
+    meta_world_live(&world, 6000000, A, 0);
     cr_assert(leads(A));
 }
 

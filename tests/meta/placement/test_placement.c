@@ -175,7 +175,7 @@ static void restart_with_tables(void) {
 }
 
 static void expect_only_b_may_lead(void) {
-    meta_world_live(&world, 5000000, A, 0);
+    meta_world_live(&world, 6000000, A, 0);
     cr_assert_neq(meta_world_shard(&world, 1)->primary_incarnation,
                   meta_world_incarnation(&world, A));
     meta_world_register(&world, B, 202, 3);
