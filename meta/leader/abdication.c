@@ -8,7 +8,7 @@
 #include "meta/member/membership.h"
 #include "meta/member/zones.h"
 
-/* A primary proposes within 60 ms of the approval, or gives up. */
+/* How long the leader stays after approving a hand-over. The primary needs at most 60 ms. */
 #define PROMISE_US 150000
 
 static bool controller_is_going(const struct controller *controller) {
@@ -18,7 +18,7 @@ static bool controller_is_going(const struct controller *controller) {
            (own != NULL && own->departure >= DEPARTURE_EXITING);
 }
 
-/* ---- checks of hand-overs ---- */
+/* ---- approving the hand-over of a shard to another primary ---- */
 
 enum status abdication_decide_check(struct controller *controller) {
     const struct abdication *abdication = &controller->election->abdication;
@@ -40,15 +40,15 @@ void abdication_on_placement(struct controller *controller) {
     for (uint32_t i = 0; i < placement->host_count; i++)
         if (placement->hosts[i].nodes.controller != 0 && !placement->hosts[i].is_removed)
             voters = voters << 16 | placement->hosts[i].number;
-    /* A member of etcd notices new voters within 200 ms. Once it is down, the check waits. */
+    /* Refuse hand-overs for a while after etcd's members have changed, because they restart. */
     if (abdication->voters != 0 && voters != abdication->voters && placement->is_shared)
         abdication->voters_settled_us = controller->now_us + ELECTION_REQUEST_US;
     abdication->voters = voters;
 }
 
-/* ---- the nomination ---- */
+/* ---- choosing the next leader ---- */
 
-/* Returns a standby that follows this leader and will stay, or 0. */
+/* Returns a healthy standby that is not leaving and could be the next leader, or 0. */
 static uint16_t nominee_of(const struct controller *controller) {
     if (!placement_store_is_shared(controller) || controller->election->abdication.has_nominated ||
         PLANTED(SKIP_NOMINATION))

@@ -34,7 +34,7 @@ static void standby_begin(struct controller *controller) {
     election->has_stood_by = true;
     election->tick_us = election->register_at_us = controller->now_us;
     election->quiet_since_us = NEVER_US;
-    /* Each role gets a new incarnation, so the next claim has a new epoch. */
+    /* New nonces make the next registration and the next election get new, higher numbers. */
     election->nonce = nonce_after(controller->options.registration_nonce);
     controller->options.registration_nonce = nonce_after(election->nonce);
 }
@@ -74,7 +74,7 @@ static bool own_store_is_outdated(const struct controller *controller) {
     return controller->election->has_heard_of_migration && !placement_store_is_shared(controller);
 }
 
-/* Gives up leading or claiming (ELECTION-4). `reason` is NULL if there is nothing to log. */
+/* Steps down to a standby and drops the leader's state. `reason` is logged unless it is NULL. */
 static void election_yield(struct controller *controller, const char *reason) {
     struct election *election = controller->election;
     if (election->machine.state == LEADING) election->missed_since_us = controller->now_us;
@@ -87,7 +87,7 @@ static void election_yield(struct controller *controller, const char *reason) {
     controller_start_over(controller);
 }
 
-/* Notes that some controller has claimed `epoch`. A new leader gets the full time to be heard. */
+/* Records a newly seen epoch, and restarts the election timeout to give its leader time. */
 static void epoch_see(struct controller *controller, uint32_t epoch) {
     struct election *election = controller->election;
     if (epoch <= election->epoch_seen) return;
@@ -97,8 +97,8 @@ static void epoch_see(struct controller *controller, uint32_t epoch) {
 
 /* ---- the configuration that a standby knows ---- */
 
-/* Sends the configuration without an epoch. The receiver's driver learns from it where the other
- * controllers are, and its state machine ignores it (LEADER-2). */
+/* Sends a standby's copy of the configuration, so that the node learns the controllers' addresses.
+ * The message has no epoch, so the node does not take it for an order of the leader. */
 static void configuration_tell(struct controller *controller, uint16_t node) {
     struct configuration known = controller->election->configuration;
     if (known.revision == 0) return;
@@ -124,7 +124,7 @@ static const struct cluster_configuration *configuration_keep(struct controller 
     return decoded;
 }
 
-/* Lets this controller's own driver and its nodes learn of a placement that was read. */
+/* Passes a placement that was read from etcd to this process's network layer and its peers. */
 static void configuration_on_loaded(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     if (!placement->is_formed || !placement_store_is_shared(controller)) return;
@@ -137,7 +137,7 @@ static void configuration_on_loaded(struct controller *controller) {
             configuration_tell(controller, controller->members[i].node);
 }
 
-/* ---- polls (ELECTION-1) ---- */
+/* ---- polling the nodes on whether they still hear the leader (pre-vote) ---- */
 
 static void vote_note(struct controller *controller, uint16_t node, const struct polled *polled) {
     struct member *member = member_of(controller, node);
@@ -152,9 +152,11 @@ static void vote_note(struct controller *controller, uint16_t node, const struct
 }
 
 struct tally {
-    uint32_t heard, missing;      /* The other nodes that vote, and those that miss the leader. */
-    uint32_t controllers, before; /* The controllers among the latter, and those that go first. */
-    bool has_contact;             /* Another controller has been voting for ELECTION_CONTACT_US. */
+    /* The nodes that answer polls, and those of them that do not hear the leader. */
+    uint32_t heard, missing;
+    /* The controllers that do not hear the leader, and those of them with a lower node number. */
+    uint32_t controllers, before;
+    bool has_contact; /* Another controller has been in steady contact, so we are not cut off. */
 };
 
 static struct tally tally_of(const struct controller *controller) {
@@ -176,8 +178,8 @@ static struct tally tally_of(const struct controller *controller) {
 
 enum support {
     SUPPORT_NONE,
-    SUPPORT_NODES, /* Most of the nodes that this standby hears miss the leader. */
-    SUPPORT_FULL,  /* So do most controllers. */
+    SUPPORT_NODES, /* Most nodes that answer this standby do not hear the leader. */
+    SUPPORT_FULL,  /* In addition, a majority of the controllers do not hear it. */
 };
 
 static enum support support_of(const struct controller *controller) {
@@ -232,7 +234,7 @@ static void standby_on_registered(struct controller *controller,
 static void standby_on_peer(struct controller *controller, const struct peer *peer) {
     struct election *election = controller->election;
     members_on_peer(controller, peer);
-    /* Only a process on the same host can know this, so the leader may not. */
+    /* Tell the leader that a process has exited, because only its own host can observe that. */
     if (peer->peer_state == PEER_DEAD && election->leader.node != controller->options.node)
         controller_message(controller, MESSAGE_SUSPECT, election->leader.node)->suspect =
             (struct suspect){peer->node, peer->incarnation, .proof = 1};
@@ -241,7 +243,7 @@ static void standby_on_peer(struct controller *controller, const struct peer *pe
     if (peer->node == election->leader.node) standby_register(controller);
 }
 
-/* Turns to the shared store, because the own one was lost or restored after the move. */
+/* Switches to etcd, because the local meta.sqlite was lost or predates the migration. */
 static void standby_follow_migration(struct controller *controller) {
     controller->placement_store->place = STORE_SHARED;
     placement_store_read(controller);
@@ -249,7 +251,7 @@ static void standby_follow_migration(struct controller *controller) {
 
 static void standby_on_configuration(struct controller *controller, const struct message *message) {
     (void)configuration_keep(controller, &message->configuration);
-    /* Without an epoch, the sender may know of a mark whose copy is still due. */
+    /* Only a leader's message (with an epoch) proves that the copy to etcd is complete. */
     if (own_store_is_outdated(controller) && message->header.controller_epoch != 0)
         standby_follow_migration(controller);
 }
@@ -272,8 +274,8 @@ static void standby_on_message(struct controller *controller, const struct messa
     }
 }
 
-/* A notice of death may be about an earlier process of a node whose new one is connected. That
- * process sends nothing until it hears from this controller. */
+/* Returns whether to send to a node. One that was reported dead counts if its socket is open,
+ * because a restarted process may be waiting there for our first message. */
 static bool member_may_listen(const struct member *member) {
     return member->is_connected || member->is_closed_by_notice;
 }
@@ -309,7 +311,7 @@ static void standby_work(struct controller *controller) {
     if (now_us >= election->last_read_us + pause_us) placement_store_read(controller);
 }
 
-/* Returns whether a standby replaces the leader that the placement in memory names. */
+/* Returns whether this standby should try to replace the leader named in the loaded placement. */
 static bool standby_should_claim(struct controller *controller) {
     struct election *election = controller->election;
     const struct placement *placement = &controller->state.placement;
@@ -317,13 +319,14 @@ static bool standby_should_claim(struct controller *controller) {
     if (election->quiet_since_us == NEVER_US || election->quiet_revision != revision)
         election->quiet_since_us = controller->now_us;
     election->quiet_revision = revision;
-    /* The nodes connect only to the controllers that the placement lists. */
+    /* A controller that the placement does not list cannot lead, since no node connects to it. */
     const struct meta_node *own = placement_node(placement, controller->options.node);
     if (own == NULL || own->departure == DEPARTURE_REMOVED) return false;
-    if (election->nominated_epoch == placement->epoch) return true; /* ABDICATION-3 */
+    /* The leader has asked this standby to succeed it, so no timeout is needed. */
+    if (election->nominated_epoch == placement->epoch) return true;
     enum support support = support_of(controller);
-    bool is_quiet =
-        controller->now_us >= election->quiet_since_us + ELECTION_QUIET_US; /* ELECTION-2 */
+    /* A live leader that has lost a standby keeps rewriting the store (ELECTION-2). */
+    bool is_quiet = controller->now_us >= election->quiet_since_us + ELECTION_QUIET_US;
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
            takeover_decide(controller);
 }
@@ -335,7 +338,7 @@ static void standby_claim(struct controller *controller) {
     controller->placement_store->failing_since_us = NEVER_US;
     controller_on_elected(controller);
     if (tally_of(controller).has_contact && election->nominated_epoch == 0)
-        members_on_claim(controller); /* ELECTION-5 */
+        members_on_claim(controller); /* Unanswered polls count as evidence of failure. */
     else
         members_forget_failures(controller);
     election->nominated_epoch = 0;
@@ -343,7 +346,8 @@ static void standby_claim(struct controller *controller) {
 
 /* ---- the leader ---- */
 
-/* Returns whether a standby might take the leader for dead while it is useful (ELECTION-2). */
+/* Returns whether the leader must rewrite the store as a sign of life. It must if it has lost
+ * contact with a standby, but still reaches at least half of the storage nodes (ELECTION-2). */
 static bool leader_must_rewrite(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     uint32_t store_count = 0, live_count = 0;
@@ -380,7 +384,7 @@ static void leader_tick(struct controller *controller) {
         store->is_write_due = controller->is_placement_due = true;
 }
 
-/* Returns whether the placement in memory has the claim of this controller in its present role. */
+/* Returns whether the loaded placement shows that this controller's current candidacy has won. */
 static bool claim_is_stored(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     const struct meta_node *own = placement_node(placement, controller->options.node);
@@ -407,7 +411,7 @@ void election_on_committed(struct controller *controller) {
     leader_beat(controller);
 }
 
-/* ---- a recovery (ELECTION-7) ---- */
+/* ---- suspending elections while `tessera recover` runs ---- */
 
 static void recovery_announce(struct controller *controller) {
     controller->election->tick_us = controller->now_us + LEADER_BEAT_US;
@@ -421,16 +425,16 @@ static void recovery_on_announced(struct controller *controller) {
     struct election *election = controller->election;
     if (!election_is_standby(controller))
         election_yield(controller, "`tessera recover` runs on another host");
-    /* This bridges the restart with which `tessera recover` confirms a plan. */
+    /* Start no election while `tessera recover` restarts its controller to confirm the plan. */
     election->missed_since_us = controller->now_us + ELECTION_SETTLE_US;
     election->nominated_epoch = 0;
     election->quiet_since_us = NEVER_US;
     controller->operation_tag = 0;
 }
 
-/* ---- an old copy of the own store (ELECTION-8) ---- */
+/* ---- detecting a meta.sqlite from before the migration to etcd ---- */
 
-/* The second fault needs the first, because asking the others would make up for a missing mark. */
+/* Two planted faults turn off this detection, which would hide them from the simulator. */
 static bool ignores_migration(void) { return PLANTED(IGNORE_MOVE) || PLANTED(SKIP_MARK); }
 
 static void migration_note(struct controller *controller, const struct message *message) {
@@ -440,7 +444,8 @@ static void migration_note(struct controller *controller, const struct message *
     if (ignores_migration()) return;
     if (header->kind == MESSAGE_POLL) *has_heard |= message->leader_poll.knows_migration != 0;
     if (placement_store_is_shared(controller)) return;
-    /* Another controller can lead only in the shared store. */
+    /* If another controller leads, the placement must be in etcd, since only we have
+     * meta.sqlite. */
     *has_heard |= header->kind != MESSAGE_PEER && header->controller_epoch != 0 &&
                   is_other_controller(controller, header->from_node);
     if (header->kind == MESSAGE_CONFIGURATION &&
@@ -464,7 +469,7 @@ static bool own_store_is_in_doubt(struct controller *controller) {
     return false;
 }
 
-/* Returns whether the placement that was read may be used. If not, another read follows. */
+/* Returns false, and arranges another read, if the loaded meta.sqlite may be an outdated copy. */
 static bool own_store_check(struct controller *controller) {
     bool is_outdated = own_store_is_outdated(controller);
     if (!is_outdated && !own_store_is_in_doubt(controller)) return true;
@@ -543,8 +548,9 @@ bool election_on_loaded(struct controller *controller) {
     struct election *election = controller->election;
     const struct placement *placement = &controller->state.placement;
     if (!own_store_check(controller)) return false;
+    /* A node has seen a later epoch than the store has, so the store is an old copy. */
     if (placement->epoch < election->read_epoch &&
-        !placement_store_predates_move(placement, election->read_epoch)) { /* ELECTION-6 */
+        !placement_store_predates_move(placement, election->read_epoch)) {
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the placement is older than the one that the other daemons have seen. No "
                         "rows were changed. Put back its newest files. If they are lost, run "
@@ -568,7 +574,7 @@ bool election_on_loaded(struct controller *controller) {
     if (!election_is_standby(controller)) {
         bool has_led = election->machine.state == LEADING;
         if (!is_own) election_yield(controller, has_led ? "another one was elected" : NULL);
-        return is_own; /* ELECTION-3 */
+        return is_own; /* A restarted leader resumes at once, without an election. */
     }
     if (is_own || standby_should_claim(controller)) {
         standby_claim(controller);
@@ -592,7 +598,8 @@ void election_on_fenced(struct controller *controller) {
 void election_on_stall(struct controller *controller) {
     struct election *election = controller->election;
     uint64_t now_us = controller->now_us, stall_us = now_us - controller->expected_us;
-    /* Only the stall is discounted, so that a standby on a busy host is still elected. */
+    /* Extend the election timeout by the stall only. A reset could starve a standby on a busy
+     * host. */
     if (election->missed_since_us < now_us)
         election->missed_since_us = MIN(election->missed_since_us + stall_us, now_us);
     if (!election_is_standby(controller)) return;

@@ -25,7 +25,7 @@
  *   (ELECTION-6) A controller stops if the store has an earlier epoch than one that it had heard of
  *       before it began to read, because the store must then be an old copy (R6).
  *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
- *       and claim nothing, because no log may grow during its survey (RECOVER-1).
+ *       and claim nothing, because no log may grow while it compares them (RECOVER-1).
  *   (ELECTION-8) An own store without the mark of the move may be an old copy. If it lists other
  *       controllers, it is claimed only after they have all polled, or after two seconds. It is
  *       given up as soon as another controller leads, or knows of the move.
@@ -43,23 +43,25 @@
 
 struct controller;
 
-/* This outlives a change of the controller's role. */
+/* The state of the leader election. It is kept when the leader becomes a standby. */
 struct election {
     struct machine machine;
     struct leader leader;
-    uint32_t epoch_seen; /* The store has at least this epoch. */
-    uint32_t read_epoch; /* The value of epoch_seen when the last read began. */
-    /* The epoch of a leader that has nominated this standby, until the next read has ended. */
+    uint32_t epoch_seen; /* The highest epoch (election term) that any node has reported. */
+    /* epoch_seen when the last read began. A store with a lower epoch is an old copy. */
+    uint32_t read_epoch;
+    /* The epoch of a leader that has asked this standby to succeed it, or 0. */
     uint32_t nominated_epoch;
     struct abdication abdication;
     uint64_t missed_since_us;
     uint64_t tick_us;      /* When to send the next heartbeats or polls. */
-    uint64_t last_read_us; /* When a standby's last read has ended, or 0. */
-    /* The store's revision at that read, and since when each read has found it (ELECTION-2). */
+    uint64_t last_read_us; /* When a standby last finished reading the store, or 0. */
+    /* The store's last revision, and since when it is unchanged. A live leader would rewrite it. */
     uint64_t quiet_revision, quiet_since_us;
     bool has_stood_by, has_logged_no_store;
-    bool has_heard_of_migration; /* The placement is known to be shared (ELECTION-8). */
-    uint64_t asks_until_us;      /* Until when the other controllers may still say that. */
+    bool has_heard_of_migration; /* Some node has reported that the placement is in etcd. */
+    /* Until then, a starting controller waits to hear whether its meta.sqlite is outdated. */
+    uint64_t asks_until_us;
     struct takeover takeover;
     /* A standby's registration with the leader. */
     uint64_t nonce, register_at_us;
@@ -69,14 +71,14 @@ struct election {
     uint32_t controller_count;
 };
 
-/* Chooses the first role, and starts to read the store. */
+/* Starts the controller as a candidate or as a standby, and begins to read the store. */
 void election_open(struct controller *controller);
 void election_close(struct controller *controller);
 bool election_is_standby(const struct controller *controller);
 /* Sees each message first. Returns false if the rest of the controller must not handle it. */
 bool election_on_message(struct controller *controller, const struct message *message);
 void election_on_read_begun(struct controller *controller);
-/* Called when the own store has turned out to hold a placement that is marked as moved. */
+/* Called when meta.sqlite turns out to say that the placement has migrated to etcd. */
 void election_on_mark(struct controller *controller);
 void election_on_read_failed(struct controller *controller);
 /* Called when the placement has been read. Returns whether the controller may decide on it. */
@@ -85,9 +87,9 @@ bool election_on_loaded(struct controller *controller);
 void election_on_committed(struct controller *controller);
 /* Turns the leader into a standby, and asks `nominee` to take over (ABDICATION-3). */
 void election_nominate(struct controller *controller, uint16_t nominee);
-/* Called when the dictionary has a later epoch than this controller. */
+/* Deposes this controller, because a leader with a later epoch has written the dictionary. */
 void election_on_fenced(struct controller *controller);
-/* Called when the controller goes on after it has stalled. */
+/* Called after this process was paused, so that the pause does not count as others' silence. */
 void election_on_stall(struct controller *controller);
 /* Sends the heartbeats or polls that are due. It may turn the controller into a standby. */
 void election_work(struct controller *controller);

@@ -7,7 +7,7 @@
 #include "meta/leader/timing.h"
 #include "meta/member/membership.h"
 
-/* Polls and reports come every LEADER_BEAT_US, so a series of this length has two at least. */
+/* A partition must be reported for this long, which takes at least two consecutive reports. */
 #define SERIES_US (ELECTION_RECENT_US - LEADER_BEAT_US)
 
 static bool is_recent(const struct controller *controller, uint64_t at_us) {
@@ -19,7 +19,7 @@ static bool hears_leader(const struct controller *controller) {
     return !leader_is_missed(leader, controller->now_us) && is_recent(controller, leader->heard_us);
 }
 
-/* ---- evidence (TAKEOVER-1) ---- */
+/* ---- evidence that a node is cut off from the leader ---- */
 
 static void series_extend(const struct controller *controller, struct report_series *series) {
     if (!is_recent(controller, series->last_us)) series->first_us = controller->now_us;
@@ -55,7 +55,7 @@ void takeover_on_vote(struct controller *controller, uint16_t node, const struct
     struct member *member = member_of(controller, node);
     if (member == NULL) return;
     struct member_partition *partition = &member->vote.partition;
-    /* A stall of the node or of the leader is no partition. */
+    /* If we do not hear the node or the leader either, it may just be paused. Drop the evidence. */
     if (!is_recent(controller, member->vote.at_us) || !hears_leader(controller))
         *partition = (struct member_partition){0};
     else if (polled->misses_leader)
@@ -66,8 +66,9 @@ void takeover_on_vote(struct controller *controller, uint16_t node, const struct
 
 static bool member_is_cut_off(const struct controller *controller, const struct member *member) {
     const struct member_vote *vote = &member->vote;
+    /* A node that has just connected gets time to find the leader. */
     if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
-        vote->at_us < vote->since_us + ELECTION_SETTLE_US) /* TAKEOVER-3 */
+        vote->at_us < vote->since_us + ELECTION_SETTLE_US)
         return false;
     const struct report_series *is_missed = &vote->partition.is_missed;
     return series_is_long(controller, &vote->partition.misses_leader) ||
@@ -88,10 +89,9 @@ bool takeover_is_wanted(struct controller *controller) {
     return false;
 }
 
-/* ---- the decision ---- */
+/* ---- deciding whether to take over ---- */
 
-/* Returns an cut off node, which must be on `host` unless that is NULL. Returns NULL if there is
- * none. */
+/* Returns a node that is cut off from the leader, or NULL. A non-NULL `host` limits the search. */
 static const struct meta_node *cut_off_find(const struct controller *controller,
                                             const struct slice *host) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
@@ -105,7 +105,8 @@ static const struct meta_node *cut_off_find(const struct controller *controller,
     return NULL;
 }
 
-/* TAKEOVER-2 */
+/* A standby may take over only if it hears every live node, or leadership could alternate
+ * forever. */
 static bool hears_all_live_nodes(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     if (PLANTED(BLIND_TAKEOVER)) return true;
@@ -118,7 +119,8 @@ static bool hears_all_live_nodes(struct controller *controller) {
     return true;
 }
 
-/* TAKEOVER-4 */
+/* Returns whether the shard has a live in-sync replica on a host that is on neither side of the
+ * partition. Without one, changing the leader would not help (TAKEOVER-4). */
 static bool shard_has_neutral_replica(const struct controller *controller,
                                       const struct configuration_shard *shard,
                                       struct slice leading_host) {

@@ -31,11 +31,11 @@ struct takeover {
  * fallen silent, because a node may still hear a leader that does not hear it. */
 void takeover_report(struct controller *controller);
 void takeover_on_report(struct controller *controller, const struct suspect *suspect);
-/* Call this before the vote is recorded. */
+/* Notes whether a polled node hears the leader. Call it before member->vote is updated. */
 void takeover_on_vote(struct controller *controller, uint16_t node, const struct polled *polled);
-/* Returns whether a standby should read the placement, because some node is cut off. */
+/* Returns whether this standby reaches a node that the leader does not, and so might take over. */
 bool takeover_is_wanted(struct controller *controller);
-/* Returns whether a standby should claim the placement that it has just read, and logs why. */
+/* Returns whether this standby should replace a live leader that some node cannot reach. */
 bool takeover_decide(struct controller *controller);
 
 #endif
