@@ -1,6 +1,7 @@
 /* test_placement.c: tests for the choice of primaries, in-sync sets and node groups. */
 #include <criterion/criterion.h>
 
+#include "meta/core/context.h"
 #include "tests/meta/meta_world.h"
 
 enum { A = NODE_STORAGE_FIRST, B = NODE_STORAGE_FIRST + 1 };
@@ -158,19 +159,11 @@ Test(placement, a_shard_that_has_just_switched_to_sync_mode_still_waits_for_all_
     meta_world_close(&world);
 }
 
-/* Gives the store an unconverted dictionary that has had tables, and restarts the controller. */
+/* Restarts the controller with a placement that has a dictionary, so the shards may have rows. */
 static void restart_with_tables(void) {
     open_pair(DURABILITY_SYNC);
-    uint8_t value[8];
-    store_le32(value, 9);
-    store_le32(value + 4, 4);
-    struct config_store_pair pair = {SLICE_LITERAL("dictionary"), slice_of(value, 8), UINT64_MAX};
-    struct effect effect = {
-        .kind = EFFECT_STORE,
-        .config_store_op = {.kind = STORE_CHANGE, .pairs = &pair, .pair_count = 1}};
-    struct effects effects = {.list = &effect, .count = 1};
-    fake_store_take(&world.store, &effects);
-    fake_store_forget(&world.store);
+    world.controller->state.placement.has_dictionary = true;
+    meta_world_register(&world, NODE_SQL_FIRST, 103, 0); /* This decision stores the flag. */
     meta_world_restart(&world);
 }
 
