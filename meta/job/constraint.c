@@ -41,8 +41,8 @@ bool constraints_step_alone(const struct table_definition *before,
 
 /* ---- waiting for older transactions (CONSTRAINT-3) ---- */
 
-static void await_table(struct running_job *running, const struct table_definition *definition,
-                        uint16_t round) {
+void job_await_writers(struct running_job *running, const struct table_definition *definition,
+                       uint16_t round) {
     struct physical_table physical = {0};
     while (table_next_physical(definition, &physical)) {
         const struct schema_item item = {.change = SCHEMA_AWAIT,
@@ -58,13 +58,13 @@ static void await_begin(struct controller *controller, struct running_job *runni
                         struct arena *arena) {
     /* Ask every shard, because a parent table may be stored on other shards than its child. */
     run_begin(controller, &running->run, RUN_TO_ALL);
-    await_table(running, current, round);
+    job_await_writers(running, current, round);
     for (uint32_t i = 0; i < current->foreign_key_count; i++) {
         const struct foreign_key_definition *foreign_key = &current->foreign_keys[i];
         const struct meta_table *parent = dictionary_table(
             &controller->state.dictionary, foreign_key->database, foreign_key->table);
         if (foreign_key->state == CONSTRAINT_UNVALIDATED && parent != NULL)
-            await_table(running, meta_table_definition(parent, arena), round);
+            job_await_writers(running, meta_table_definition(parent, arena), round);
     }
 }
 

@@ -280,6 +280,10 @@ bool constraints_step_alone(const struct table_definition *before,
  * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
 bool constraints_await(struct controller *controller, struct running_job *running,
                        const struct table_definition *current, struct arena *arena);
+/* Adds to the job's run a wait for the open transactions that have written to the table. `round`
+ * distinguishes several waits within one step. */
+void job_await_writers(struct running_job *running, const struct table_definition *definition,
+                       uint16_t round);
 
 /* ---- ALTER TABLE by copying the rows (rebuild.c) ---- */
 

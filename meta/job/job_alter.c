@@ -17,6 +17,9 @@
  *       transactions that use the table (V4). So must one that adds a unique index or validates a
  *       constraint, because those transactions may violate it (V12). The requester then has set
  *       `confirms`, and takes the table lock before it answers the last BUSY.
+ *   (JOB-ALTER-4) The requester finds the rows for an index table by snapshot reads. It is asked
+ *       only after the table's open writers have ended, because they may have inserted rows while
+ *       the index was delete-only.
  */
 #include "meta/job/job.h"
 #include "meta/state/physical_table.h"
@@ -108,6 +111,8 @@ static void backfill_begin(struct controller *controller, struct running_job *ru
                            const struct table_definition *now,
                            const struct table_definition *target) {
     run_begin(controller, &running->run, job_scope_of(now));
+    /* The wait comes first, so that it includes as few transactions as possible (JOB-ALTER-4). */
+    if (alter_has_unfilled(now, target, FILLER_REQUESTER)) job_await_writers(running, now, 0);
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
         if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;

@@ -300,6 +300,44 @@ Test(ddl, a_unique_index_on_a_filled_table_has_every_row_while_others_write) {
     test_cluster_close(test_cluster);
 }
 
+static void idle_for(struct test_cluster_fiber *fiber, uint64_t duration_us) {
+    const uint64_t until_us = fiber->waiter.now_us + duration_us;
+    while (fiber->waiter.now_us < until_us)
+        CHECK(cluster_wait_change(fiber->cluster, &fiber->waiter, WAIT_RETRY, until_us) ==
+              STATUS_OK);
+}
+
+/* Inserts a row with a plan in which the index is delete-only, and commits it much later. The pins
+ * hold the ALTER back, first at the delete-only and then at the write-only step. */
+static void insert_without_entry(struct test_cluster_fiber *fiber) {
+    test_cluster_pin(fiber, "t", PIN_DEFINITION);
+    idle_for(fiber, 300000);
+    test_cluster_unpin(fiber);
+    test_cluster_pin(fiber, "t", PIN_DEFINITION);
+    struct schema *schema = schema_hold(fiber->cluster);
+    const struct table *table = schema_table(schema, TEST_CLUSTER_DATABASE, SLICE_LITERAL("t"));
+    CHECK(table->definition->indexes[2].state == INDEX_DELETE_ONLY);
+    idle_for(fiber, 300000);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(test_cluster_insert(fiber, txn, table, 900, 1005) == STATUS_OK);
+    test_cluster_unpin(fiber);
+    idle_for(fiber, 2000000);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+    schema_release(fiber->cluster, schema);
+}
+
+Test(ddl, a_unique_index_meets_the_uncommitted_duplicate_of_an_older_plan) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
+    enum status status = STATUS_BUSY;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, insert_without_entry, NULL);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, add_unique, &status);
+    test_cluster_run_fibers(test_cluster, 60000000);
+    cr_assert_eq(status, STATUS_DUPLICATE, "%s", status_name(status));
+    test_cluster_close(test_cluster);
+}
+
 static void insert_twin(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_insert_now(fiber, test_cluster_table(fiber->cluster, "t"), 900, 1005) ==
           STATUS_OK);
