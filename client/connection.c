@@ -13,6 +13,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "client/private.h"
 #include "protocol/mysql/protocol.h"
 
@@ -43,7 +44,7 @@ static void wipe_output(struct stream *stream) {
 static void end_round(struct tessera_connection *connection) {
     tessera_transport_begin_round(connection->transport);
     connection->must_connect = false;
-    connection->pause_ms = MIN(MAX(2 * connection->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+    connection->pause_ms = backoff_next(connection->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
     connection->deadline_ms = now_of(connection) + connection->pause_ms;
 }
 

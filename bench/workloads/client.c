@@ -5,10 +5,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/statement.h"
 
-enum { BACKOFF_US_MIN = 250, BACKOFF_DOUBLINGS_MAX = 9 };
+enum { BACKOFF_US_MIN = 250, BACKOFF_US_MAX = 128000 };
 
 void bench_clients_open(struct bench *bench) {
     bench->clients = arena_array(bench->arena, struct client, bench->thread_count);
@@ -79,7 +80,7 @@ bool client_recover(struct client *client) {
     if (client->bench->has_failed) return false;
     /* The victim of a deadlock tries again at once. Repeated failures suggest a failover. */
     if (client->failure_count > 0)
-        usleep(BACKOFF_US_MIN << MIN(client->failure_count - 1, (uint32_t)BACKOFF_DOUBLINGS_MAX));
+        usleep((useconds_t)backoff_at(client->failure_count - 1, BACKOFF_US_MIN, BACKOFF_US_MAX));
     client->failure_count++;
     client->failure = CLIENT_OK;
     return true;

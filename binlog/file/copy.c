@@ -7,6 +7,7 @@
  * checkpoint, one piece at a time. It stores the checkpoint last, and then recovers as after a
  * crash. An interrupted copy has no checkpoint, so it is erased and begun again.
  */
+#include "base/backoff.h"
 #include "binlog/file/private.h"
 
 /* The wait for a reply doubles each time that it expires, so that a slow link makes progress. */
@@ -117,7 +118,8 @@ void copy_on_written(struct binlog_files *files, enum status status) {
 static void piece_request(struct binlog_files *files) {
     struct peer_copy *copy = &files->copy;
     struct message *message = binlog_files_message(files, MESSAGE_BINLOG_COPY, copy->peer);
-    if (copy->request_id != 0) copy->wait_us = MIN(2 * copy->wait_us, (uint64_t)WAIT_US_MAX);
+    if (copy->request_id != 0)
+        copy->wait_us = backoff_next(copy->wait_us, WAIT_US_MIN, WAIT_US_MAX);
     message->header.request_id = copy->request_id = ++files->requests.tag_last;
     message->binlog_copy = (struct binlog_copy){files->generation, (uint8_t)copy->file.kind,
                                                 copy->file.number, copy->offset};

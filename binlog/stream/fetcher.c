@@ -10,6 +10,7 @@
  */
 #include "binlog/stream/fetcher.h"
 
+#include "base/backoff.h"
 #include "base/deadline.h"
 #include "base/grow.h"
 #include "wire/pack.h"
@@ -20,7 +21,7 @@
 #define REPLY_US 100000
 /* That wait doubles with each repetition of a fetch, at most this often. A reply has at least one
  * record, which may be very large, and every repetition makes the shard send it once more. */
-#define DOUBLINGS_MAX 6
+#define REPLY_US_MAX (64 * REPLY_US)
 /* How long missing records may still be on a replica that is out of sync. */
 #define MISSING_US      30000000
 #define FETCH_BYTES_MIN (4 * KIB)
@@ -29,7 +30,7 @@ struct request_slot {
     uint16_t node; /* The receiver of the unanswered request, or 0 if there is none. */
     uint64_t id;
     uint64_t at_us; /* When that request was sent, or else when the next one may be. */
-    uint8_t doubling_count;
+    uint32_t doubling_count;
 };
 
 /* The search for records that the primary no longer has. */
@@ -158,13 +159,13 @@ static uint64_t follower_fetch(struct fetcher *fetcher, struct follower *followe
     struct search *search = &follower->search;
     /* A primary holds a fetch only while it has no further record. */
     const bool is_behind = follower->promised_snapshot != 0 || search->replica != 0;
-    const uint64_t wait_us =
-        (is_behind ? 0 : LOG_FEED_WAIT_US) + ((uint64_t)REPLY_US << fetch->doubling_count);
+    const uint64_t wait_us = (is_behind ? 0 : LOG_FEED_WAIT_US) +
+                             backoff_at(fetch->doubling_count, REPLY_US, REPLY_US_MAX);
     const uint64_t due_us = fetch->at_us + (fetch->node != 0 ? wait_us : 0);
     if (due_us > fetcher->now_us) return due_us;
     if (!follower_has_room(fetcher, follower)) return fetcher->now_us + RETRY_US; /* FETCHER-3 */
     if (fetch->node != 0 && search->replica != 0) search_advance(search, placed);
-    if (fetch->node != 0 && fetch->doubling_count < DOUBLINGS_MAX) fetch->doubling_count++;
+    if (fetch->node != 0) fetch->doubling_count++;
     fetch->node =
         search->replica == 0 ? placed->primary : placed->replicas[search->replica - 1].node;
     const uint64_t share_bytes = fetcher->options.window_bytes / fetcher->follower_count;

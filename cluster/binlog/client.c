@@ -12,6 +12,7 @@
  */
 #include "cluster/binlog/client.h"
 
+#include "base/backoff.h"
 #include "cluster/cluster_private.h"
 
 #define WAIT_MS      250
@@ -107,7 +108,7 @@ static enum status call_once(struct call *call, const struct configuration_node 
         return rpc_status(&call->rpc);
     }
     if (cluster->now_us >= until_us) /* BINLOG-CLIENT-2 */
-        client->grace_ms = MIN(2 * client->grace_ms, (uint32_t)GRACE_MS_MAX);
+        client->grace_ms = (uint32_t)backoff_next(client->grace_ms, GRACE_MS_MIN, GRACE_MS_MAX);
     return status;
 }
 

@@ -18,6 +18,7 @@
  */
 #include "cluster/txn/committer.h"
 
+#include "base/backoff.h"
 #include "cluster/cluster_private.h"
 
 #define RETRY_US      20000
@@ -415,7 +416,8 @@ static void committer_retry_later(struct committer *committer) {
         cluster_retry_by(cluster, cluster->now_us + RETRY_US);
         return;
     }
-    committer->rpc_retry_delay_us = MIN(2 * committer->rpc_retry_delay_us, (uint64_t)HELD_US_MAX);
+    committer->rpc_retry_delay_us =
+        backoff_next(committer->rpc_retry_delay_us, HELD_US, HELD_US_MAX);
     committer->retry_at_us = cluster->now_us + committer->rpc_retry_delay_us;
     cluster_retry_by(cluster, committer->retry_at_us);
 }

@@ -6,12 +6,13 @@
  */
 #include "cluster/txn/reroute.h"
 
+#include "base/backoff.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/committer.h"
 
 #define TRIES_AT_ONCE  2
 #define PAUSE_US_FIRST 500u
-#define DOUBLINGS_MAX  5u
+#define PAUSE_US_MAX   16000u
 /* After this many refusals the hints may be misleading, so the configuration gets another try. */
 #define TRIES_WITH_HINTS 8
 /* A request may wait long for locks between two refusals, so time alone must not end its tries. */
@@ -56,7 +57,7 @@ enum status txn_await_route(struct txn *txn, struct reroute *reroute) {
     if (count > TRIES_AT_ONCE) {
         /* The pause counts from the last try, so that the pauses of parallel requests overlap. */
         const uint64_t until_us =
-            reroute->last_us + (PAUSE_US_FIRST << MIN(count - TRIES_AT_ONCE - 1, DOUBLINGS_MAX));
+            reroute->last_us + backoff_at(count - TRIES_AT_ONCE - 1, PAUSE_US_FIRST, PAUSE_US_MAX);
         if (cluster->now_us < until_us)
             status = cluster_wait_change(cluster, txn->waiter, WAIT_BUCKET_MOVE, until_us);
     }

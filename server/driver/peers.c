@@ -49,6 +49,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "server/driver/peers_private.h"
 #include "wire/link_plan.h"
 
@@ -69,7 +70,7 @@ struct listener {
 void peer_retry_later(struct peers *peers, struct neighbour *peer) {
     peer->retry_at_us = clock_monotonic_us() + peer->retry_us;
     peers->deadline_us = MIN(peers->deadline_us, peer->retry_at_us);
-    peer->retry_us = MIN(2 * peer->retry_us, RETRY_US_MAX);
+    peer->retry_us = backoff_next(peer->retry_us, RETRY_US_MIN, RETRY_US_MAX);
 }
 
 struct peer_label peer_label(const struct neighbour *peer) {

@@ -11,6 +11,7 @@
  */
 #include "sql/catalog/binlog.h"
 
+#include "base/backoff.h"
 #include "sql/catalog/replica_state.h"
 
 #define POLL_US_MIN 1000
@@ -160,7 +161,7 @@ enum status binlog_wait_for_gtids(struct session *session, const struct waiting_
     enum status status = wait_read_set(session, &call->args[0], &wanted);
     if (status == STATUS_OK) status = wait_read_timeout(session, call, &until_us);
     for (uint64_t poll_us = POLL_US_MIN; status == STATUS_OK;
-         poll_us = MIN(2 * poll_us, (uint64_t)POLL_US_MAX)) {
+         poll_us = backoff_next(poll_us, POLL_US_MIN, POLL_US_MAX)) {
         bool is_executed;
         status = wait_test(session, &wanted, &is_executed);
         *out = value_of_int(!is_executed);

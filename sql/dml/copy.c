@@ -7,6 +7,7 @@
  * failover, is written again. A batch with an unknown outcome fails the copy.
  */
 #include "sql/dml/copy.h"
+#include "base/backoff.h"
 #include "sql/dml/foreign_key.h"
 
 #define PIECE_ATTEMPTS_MAX 20
@@ -51,7 +52,7 @@ enum status dml_copy_flush(struct dml_batch *batch, struct exec_copy *copy) {
         status = piece_try(batch, copy);
         if (status != STATUS_ABORTED && status != STATUS_DEADLOCK) break;
         if (i + 1 == PIECE_ATTEMPTS_MAX) break;
-        uint64_t until_us = context->waiter->now_us + MIN(PAUSE_US_MIN << i, PAUSE_US_MAX);
+        uint64_t until_us = context->waiter->now_us + backoff_at(i, PAUSE_US_MIN, PAUSE_US_MAX);
         status = cluster_wait_change(context->cluster, context->waiter, WAIT_RETRY, until_us);
         if (status != STATUS_OK) break;
     }

@@ -20,6 +20,7 @@
  *       a row locks the parent as it would after the ALTER. The writer that removes a parent
  *       deletes the images of its children (foreign_key_action.c).
  */
+#include "base/backoff.h"
 #include "base/hash.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/image.h"
@@ -29,6 +30,7 @@
 /* The pause before the first retry after a lock conflict. It doubles each time, so deletes are
  * tried for 32 ms and inserts for 4 ms (MIRROR-2). */
 #define RETRY_FIRST_US     250u
+#define RETRY_US_MAX       16000u
 #define DELETE_RETRIES_MAX 7u
 #define INSERT_RETRIES_MAX 4u
 
@@ -220,7 +222,7 @@ static enum status piece_write(struct mirror_piece *piece, enum piece_part part)
     for (uint32_t i = 0;; i++) {
         enum status status = piece_try(piece, part);
         if (status != STATUS_LOCK_NOWAIT || i == retry_count) return status;
-        uint64_t until_us = context->waiter->now_us + (RETRY_FIRST_US << i);
+        uint64_t until_us = context->waiter->now_us + backoff_at(i, RETRY_FIRST_US, RETRY_US_MAX);
         status = cluster_wait_change(context->cluster, context->waiter, WAIT_ROW_LOCK, until_us);
         if (status != STATUS_OK) return status;
     }

@@ -13,6 +13,7 @@
  */
 #include "sql/query/table_lock_private.h"
 
+#include "base/backoff.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/quota.h"
@@ -179,7 +180,7 @@ enum status table_wait_sleep(struct session *session, struct table_wait *wait, c
         metadata_deadlock_search(session->server, waiter);
     uint64_t until_us = MIN(wait->until_us, waiter->now_us + wait->sleep_us);
     enum status status = cluster_wait_change(cluster, waiter, WAIT_METADATA_LOCK, until_us);
-    wait->sleep_us = MIN(2 * wait->sleep_us, (uint64_t)SLEEP_US_MAX);
+    wait->sleep_us = backoff_next(wait->sleep_us, SLEEP_US_MIN, SLEEP_US_MAX);
     if (renews) session->schema = schema_hold(cluster);
     bool is_victim = session->metadata_wait->verdict == VERDICT_VICTIM;
     return status == STATUS_OK && is_victim ? STATUS_DEADLOCK : status;

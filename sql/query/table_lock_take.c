@@ -30,6 +30,7 @@
  */
 #include "sql/query/table_lock_private.h"
 
+#include "base/backoff.h"
 #include "base/planted.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/sql_peer.h"
@@ -37,10 +38,10 @@
 #define SEAL_US 50000u
 /* A waiting lock blocks new users of its tables for SEAL_US at a time. After this many attempts
  * have failed, that time starts to double. */
-#define SEAL_SHORT_COUNT   4u
-#define SEAL_DOUBLINGS_MAX 10u
-#define ANSWER_MS          1000
-#define SEARCH_WORK        4096 /* The cost of one search for locks, for waiter_count. */
+#define SEAL_SHORT_COUNT 4u
+#define SEAL_US_MAX      ((uint64_t)1024 * SEAL_US)
+#define ANSWER_MS        1000
+#define SEARCH_WORK      4096 /* The cost of one search for locks, for waiter_count. */
 
 struct acquisition {
     struct session *session;
@@ -284,8 +285,7 @@ static enum status seal(struct acquisition *acquisition) {
     const struct table_lock_owner own = {session->table_locks->incarnation, session->id};
     uint32_t doublings =
         acquisition->failed_count - MIN(acquisition->failed_count, SEAL_SHORT_COUNT);
-    uint64_t until_us =
-        session->waiter->now_us + ((uint64_t)SEAL_US << MIN(doublings, SEAL_DOUBLINGS_MAX));
+    uint64_t until_us = session->waiter->now_us + backoff_at(doublings, SEAL_US, SEAL_US_MAX);
     acquisition->wait.sleep_us = table_wait_open(session).sleep_us;
     while (status == STATUS_OK) {
         /* If two sessions request conflicting locks at once, the one that sorts later backs off

@@ -19,21 +19,22 @@
  *   (CUT-OVER-4) No bucket is closed while the target waits for a schema change, because that
  *       change may itself be waiting for a request to a closed bucket.
  */
+#include "base/backoff.h"
 #include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/durable.h"
 #include "storage/txn/bucket_use.h"
 
-#define PROMISE_US            50000u
-#define PROMISE_SHORT_COUNT   3u
-#define PROMISE_DOUBLINGS_MAX 5u
+#define PROMISE_US          50000u
+#define PROMISE_SHORT_COUNT 3u
+#define PROMISE_US_MAX      (32 * PROMISE_US)
 /* How long to wait for all buckets to become unused before transferring only some. Fewer transfers
  * are better, because each makes the SQL daemons retry a request with a new map. */
 #define DRAIN_SHORT_US 5000
 /* The backoff after a failed transfer attempt. It doubles each time that all buckets stay busy. */
-#define BACKOFF_US            100000u
-#define BACKOFF_DOUBLINGS_MAX 4u
-#define POLL_US               10000
+#define BACKOFF_US     100000u
+#define BACKOFF_US_MAX (16 * BACKOFF_US)
+#define POLL_US        10000
 /* Old snapshots are reported as an obstacle after this long; the GC horizon normally lags less. */
 #define AGING_QUIET_US 500000
 
@@ -105,15 +106,15 @@ static bool order_has_free_bucket(const struct shard *shard) {
 
 static void drain_fail(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
-    uint32_t doublings = MIN(export->drain_failure_count, BACKOFF_DOUBLINGS_MAX);
+    uint64_t delay_us = backoff_at(export->drain_failure_count, BACKOFF_US, BACKOFF_US_MAX);
     export->drain_failure_count++;
-    export->drain_us = shard->store->now_us + (BACKOFF_US << doublings);
+    export->drain_us = shard->store->now_us + delay_us;
     export->obstacle = MOVE_OBSTACLE_TRANSACTION;
     bucket_use_open(shard);
     machine_move(&export->machine, EXPORT_FOLLOWING);
     store_want_turn_end(shard->store);
     /* Abort and move other buckets first, so that a long transaction delays only its own. */
-    if (doublings == BACKOFF_DOUBLINGS_MAX && order_has_free_bucket(shard)) export_end(shard, out);
+    if (delay_us == BACKOFF_US_MAX && order_has_free_bucket(shard)) export_end(shard, out);
 }
 
 static void cut_over_drain(struct shard *shard, struct effects *out) {
@@ -169,7 +170,8 @@ static void round_cede(struct shard *shard, struct effects *out) {
 static void cut_over_promise(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
     uint32_t failures = export->promise_failure_count;
-    uint32_t doublings = MIN(failures - MIN(failures, PROMISE_SHORT_COUNT), PROMISE_DOUBLINGS_MAX);
+    uint64_t limit_us =
+        backoff_at(failures - MIN(failures, PROMISE_SHORT_COUNT), PROMISE_US, PROMISE_US_MAX);
     bool is_answered = export->stream.stored >= export->ready_step;
     if (is_answered && export->stream.ready_position == 0) {
         /* The target voted no, because it has no room for more transferred range locks (E6). */
@@ -178,7 +180,7 @@ static void cut_over_promise(struct shard *shard, struct effects *out) {
         round_cede(shard, out);
     } else if (target_awaits_schema(export)) {
         round_give_up(shard, MOVE_OBSTACLE_TARGET, out);
-    } else if (move_is_due(shard, export->since_us + (PROMISE_US << doublings))) {
+    } else if (move_is_due(shard, export->since_us + limit_us)) {
         export->promise_failure_count++; /* repeated timeouts lengthen the limit (CUT-OVER-3) */
         round_give_up(shard, MOVE_OBSTACLE_TARGET, out);
     }

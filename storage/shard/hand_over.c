@@ -2,6 +2,7 @@
  * and the invariants. */
 #include "storage/shard/hand_over.h"
 
+#include "base/backoff.h"
 #include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/replica/backup_replica.h"
@@ -14,9 +15,9 @@
 #define BLOCKER_US 1000000
 /* How long requests may be paused before the controller is asked to switch. Until then, the attempt
  * can be cancelled without aborts. The limit doubles after each failure, for slow disks. */
-#define PAUSE_US            60000u
-#define PAUSE_DOUBLINGS_MAX 4u
-#define RETRY_US            100000
+#define PAUSE_US     60000u
+#define PAUSE_US_MAX (16 * PAUSE_US)
+#define RETRY_US     100000
 /* The wait for the controller's decision. It is long, because a decision that comes after the
  * primary has resumed is a failover, which aborts transactions. */
 #define DECISION_US 1000000
@@ -209,7 +210,7 @@ static void attempt_pause(struct shard *shard, struct effects *out) {
     machine_move(&attempt->machine, HAND_OVER_SETTLING);
     attempt->paused_us = shard->store->now_us;
     attempt->deadline_us =
-        attempt->paused_us + (PAUSE_US << MIN(attempt->failure_count, PAUSE_DOUBLINGS_MAX));
+        attempt->paused_us + backoff_at(attempt->failure_count, PAUSE_US, PAUSE_US_MAX);
     store_want_turn_end(shard->store);
 }
 

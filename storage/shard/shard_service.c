@@ -27,6 +27,7 @@
  * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
  * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
+#include "base/backoff.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/report/row_count.h"
@@ -39,7 +40,7 @@
 /* How often a schema change may close a table to new writers for CLOSED_US, before that time begins
  * to double. */
 #define CLOSED_SHORT_COUNT   8
-#define CLOSED_DOUBLINGS_MAX 16u
+#define CLOSED_US_MAX        ((uint64_t)65536 * CLOSED_US)
 #define MEMORY_SHORT_PERCENT 87
 #define GARBAGE_URGENT_SHARE 16 /* Collection speeds up when garbage exceeds 1/16 of the memory. */
 /* When memory is short, old snapshots are given up only if the row versions that they retain fill
@@ -155,7 +156,7 @@ static bool schema_stays_closed(struct shard *shard, const struct put_schema *sc
         wait->closed_count++;
         uint32_t doublings =
             wait->closed_count - MIN(wait->closed_count, (uint32_t)CLOSED_SHORT_COUNT);
-        wait->until_us = now_us + ((uint64_t)CLOSED_US << MIN(doublings, CLOSED_DOUBLINGS_MAX));
+        wait->until_us = now_us + backoff_at(doublings, CLOSED_US, CLOSED_US_MAX);
     }
     if (now_us < wait->until_us) return true;
     wait->until_us = 0;

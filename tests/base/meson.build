@@ -1,6 +1,7 @@
 # An entry <dir>/<name> stands for <dir>/test_<name>.c, which tests that file of base/.
 base_tests = [
     'arena',
+    'backoff',
     'bytes',
     'check',
     'codec/cipher',

@@ -25,6 +25,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "server/process/daemon.h"
@@ -359,10 +360,9 @@ static void backup_review(struct archiver *archiver) {
     if (exit_status == 0) log_info("has finished the backup");
     archiver->backup_pid = 0;
     archiver->list_at_us = 0;
-    archiver->retry_s =
-        exit_status == 0 || archiver->role == ARCHIVER_STANDBY
-            ? 0
-            : MIN(MAX(2 * archiver->retry_s, (uint64_t)RETRY_S_FIRST), (uint64_t)RETRY_S_MAX);
+    archiver->retry_s = exit_status == 0 || archiver->role == ARCHIVER_STANDBY
+                            ? 0
+                            : backoff_next(archiver->retry_s, RETRY_S_FIRST, RETRY_S_MAX);
     archiver->retry_at_us = clock_monotonic_us() + archiver->retry_s * SECOND_US;
 }
 

@@ -29,6 +29,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/version.h"
 #include "server/process/program.h"
 #include "server/process/setting.h"
@@ -114,7 +115,9 @@ static void supervisor_count_end(struct supervisor *supervisor, uint64_t began_u
     bool is_soon = clock_monotonic_us() < began_us + SOON_US;
     supervisor->end_count = is_soon ? supervisor->end_count + 1 : 1;
     supervisor->pause_ms =
-        supervisor->end_count == 1 ? PAUSE_MS_MIN : MIN(2 * supervisor->pause_ms, PAUSE_MS_MAX);
+        supervisor->end_count == 1
+            ? PAUSE_MS_MIN
+            : (uint32_t)backoff_next(supervisor->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
 }
 
 enum supervisor_next { SUPERVISOR_GOES_ON, SUPERVISOR_IS_TOLD_TO_END, SUPERVISOR_GIVES_UP };

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/hash.h"
 #include "tool/link/admin_request.h"
 #include "tool/status/status_report.h"
@@ -232,7 +233,8 @@ bool stop_wait_prepare(const struct deployment *deployment, const char *name, ui
                                                   .number = incarnation,
                                                   .name = slice_of_text(name)},
                                       .began_us = clock_monotonic_us()};
-    for (uint32_t pause_us = LOOK_US_MIN;; pause_us = MIN(2 * pause_us, (uint32_t)LOOK_US_MAX)) {
+    for (uint32_t pause_us = LOOK_US_MIN;;
+         pause_us = (uint32_t)backoff_next(pause_us, LOOK_US_MIN, LOOK_US_MAX)) {
         struct status_report *report = report_survey_directory(deployment);
         bool may_stop = preparation_step(&preparation, report);
         report_free(report);

@@ -9,6 +9,7 @@
  */
 #include "sql/catalog/monitor/log_tables.h"
 
+#include "base/backoff.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/sql_peer.h"
@@ -133,7 +134,7 @@ enum status log_tables_flush(struct session *session, uint8_t kinds) {
     enum status status = request_run(session, LOG_REOPEN, kinds, &answers);
     for (uint64_t pause_us = FLUSH_POLL_US_MIN;
          status == STATUS_OK && any_is_busy(&answers) && waiter->now_us < until_us;
-         pause_us = MIN(2 * pause_us, (uint64_t)FLUSH_POLL_US_MAX)) {
+         pause_us = backoff_next(pause_us, FLUSH_POLL_US_MIN, FLUSH_POLL_US_MAX)) {
         status = cluster_wait_change(session_cluster(session), waiter, WAIT_WORKER,
                                      waiter->now_us + pause_us);
         if (status == STATUS_OK) status = request_run(session, LOG_REOPEN, 0, &answers);

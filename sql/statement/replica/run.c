@@ -20,6 +20,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/text.h"
 #include "row/json/json_build.h"
 #include "row/type/temporal.h"
@@ -452,7 +453,7 @@ static void pause_after(struct follower *follower, enum ending ending) {
     while (!must_stop(follower) && waiter->now_us < waiter->deadline_us &&
            waiter_wait(waiter, WAIT_RETRY) == WAIT_WOKEN) {}
     waiter->deadline_us = UINT64_MAX;
-    follower->pause_us = MIN(MAX(2 * follower->pause_us, (uint64_t)PAUSE_US_FIRST), most_us);
+    follower->pause_us = backoff_next(follower->pause_us, PAUSE_US_FIRST, most_us);
 }
 
 /* Returns OK once the lock is held. A daemon that was declared dead has lost it (X14). */

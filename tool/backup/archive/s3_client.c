@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/backoff.h"
 #include "base/limits.h"
 
 enum { CONNECT_S_MAX = 10, SILENCE_S_MAX = 30, SPEED_BYTES_PER_S_MIN = 1024 };
@@ -360,7 +361,7 @@ enum status s3_perform(struct archive *archive, const struct s3_request *request
     struct arena *arena = &archive->s3->attempt_arena;
     uint64_t give_up_ms = monotonic_ms() + (uint64_t)archive->retry_s * 1000;
     for (uint64_t pause_ms = PAUSE_MS_FIRST;;
-         pause_ms = MIN(pause_ms * 2, (uint64_t)PAUSE_MS_MAX)) {
+         pause_ms = backoff_next(pause_ms, PAUSE_MS_FIRST, PAUSE_MS_MAX)) {
         arena_reset(arena);
         struct buffer ignored = buffer_of(arena);
         struct attempt attempt = {.archive = archive,
