@@ -7,6 +7,7 @@ base_sources = files(
     'codec/compress.c',
     'codec/crc32c.c',
     'codec/digest.c',
+    'codec/hex.c',
     'codec/zstd_reader.c',
     'deadline.c',
     'fiber.c',

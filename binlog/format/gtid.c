@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/codec/hex.h"
 #include "base/grow.h"
 #include "binlog/format/private.h"
 
@@ -204,18 +205,12 @@ static bool has_dash_before(size_t byte_index) {
     return byte_index == 4 || byte_index == 6 || byte_index == 8 || byte_index == 10;
 }
 
-static uint8_t read_hex_digit(struct reader *text) {
-    const uint8_t digit = reader_u8(text);
-    if (!isxdigit(digit)) reader_fail(text);
-    return (uint8_t)(isdigit(digit) ? digit - '0' : tolower(digit) - 'a' + 10) & 15;
-}
-
 static void read_uuid(struct reader *text, uint8_t uuid_out[GTID_UUID_BYTES]) {
+    memset(uuid_out, 0, GTID_UUID_BYTES);
     const bool has_dashes = reader_left(text) > 8 && text->at[8] == '-';
     for (size_t i = 0; i < GTID_UUID_BYTES; i++) {
         if (has_dashes && has_dash_before(i) && reader_u8(text) != '-') reader_fail(text);
-        const uint8_t high = read_hex_digit(text);
-        uuid_out[i] = (uint8_t)(high << 4 | read_hex_digit(text));
+        if (!hex_decode(reader_take(text, 2), 1, &uuid_out[i])) reader_fail(text);
     }
 }
 
@@ -291,11 +286,9 @@ enum status gtid_set_parse(struct slice text, struct arena *arena, struct gtid_s
 }
 
 void gtid_uuid_print(const uint8_t uuid[GTID_UUID_BYTES], struct buffer *out) {
-    static const uint8_t digits[] = "0123456789abcdef";
     for (size_t i = 0; i < GTID_UUID_BYTES; i++) {
         if (has_dash_before(i)) buffer_append_byte(out, '-');
-        buffer_append_byte(out, digits[uuid[i] >> 4]);
-        buffer_append_byte(out, digits[uuid[i] & 15]);
+        hex_append(slice_of(&uuid[i], 1), HEX_LOWER, out);
     }
 }
 

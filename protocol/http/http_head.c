@@ -4,6 +4,7 @@
  *       the server might otherwise see other requests than the server does (request smuggling).
  */
 #include "base/codec/base64.h"
+#include "base/codec/hex.h"
 #include "base/text.h"
 #include "protocol/http/http.h"
 
@@ -183,10 +184,9 @@ bool http_match_path(const char *pattern, struct slice path,
 bool http_parse_hex(struct slice digits, uint64_t *number_out) {
     *number_out = 0;
     for (size_t i = 0; i < digits.size; i++) {
-        const uint8_t digit = digits.data[i], letter = digit | 0x20;
-        const bool is_decimal = digit >= '0' && digit <= '9';
-        if (!is_decimal && (letter < 'a' || letter > 'f')) return false;
-        *number_out = *number_out << 4 | (uint64_t)(is_decimal ? digit - '0' : letter - 'a' + 10);
+        const int digit = hex_value(digits.data[i]);
+        if (digit < 0) return false;
+        *number_out = *number_out << 4 | (uint64_t)digit;
     }
     return digits.size > 0 && digits.size <= 16;
 }

@@ -18,6 +18,8 @@
  */
 #include "protocol/mysql/scramble.h"
 
+#include "base/codec/hex.h"
+
 #define STORED_PREFIX       "$A$005$"
 #define STORED_PREFIX_BYTES (sizeof STORED_PREFIX - 1)
 #define CRYPT_ROUNDS        5000
@@ -60,20 +62,9 @@ static void mask(uint8_t *bytes, const uint8_t *with, size_t size) {
 
 /* ---- mysql_native_password ---- */
 
-static int hex_value(uint8_t digit) {
-    if (digit >= '0' && digit <= '9') return digit - '0';
-    digit |= 0x20;
-    return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
-}
-
 static bool native_read(struct slice stored, uint8_t *digest_out) {
-    if (stored.size != 1 + 2 * SCRAMBLE_NATIVE_BYTES || stored.data[0] != '*') return false;
-    for (size_t i = 0; i < SCRAMBLE_NATIVE_BYTES; i++) {
-        int high = hex_value(stored.data[1 + 2 * i]), low = hex_value(stored.data[2 + 2 * i]);
-        if (high < 0 || low < 0) return false;
-        digest_out[i] = (uint8_t)(high << 4 | low);
-    }
-    return true;
+    return stored.size > 0 && stored.data[0] == '*' &&
+           hex_decode(slice_part(stored, 1, stored.size), SCRAMBLE_NATIVE_BYTES, digest_out);
 }
 
 bool scramble_check_native(struct slice response, const uint8_t *nonce, struct slice stored) {
@@ -90,7 +81,6 @@ bool scramble_check_native(struct slice response, const uint8_t *nonce, struct s
 }
 
 struct slice scramble_make_native(struct slice password, void *memory) {
-    static const char digits[] = "0123456789ABCDEF";
     if (password.size == 0) return SLICE_EMPTY;
     uint8_t digest[SCRAMBLE_NATIVE_BYTES];
     digest_sha1(&password, 1, digest);
@@ -98,10 +88,7 @@ struct slice scramble_make_native(struct slice password, void *memory) {
     digest_sha1(&once, 1, digest);
     uint8_t *to = memory;
     to[0] = '*';
-    for (size_t i = 0; i < sizeof digest; i++) {
-        to[1 + 2 * i] = (uint8_t)digits[digest[i] >> 4];
-        to[2 + 2 * i] = (uint8_t)digits[digest[i] & 15];
-    }
+    hex_encode(slice_of(digest, sizeof digest), HEX_UPPER, to + 1);
     return slice_of(memory, 1 + 2 * sizeof digest);
 }
 

@@ -20,6 +20,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/codec/hex.h"
 #include "base/grow.h"
 #include "base/limits.h"
 #include "base/meter.h"
@@ -216,16 +217,12 @@ static enum status take_array(struct resp *resp, struct slice bytes,
 
 /* ---- inline commands ---- */
 
-static uint8_t hex_value(uint8_t digit) {
-    return (uint8_t)(isdigit(digit) ? digit - '0' : tolower(digit) - 'a' + 10);
-}
-
 /* Reads what follows a backslash between double quotes. */
 static uint8_t take_escape(struct reader *line) {
     uint8_t byte = reader_u8(line);
-    if (byte == 'x' && reader_left(line) >= 2 && isxdigit(line->at[0]) && isxdigit(line->at[1])) {
-        uint8_t high = hex_value(reader_u8(line));
-        return (uint8_t)(high << 4 | hex_value(reader_u8(line)));
+    if (byte == 'x' && reader_left(line) >= 2 && hex_decode(slice_of(line->at, 2), 1, &byte)) {
+        (void)reader_take(line, 2);
+        return byte;
     }
     switch (byte) {
     case 'n': return '\n';

@@ -2,6 +2,7 @@
 #include "row/format/branch_name.h"
 
 #include "base/bytes.h"
+#include "base/codec/hex.h"
 
 struct slice branch_name_text(struct slice name, struct arena *arena) {
     struct reader reader = reader_of(name);
@@ -12,8 +13,7 @@ struct slice branch_name_text(struct slice name, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     for (size_t part = 0; part < ARRAY_COUNT(parts); part++) {
         buffer_append(&text, SLICE_LITERAL("X'"));
-        for (size_t i = 0; i < parts[part].size; i++)
-            buffer_printf(&text, "%02X", parts[part].data[i]);
+        hex_append(parts[part], HEX_UPPER, &text);
         buffer_append(&text, SLICE_LITERAL("',"));
     }
     buffer_printf(&text, "%llu", (unsigned long long)format);

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "base/codec/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/yielding_sort.h"
@@ -55,17 +56,11 @@ static void skip_space(struct json_parser *p) {
 
 /* ---- strings ---- */
 
-static int hex_digit(uint8_t byte) {
-    if (byte >= '0' && byte <= '9') return byte - '0';
-    byte |= 0x20;
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
 /* Reads the four hexadecimal digits of a \u escape. */
 static enum status read_unit(struct json_parser *p, uint32_t *unit_out) {
     *unit_out = 0;
     for (int i = 0; i < 4; i++) {
-        int digit = p->at < p->end ? hex_digit(*p->at) : -1;
+        int digit = p->at < p->end ? hex_value(*p->at) : -1;
         if (digit < 0) return fail_at(p, p->at, "Incorrect hex digit after \\u escape in string.");
         *unit_out = *unit_out << 4 | (uint32_t)digit;
         p->at++;

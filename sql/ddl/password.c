@@ -7,6 +7,7 @@
  *   (PASSWORD-1) A comparison with a salted hash takes about a millisecond, so the fiber yields
  *       after each one, and an account keeps at most PASSWORD_PAST_MAX old passwords.
  */
+#include "base/codec/hex.h"
 #include "base/wait.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/user.h"
@@ -157,8 +158,7 @@ static bool is_hash_of(struct slice plugin, struct slice hash) {
         return hash.size == 70 && slice_equal(slice_part(hash, 0, 3), SLICE_LITERAL("$A$"));
     if (hash.size != 41 || hash.data[0] != '*') return false;
     for (size_t i = 1; i < hash.size; i++)
-        if (hash.data[i] == 0 || strchr("0123456789ABCDEFabcdef", hash.data[i]) == NULL)
-            return false;
+        if (hex_value(hash.data[i]) < 0) return false;
     return true;
 }
 

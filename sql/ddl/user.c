@@ -4,6 +4,7 @@
  * (user_change.c), and returns once every SQL daemon uses the changes.
  */
 #include "sql/ddl/user.h"
+#include "base/codec/hex.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/role.h"
@@ -85,8 +86,7 @@ static enum status compute_json(struct session *session, const char *format, str
     struct buffer hex[2] = {buffer_of(arena), buffer_of(arena)};
     const struct slice texts[] = {one, other};
     struct recorder recorder;
-    for (size_t t = 0; t < ARRAY_COUNT(texts); t++)
-        for (size_t i = 0; i < texts[t].size; i++) buffer_printf(&hex[t], "%02X", texts[t].data[i]);
+    for (size_t t = 0; t < ARRAY_COUNT(texts); t++) hex_append(texts[t], HEX_UPPER, &hex[t]);
     const char *text = arena_printf(arena, format, arena_text(arena, buffer_slice(&hex[0])),
                                     arena_text(arena, buffer_slice(&hex[1])));
     recorder_open(&recorder, arena, 1);

@@ -24,6 +24,7 @@
  *   - A comparison accepts a zero month or day whatever sql_mode is. NO_ZERO_DATE makes the string
  *     '0000-00-00' invalid.
  */
+#include "base/codec/hex.h"
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
 #include "row/type/temporal.h"
@@ -54,10 +55,7 @@ const char *expr_bytes_shown(struct arena *arena, uint8_t charset, struct slice 
     }
     bytes = slice_part(bytes, 0, 3);
     shown[2 * bytes.size] = '\0';
-    for (size_t i = 0; i < bytes.size; i++) {
-        shown[2 * i] = "0123456789ABCDEF"[bytes.data[i] >> 4];
-        shown[2 * i + 1] = "0123456789ABCDEF"[bytes.data[i] & 15];
-    }
+    hex_encode(bytes, HEX_UPPER, shown);
     return shown;
 }
 

@@ -12,15 +12,12 @@
 
 #include "base/codec/cipher.h"
 #include "base/codec/digest.h"
+#include "base/codec/hex.h"
 #include "base/random.h"
 
 static struct slice hex_text(struct slice bytes, struct arena *arena) {
-    static const char digits[] = "0123456789abcdef";
     uint8_t *text = arena_alloc(arena, bytes.size * 2);
-    for (size_t i = 0; i < bytes.size; i++) {
-        text[2 * i] = (uint8_t)digits[bytes.data[i] >> 4];
-        text[2 * i + 1] = (uint8_t)digits[bytes.data[i] & 15];
-    }
+    hex_encode(bytes, HEX_LOWER, text);
     return slice_of(text, bytes.size * 2);
 }
 
@@ -316,12 +313,6 @@ static enum status eval_uuid_short(const struct expr *expr, struct eval_context 
     *last = MAX(*last + 1, daemon + (uint64_t)eval_clock_us(context) * 16);
     *out = value_of_uint(*last);
     return STATUS_OK;
-}
-
-static int hex_value(uint8_t letter) {
-    if (letter >= '0' && letter <= '9') return letter - '0';
-    letter |= 32;
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
 }
 
 /* Parses a UUID of 32 hexadecimal digits. It may have the four usual hyphens, and in that form it

@@ -4,14 +4,13 @@
  * result that consists of digits is in the connection's character set. A decoded result, as from
  * UNHEX, is a binary string.
  */
+#include "base/codec/hex.h"
 #include "sql/expr/base64.h"
 #include "sql/function/private.h"
 
 #include "base/wait.h"
 
 #include <ctype.h>
-
-static const char hex_digits[] = "0123456789ABCDEF";
 
 /* ---- lengths and codes ---- */
 
@@ -145,10 +144,9 @@ static enum status resolve_hex(struct function_call *call) {
 
 static struct slice hex_of(struct slice bytes, struct eval_context *context) {
     uint8_t *text = arena_alloc(context->arena, bytes.size * 2);
-    for (size_t i = 0; i < bytes.size; i++) {
-        if (i % CHARS_PER_YIELD == 0 && i > 0) expr_yield_now(context);
-        text[2 * i] = (uint8_t)hex_digits[bytes.data[i] >> 4];
-        text[2 * i + 1] = (uint8_t)hex_digits[bytes.data[i] & 15];
+    for (size_t i = 0; i < bytes.size; i += CHARS_PER_YIELD) {
+        if (i > 0) expr_yield_now(context);
+        hex_encode(slice_part(bytes, i, CHARS_PER_YIELD), HEX_UPPER, text + 2 * i);
     }
     return slice_of(text, bytes.size * 2);
 }
@@ -182,13 +180,6 @@ static enum status eval_hex(const struct expr *expr, struct eval_context *contex
     if (!function_fits_packet(expr, context, (uint64_t)text.size * 2)) return STATUS_OK;
     *out = function_text_result(expr, hex_of(text, context));
     return STATUS_OK;
-}
-
-static int hex_value(uint8_t letter) {
-    if (letter >= '0' && letter <= '9') return letter - '0';
-    if (letter >= 'A' && letter <= 'F') return letter - 'A' + 10;
-    if (letter >= 'a' && letter <= 'f') return letter - 'a' + 10;
-    return -1;
 }
 
 static enum status resolve_unhex(struct function_call *call) {

@@ -4,6 +4,7 @@
  * IPv6 addresses are printed in the shortest form (RFC 5952), in which "::" replaces the longest
  * run of two or more zero groups. IPv4-compatible and IPv4-mapped addresses end in dotted notation.
  */
+#include "base/codec/hex.h"
 #include "sql/function/private.h"
 
 #define IPV4_BYTES      4
@@ -62,12 +63,6 @@ static bool ipv4_parse(struct slice text, uint8_t *bytes) {
         bytes[i] = (uint8_t)number;
     }
     return at == text.size;
-}
-
-static int hex_value(uint8_t letter) {
-    if (letter >= '0' && letter <= '9') return letter - '0';
-    letter |= 32;
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
 }
 
 struct ipv6_scan {

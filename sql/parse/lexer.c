@@ -21,6 +21,7 @@
  */
 #include "sql/parse/lexer.h"
 
+#include "base/codec/hex.h"
 #include "base/wait.h"
 #include "base/yielding_copy.h"
 #include "sql/parse/grammar.h"
@@ -644,10 +645,6 @@ struct slice token_text(struct arena *arena, const struct token *token, const st
         rest.at = unescape(lexer, rest.at, end, with_backslash, &to);
     } while (rest.at < end && skip_blank(&rest));
     return slice_of(out, (size_t)(to - out));
-}
-
-static uint8_t hex_value(uint8_t digit) {
-    return (uint8_t)(digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10);
 }
 
 struct slice token_bytes(struct arena *arena, const struct token *token,

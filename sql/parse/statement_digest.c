@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "base/codec/digest.h"
+#include "base/codec/hex.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
 #include "sql/parse/lexer.h"
@@ -410,8 +411,5 @@ void statement_digest_hash(struct slice text, char hash_out[static STATEMENT_DIG
     uint8_t bytes[DIGEST_SHA256_BYTES];
     static_assert(2 * sizeof bytes == STATEMENT_DIGEST_HASH_CHARS, "a byte has two digits");
     digest_sha256(&text, 1, bytes);
-    for (size_t i = 0; i < sizeof bytes; i++) {
-        hash_out[2 * i] = "0123456789abcdef"[bytes[i] >> 4];
-        hash_out[2 * i + 1] = "0123456789abcdef"[bytes[i] & 15];
-    }
+    hex_encode(slice_of(bytes, sizeof bytes), HEX_LOWER, hash_out);
 }

@@ -6,6 +6,7 @@
  */
 #include "sql/session/statement_record.h"
 
+#include "base/codec/hex.h"
 #include "base/utf8.h"
 #include "sql/common/quote.h"
 #include "sql/common/redact.h"
@@ -269,10 +270,7 @@ static void append_literal(struct buffer *out, const struct value *value, size_t
         quote_string(out, text);
     } else {
         buffer_append(out, SLICE_LITERAL("0x"));
-        for (size_t i = 0; i < text.size; i++) {
-            buffer_append_byte(out, (uint8_t) "0123456789ABCDEF"[text.data[i] >> 4]);
-            buffer_append_byte(out, (uint8_t) "0123456789ABCDEF"[text.data[i] & 15]);
-        }
+        hex_append(text, HEX_UPPER, out);
     }
 }
 

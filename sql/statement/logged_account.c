@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "base/codec/hex.h"
 #include "sql/statement/logged.h"
 
 #include "sql/ddl/user.h"
@@ -92,8 +93,7 @@ static void put_hash(struct buffer *out, const struct account *account) {
     buffer_printf(out, " IDENTIFIED WITH");
     put_string(out, account->plugin);
     buffer_printf(out, account->stored.size == 0 ? " AS ''" : " AS 0x");
-    for (size_t i = 0; i < account->stored.size; i++)
-        buffer_printf(out, "%02X", account->stored.data[i]);
+    hex_append(account->stored, HEX_UPPER, out);
 }
 
 struct stored_accounts {

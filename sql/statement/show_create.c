@@ -13,6 +13,7 @@
  * As in MySQL, the output omits a character set or collation that equals the table's, and DEFAULT
  * NULL on TEXT, BLOB and JSON columns.
  */
+#include "base/codec/hex.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
@@ -78,7 +79,7 @@ static void put_default(struct buffer *out, const struct column_definition *colu
         buffer_append(out, text);
     } else if (is_binary && charset_check(CHARSET_UTF8MB3, text) < text.size) {
         append(out, "0x"); /* A client would damage such bytes between quotes. */
-        for (size_t i = 0; i < text.size; i++) buffer_printf(out, "%02X", text.data[i]);
+        hex_append(text, HEX_UPPER, out);
     } else {
         quote_string(out, text);
     }

@@ -12,6 +12,7 @@
  *   (XA-2) Only the account that prepared a branch, or one with XA_RECOVER_ADMIN, can decide it.
  *       Otherwise an account could roll back the work of another by guessing its XID.
  */
+#include "base/codec/hex.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
@@ -151,7 +152,7 @@ static struct value data_value(struct session *session, const struct ast_xa *xa,
     if (!xa->convert_xid) return value_of_string(data, COLLATION_BINARY);
     struct buffer text = buffer_of(session->frame->arena);
     buffer_append(&text, SLICE_LITERAL("0x"));
-    for (size_t i = 0; i < data.size; i++) buffer_printf(&text, "%02X", data.data[i]);
+    hex_append(data, HEX_UPPER, &text);
     return value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
 }
 

@@ -9,6 +9,7 @@ base_tests = [
     'codec/crc32c',
     'deadline',
     'codec/digest',
+    'codec/hex',
     'fiber',
     'float_digits',
     'hash',

@@ -5,6 +5,7 @@
  *   (SQL-API-2) The rest of a result is read and discarded if more work follows on the connection.
  *       Otherwise the connection is closed, which cancels the statement.
  */
+#include "base/codec/hex.h"
 #include "base/text.h"
 #include "tool/console/private.h"
 
@@ -42,7 +43,6 @@ static void error_print(struct sql_job *job, struct sql_request *request) {
 
 /* Prints a binary string as a hexadecimal literal. */
 static void field_print(struct slice field, const struct sql_column *column, struct buffer *out) {
-    static const uint8_t digits[] = "0123456789ABCDEF";
     if (field.data == NULL) {
         append_text(out, "null");
     } else if (!column->is_binary) {
@@ -51,10 +51,7 @@ static void field_print(struct slice field, const struct sql_column *column, str
         json_print_string(valid.value.items[0].text, out);
     } else {
         append_text(out, "\"0x");
-        for (size_t i = 0; i < field.size; i++) {
-            buffer_append_byte(out, digits[field.data[i] >> 4]);
-            buffer_append_byte(out, digits[field.data[i] & 15]);
-        }
+        hex_append(field, HEX_UPPER, out);
         append_text(out, "\"");
     }
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/codec/hex.h"
 #include "tool/link/admin_request.h"
 
 /* ---- the options ---- */
@@ -209,22 +210,11 @@ bool host_announce(const struct deployment *deployment) {
 
 /* ---- tokens ---- */
 
-static const char digits[] = "0123456789abcdef";
-
 void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]) {
-    const uint8_t *bytes = (const uint8_t *)token;
-    for (size_t i = 0; i < sizeof *token; i++) {
-        text_out[2 * i] = digits[bytes[i] >> 4];
-        text_out[2 * i + 1] = digits[bytes[i] & 15];
-    }
+    hex_encode(slice_of(token, sizeof *token), HEX_LOWER, text_out);
     text_out[TOKEN_TEXT_BYTES - 1] = '\0';
 }
 
 bool token_parse(const char *text, struct token *token_out) {
-    uint8_t *bytes = (uint8_t *)token_out;
-    if (strlen(text) != TOKEN_TEXT_BYTES - 1 || text[strspn(text, digits)] != '\0') return false;
-    for (size_t i = 0; i < sizeof *token_out; i++)
-        bytes[i] = (uint8_t)((strchr(digits, text[2 * i]) - digits) << 4 |
-                             (strchr(digits, text[2 * i + 1]) - digits));
-    return true;
+    return hex_decode(slice_of_text(text), sizeof *token_out, token_out);
 }

@@ -1,19 +1,19 @@
 /* server_url.c: parses the addresses that `tessera import` and `tessera bench` take. */
 #include "tool/link/server_url.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+#include "base/codec/hex.h"
 
 const char *server_url_decode(struct arena *arena, struct slice text) {
     const char *from = (const char *)text.data;
     char *decoded = arena_alloc_zeroed(arena, text.size + 1), *to = decoded;
-    for (size_t i = 0; i < text.size; i++) {
-        const bool is_escape = from[i] == '%' && text.size - i > 2 && isxdigit(text.data[i + 1]) &&
-                               isxdigit(text.data[i + 2]);
-        *to++ =
-            is_escape ? (char)strtoul((char[]){from[i + 1], from[i + 2], '\0'}, NULL, 16) : from[i];
-        if (is_escape) i += 2;
+    for (size_t i = 0; i < text.size; i++, to++) {
+        if (from[i] == '%' && hex_decode(slice_part(text, i + 1, 2), 1, to))
+            i += 2;
+        else
+            *to = from[i];
     }
     return decoded;
 }

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/codec/hex.h"
 #include "base/limits.h"
 
 enum { CONNECT_TIMEOUT_S = 10, PROXY_HEADER_BYTES_MAX = 160, COLLATION_BINARY_ID = 63 };
@@ -293,11 +294,7 @@ void sql_put_name(struct buffer *out, struct slice name) {
 }
 
 void sql_put_bytes(struct buffer *out, struct slice bytes) {
-    static const uint8_t digits[] = "0123456789abcdef";
     buffer_append(out, SLICE_LITERAL("x'"));
-    for (size_t i = 0; i < bytes.size; i++) {
-        buffer_append_byte(out, digits[bytes.data[i] >> 4]);
-        buffer_append_byte(out, digits[bytes.data[i] & 15]);
-    }
+    hex_append(bytes, HEX_LOWER, out);
     buffer_append_byte(out, '\'');
 }
