@@ -6,12 +6,11 @@
  */
 #include <math.h>
 
+#include "base/codec/base64.h"
 #include "base/utf8.h"
 #include "binlog/format/private.h"
 #include "row/format/row.h"
 #include "row/type/temporal.h"
-
-#define BASE64_LINE_BYTES 57 /* They give the 76 digits after which MySQL breaks the line. */
 
 struct json_decoder {
     struct arena *arena;
@@ -46,15 +45,7 @@ static struct slice read_sized(struct reader *reader) {
 static struct json json_of_bytes(uint8_t sql_type, struct slice bytes, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     buffer_printf(&text, "base64:type%u:", sql_type);
-    for (size_t at = 0; at < bytes.size; at += 3) {
-        if (at > 0 && at % BASE64_LINE_BYTES == 0) buffer_append_byte(&text, '\n');
-        const size_t count = MIN(bytes.size - at, (size_t)3);
-        uint32_t bits = 0;
-        for (size_t i = 0; i < count; i++) bits |= (uint32_t)bytes.data[at + i] << (16 - 8 * i);
-        for (size_t i = 0; i < 4; i++)
-            buffer_append_byte(
-                &text, i > count ? '=' : (uint8_t)json_base64_digits[bits >> (18 - 6 * i) & 63]);
-    }
+    base64_lines_append(bytes, NULL, &text);
     return (struct json){.kind = JSON_OPAQUE, .text = buffer_slice(&text)};
 }
 

@@ -12,11 +12,9 @@
  *
  * A first pass computes the size of each value, so that the second knows the width of its offsets.
  */
+#include "base/codec/base64.h"
 #include "binlog/format/private.h"
 #include "row/type/temporal.h"
-
-const char json_base64_digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 static bool is_container(const struct json *json) { return json->kind >= JSON_ARRAY; }
 
@@ -64,20 +62,6 @@ static void put_sized(struct buffer *out, struct slice bytes) {
 
 /* ---- opaque values ---- */
 
-static void put_base64_bytes(struct slice digits, struct buffer *out) {
-    uint32_t bits = 0, bit_count = 0;
-    for (size_t i = 0; i < digits.size; i++) {
-        const char *digit =
-            memchr(json_base64_digits, digits.data[i], sizeof json_base64_digits - 1);
-        if (digit == NULL) continue; /* a line break or the padding */
-        bits = (bits & 0xff) << 6 | (uint32_t)(digit - json_base64_digits);
-        bit_count += 6;
-        if (bit_count < 8) continue;
-        bit_count -= 8;
-        buffer_append_byte(out, (uint8_t)(bits >> bit_count));
-    }
-}
-
 static enum status put_decimal(struct slice text, struct buffer *out) {
     struct decimal decimal;
     if (decimal_from_text(text, &decimal) != STATUS_OK) return STATUS_CORRUPT;
@@ -120,7 +104,7 @@ static enum status convert_opaque(struct json *json, struct arena *scratch) {
     if (json->kind == JSON_OPAQUE) {
         struct slice digits;
         sql_type = json_opaque_type(json, &digits);
-        put_base64_bytes(digits, &content);
+        if (!base64_lines_decode(digits, NULL, &content)) status = STATUS_CORRUPT;
     } else if (json->kind == JSON_DECIMAL) {
         status = put_decimal(json->text, &content);
     } else {

@@ -156,8 +156,6 @@ enum json_binary_type {
 };
 enum { JSON_BINARY_NULL = 0, JSON_BINARY_TRUE = 1, JSON_BINARY_FALSE = 2 };
 
-extern const char json_base64_digits[64 + 1];
-
 /* Returns the size of a literal or a number, or 0 for another type. */
 static inline size_t json_binary_number_bytes(uint8_t type) {
     static const uint8_t sizes[] = {[JSON_BINARY_LITERAL] = 1, 2, 2, 4, 4, 8, 8, 8};

@@ -10,6 +10,7 @@
  *   (JSON-ORDER-2) A stored text may be corrupt. Every step of a scan checks for the end of the
  *       text and makes progress, whatever the bytes are.
  */
+#include "base/codec/base64.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "base/wait.h"
@@ -129,23 +130,15 @@ static int64_t microseconds_of(const struct json *time) {
     return temporal_parse_time(time->text, FSP_MAX, 0, &us) == STATUS_OK ? us : 0;
 }
 
-/* Returns the sort rank of a Base64 character, which is its 6-bit value. Comparing two Base64 texts
- * by rank gives the order of the bytes that they encode. Padding ranks lowest. Line breaks, escaped
- * or not, do not affect the order, because they are at the same offsets in all texts. */
-static int digit_rank(uint8_t digit) {
-    static const char order[] =
-        "\n\\ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *place = memchr(order, digit, sizeof order - 1);
-    return place == NULL ? -1 : (int)(place - order);
-}
-
-/* Compares two opaque (binary) values. As in MySQL, the SQL type decides first, then the bytes. */
+/* Compares two opaque (binary) values. As in MySQL, the SQL type decides first, then the bytes.
+ * The values of their Base64 digits have the same order, with the padding lowest. Line breaks do
+ * not affect it, because they are at the same offsets in all texts. */
 static int compare_opaque(const struct json *a, const struct json *b) {
     struct slice x, y;
     uint32_t left = json_opaque_type(a, &x), right = json_opaque_type(b, &y);
     if (left != right) return left < right ? -1 : 1;
     for (size_t i = 0; i < MIN(x.size, y.size); i++) {
-        if (x.data[i] != y.data[i]) return digit_rank(x.data[i]) - digit_rank(y.data[i]);
+        if (x.data[i] != y.data[i]) return base64_value(x.data[i]) - base64_value(y.data[i]);
     }
     return (x.size > y.size) - (x.size < y.size);
 }

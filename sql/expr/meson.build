@@ -1,7 +1,6 @@
 sources = files(
     'aggregate.c',
     'aggregate_json.c',
-    'base64.c',
     'bits.c',
     'cast.c',
     'coerce.c',

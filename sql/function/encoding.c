@@ -4,8 +4,8 @@
  * result that consists of digits is in the connection's character set. A decoded result, as from
  * UNHEX, is a binary string.
  */
+#include "base/codec/base64.h"
 #include "base/codec/hex.h"
-#include "sql/expr/base64.h"
 #include "sql/function/private.h"
 
 #include "base/wait.h"
@@ -221,7 +221,7 @@ static enum status resolve_to_base64(struct function_call *call) {
     const struct expr *arg = call->expr->args[0];
     uint64_t bytes = (uint64_t)coerce_text_length(arg) *
                      collation_charset(arg->type.collation)->bytes_per_char_max;
-    function_type_ascii(call, base64_size(bytes));
+    function_type_ascii(call, base64_lines_size(bytes));
     return STATUS_OK;
 }
 
@@ -231,8 +231,10 @@ static enum status eval_to_base64(const struct expr *expr, struct eval_context *
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     struct slice bytes = in.args[0].text;
-    if (!function_fits_packet(expr, context, base64_size(bytes.size))) return STATUS_OK;
-    *out = function_text_result(expr, base64_write(bytes, context));
+    if (!function_fits_packet(expr, context, base64_lines_size(bytes.size))) return STATUS_OK;
+    struct buffer digits = buffer_of(context->arena);
+    base64_lines_append(bytes, context->waiter, &digits);
+    *out = function_text_result(expr, buffer_slice(&digits));
     return STATUS_OK;
 }
 
@@ -249,11 +251,10 @@ static enum status eval_from_base64(const struct expr *expr, struct eval_context
     enum status status = function_read(expr, context, "t", &in, out);
     if (status != STATUS_OK || in.is_null) return status;
     struct slice text = in.args[0].text;
-    uint8_t *bytes = arena_alloc(context->arena, text.size / 4 * 3 + 3);
-    size_t size;
-    if (!base64_read(text, bytes, &size, context))
+    struct buffer bytes = buffer_of(context->arena);
+    if (!base64_lines_decode(text, context->waiter, &bytes))
         return report_invalid_string(expr, context, text);
-    *out = function_text_result(expr, slice_of(bytes, size));
+    *out = function_text_result(expr, buffer_slice(&bytes));
     return STATUS_OK;
 }
 

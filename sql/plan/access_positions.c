@@ -121,15 +121,11 @@ static struct bound bound_of_member(const struct value *original, const struct c
 
 /* Decodes an opaque JSON value, whose Base64 digits are broken into lines. */
 static bool bytes_of_opaque(const struct json *json, struct arena *arena, struct value *out) {
-    struct slice lines, bytes;
+    struct slice lines;
+    struct buffer bytes = buffer_of(arena);
     json_opaque_type(json, &lines);
-    if (lines.size > GIB) return false;
-    uint8_t *digits = arena_array(arena, uint8_t, lines.size + 1);
-    size_t size = 0;
-    for (size_t i = 0; i < lines.size; i++)
-        if (lines.data[i] != '\n') digits[size++] = lines.data[i];
-    if (!base64_decode((struct slice){.data = digits, .size = size}, arena, &bytes)) return false;
-    *out = value_of_string(bytes, COLLATION_BINARY);
+    if (!base64_lines_decode(lines, NULL, &bytes)) return false;
+    *out = value_of_string(buffer_slice(&bytes), COLLATION_BINARY);
     return true;
 }
 

@@ -4,6 +4,7 @@ base_tests = [
     'backoff',
     'bytes',
     'check',
+    'codec/base64',
     'codec/cipher',
     'codec/compress',
     'codec/crc32c',

@@ -32,7 +32,7 @@ LIBRARIES = {
     "ISA-L": (["libisal.so"], r"crc\w+"),
     "libcrypto": (["libcrypto.so"],
                   r"(EVP_(MD|Digest|Cipher|CIPHER|Encrypt|Decrypt|sha|md5|aes|Q_)|SHA\d*|MD5|AES|HMAC)\w*"
-                  r"|EVP_(En|De)codeBlock|CRYPTO_memcmp|OPENSSL_cleanse"),
+                  r"|CRYPTO_memcmp|OPENSSL_cleanse"),
     "zlib": (["libz.so"], r"(deflate|inflate|compress|uncompress|crc32|adler32|zError)\w*"),
     "zstd": (["libzstd.so"], r"ZSTD_\w+"),
     "ICU": (["libicuuc.so", "libicui18n.so"], r"(u_|ucol_|uregex_|utext_|unorm2?_|uset_|ucnv_|uloc_)\w+"),

@@ -11,12 +11,12 @@
 #include "tool/backup/until.h"
 
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/codec/base64.h"
 #include "base/hash.h"
 #include "tool/backup/restore_private.h"
 #include "tool/backup/schedule.h"
@@ -201,7 +201,7 @@ static enum status events_send(struct until *until, struct buffer *events) {
     struct buffer out = buffer_of(&until->statement_arena);
     buffer_reserve(&out, events->size / 3 * 4 + 4 * KIB);
     buffer_printf(&out, "BINLOG '");
-    out.size += (size_t)EVP_EncodeBlock(out.data + out.size, events->data, (int)events->size);
+    base64_append(buffer_slice(events), &out);
     buffer_printf(&out, "' PROGRESS '%s'", until->progress);
     if (options->database != NULL) {
         buffer_printf(&out, " ONLY %s ", options->table == NULL ? "DATABASE" : "TABLE");

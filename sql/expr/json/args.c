@@ -6,7 +6,7 @@
  */
 #include "sql/expr/json/args.h"
 
-#include "sql/expr/base64.h"
+#include "base/codec/base64.h"
 #include "sql/expr/geometry/geojson.h"
 
 static const char *name_of(const struct expr *expr, struct eval_context *context) {
@@ -90,7 +90,7 @@ static struct slice opaque_text(const struct expr *arg, struct eval_context *con
                              : value_text(value, arena_alloc(context->arena, VALUE_TEXT_BYTES_MAX));
     struct buffer text = buffer_of(context->arena);
     buffer_printf(&text, "base64:type%d:", (int)type);
-    buffer_append(&text, base64_write(bytes, context));
+    base64_lines_append(bytes, context->waiter, &text);
     return buffer_slice(&text);
 }
 

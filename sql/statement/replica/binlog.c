@@ -4,7 +4,7 @@
  * their Gtid and Query events, which is how point-in-time restore replays a binlog (B3). A
  * transaction may span several statements. The events run with the client's own privileges.
  */
-#include "sql/expr/base64.h"
+#include "base/codec/base64.h"
 #include "sql/query/query.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
@@ -78,19 +78,16 @@ static enum status set_options(struct session *session, struct binlog_input *inp
 
 /* mysqlbinlog encodes each event on its own, so padding may stand in the middle of the text. */
 static bool decode_text(struct session *session, struct slice text, struct slice *events_out) {
-    struct eval_context eval;
-    uint8_t *bytes = arena_alloc(session->frame->arena, text.size / 4 * 3 + 6);
-    size_t size = 0;
-    query_context(session, session->frame->arena, &eval);
+    struct buffer events = buffer_of(session->frame->arena);
+    buffer_reserve(&events, text.size / 4 * 3);
     while (text.size > 0) {
         const uint8_t *padding = memchr(text.data, '=', text.size);
-        size_t end = padding == NULL ? text.size : (size_t)(padding - text.data), decoded;
+        size_t end = padding == NULL ? text.size : (size_t)(padding - text.data);
         while (end < text.size && (text.data[end] == '=' || text.data[end] <= ' ')) end++;
-        if (!base64_read(slice_part(text, 0, end), bytes + size, &decoded, &eval)) return false;
-        size += decoded;
+        if (!base64_lines_decode(slice_part(text, 0, end), session->waiter, &events)) return false;
         text = slice_part(text, end, text.size);
     }
-    *events_out = slice_of(bytes, size);
+    *events_out = buffer_slice(&events);
     return true;
 }
 
