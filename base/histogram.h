@@ -1,8 +1,9 @@
-/* base/histogram.h: a histogram of durations for monitoring, with fixed log-linear buckets.
+/* base/histogram.h: histograms of durations, with fixed log-linear buckets.
  *
- * Each power of two of microseconds has four buckets, as in Gil Tene's HdrHistogram. All histograms
- * have the same buckets, so those of several daemons can be added, and two readings of one
- * histogram can be subtracted to get the interval between them.
+ * Each power of two of microseconds has 2^step_bits buckets, as in Gil Tene's HdrHistogram. The
+ * buckets are fixed, so the histograms of several daemons can be added, and two readings of one
+ * histogram can be subtracted to get the interval between them. Monitoring sends and stores many
+ * histograms, so it uses few buckets. Benchmarks use a finer resolution.
  */
 #ifndef BASE_HISTOGRAM_H
 #define BASE_HISTOGRAM_H
@@ -11,11 +12,12 @@
 
 enum {
     HISTOGRAM_STEP_BITS = 2,
+    HISTOGRAM_FINE_STEP_BITS = 6, /* A quantile is off by at most 1.6%. */
     /* The last bucket has all durations from 2^HISTOGRAM_TOP_BIT us on, which is 134 seconds. */
     HISTOGRAM_TOP_BIT = 27,
-    HISTOGRAM_BUCKET_COUNT =
-        ((HISTOGRAM_TOP_BIT - HISTOGRAM_STEP_BITS + 1) << HISTOGRAM_STEP_BITS) + 1,
 };
+#define HISTOGRAM_LAST_BUCKET(step_bits) ((HISTOGRAM_TOP_BIT + 1 - (step_bits)) << (step_bits))
+enum { HISTOGRAM_BUCKET_COUNT = HISTOGRAM_LAST_BUCKET(HISTOGRAM_STEP_BITS) + 1 };
 
 /* A zeroed histogram is empty. */
 struct histogram {
@@ -23,11 +25,15 @@ struct histogram {
     uint64_t counts[HISTOGRAM_BUCKET_COUNT];
 };
 
+static inline uint32_t histogram_bucket_with(uint32_t step_bits, uint64_t duration_us) {
+    if (duration_us >> HISTOGRAM_TOP_BIT != 0) return HISTOGRAM_LAST_BUCKET(step_bits);
+    const uint32_t top_bit = 63 - (uint32_t)__builtin_clzll(duration_us | 1 << step_bits);
+    const uint32_t shift = top_bit - step_bits;
+    return (shift << step_bits) + (uint32_t)(duration_us >> shift);
+}
+
 static inline uint32_t histogram_bucket_of(uint64_t duration_us) {
-    if (duration_us >> HISTOGRAM_TOP_BIT != 0) return HISTOGRAM_BUCKET_COUNT - 1;
-    const uint32_t top_bit = 63 - (uint32_t)__builtin_clzll(duration_us | 1 << HISTOGRAM_STEP_BITS);
-    const uint32_t shift = top_bit - HISTOGRAM_STEP_BITS;
-    return (shift << HISTOGRAM_STEP_BITS) + (uint32_t)(duration_us >> shift);
+    return histogram_bucket_with(HISTOGRAM_STEP_BITS, duration_us);
 }
 
 static inline void histogram_add(struct histogram *histogram, uint64_t duration_us) {
@@ -45,5 +51,15 @@ uint64_t histogram_count_below(const struct histogram *histogram, uint64_t limit
 /* Estimates a quantile, such as 0.99, by interpolating within its bucket. Returns 0 if the
  * histogram is empty. */
 uint64_t histogram_quantile_us(const struct histogram *histogram, double quantile);
+
+/* The fine resolution, which also keeps the exact extremes. A zeroed histogram is empty. */
+struct fine_histogram {
+    uint64_t count, min_us, max_us;
+    uint64_t counts[HISTOGRAM_LAST_BUCKET(HISTOGRAM_FINE_STEP_BITS) + 1];
+};
+
+void fine_histogram_add(struct fine_histogram *histogram, uint64_t duration_us);
+void fine_histogram_merge(struct fine_histogram *histogram, const struct fine_histogram *more);
+uint64_t fine_histogram_quantile_us(const struct fine_histogram *histogram, double quantile);
 
 #endif

@@ -11,7 +11,6 @@ workloads_sources = files(
     'key_redis.c',
     'key_text.c',
     'keys.c',
-    'latency.c',
     'loader.c',
     'redis_link.c',
     'report.c',

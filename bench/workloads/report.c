@@ -21,8 +21,8 @@ static double us_for_each(uint64_t used_ns, uint64_t count) {
     return (double)used_ns / 1e3 / (double)MAX(count, UINT64_C(1));
 }
 
-static double percentile_ms(const struct latency *latency, double percent) {
-    return (double)latency_percentile_us(latency, percent) / 1e3;
+static double percentile_ms(const struct fine_histogram *latency, double percent) {
+    return (double)fine_histogram_quantile_us(latency, percent / 100) / 1e3;
 }
 
 static uint64_t servers_used_ns(const struct server_cpu *cpu) {
@@ -89,7 +89,8 @@ static void print_cpu(const struct bench_report *report) {
 }
 
 /* The bar shows the median, relative to the longest median. */
-static void print_latency(const char *name, const struct latency *latency, double longest_ms) {
+static void print_latency(const char *name, const struct fine_histogram *latency,
+                          double longest_ms) {
     printf("  %-16s%10lu", name, latency->count);
     for (size_t i = 0; i < ARRAY_COUNT(percentiles); i++)
         printf(" %8.3f", percentile_ms(latency, percentiles[i].percent));
@@ -177,7 +178,7 @@ static void add_real(struct json_builder *builder, const char *key, double numbe
 }
 
 static void add_latency(struct json_builder *parent, const char *key,
-                        const struct latency *latency) {
+                        const struct fine_histogram *latency) {
     struct json_builder object = json_build_object(parent->arena);
     json_add_number(&object, "count", latency->count);
     add_real(&object, "min", (double)latency->min_us / 1e3);

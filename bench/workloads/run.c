@@ -84,7 +84,7 @@ struct lane {
     uint32_t oldest, flight_count;
     uint64_t started_count, quota, retry_count, in_doubt_count;
     _Atomic uint64_t finished_count;
-    struct latency *latencies; /* One for each kind. */
+    struct fine_histogram *latencies; /* One for each kind. */
 };
 
 struct run {
@@ -184,7 +184,7 @@ static void lane_work(struct parallel *parallel, void *context, uint32_t index) 
             lane->retry_count++;
             lane_push(lane, flight); /* BENCH-RUN-1 */
         } else if (client_is_ok(client)) {
-            latency_add(&lane->latencies[flight.operation.kind], now_us - flight.started_us);
+            fine_histogram_add(&lane->latencies[flight.operation.kind], now_us - flight.started_us);
             atomic_fetch_add_explicit(&lane->finished_count, 1, memory_order_relaxed);
         }
     }
@@ -227,7 +227,7 @@ static struct lane *lane_open(const struct run *run, uint32_t index, uint64_t op
     struct lane *lane = arena_new(arena, struct lane);
     lane->client = client;
     lane->ring = arena_array(arena, struct flight, bench->in_flight);
-    lane->latencies = arena_array(arena, struct latency, run->kind_count);
+    lane->latencies = arena_array(arena, struct fine_histogram, run->kind_count);
     lane->quota = operation_count == 0
                       ? UINT64_MAX
                       : (operation_count + bench->thread_count - 1 - index) / bench->thread_count;
@@ -255,8 +255,8 @@ static void run_sum_up(const struct run *run) {
         result->retry_count += lane->retry_count;
         result->in_doubt_count += lane->in_doubt_count;
         for (uint32_t kind = 0; kind < run->kind_count; kind++) {
-            latency_merge(&result->kinds[kind], &lane->latencies[kind]);
-            latency_merge(&result->total, &lane->latencies[kind]);
+            fine_histogram_merge(&result->kinds[kind], &lane->latencies[kind]);
+            fine_histogram_merge(&result->total, &lane->latencies[kind]);
         }
     }
     result->was_interrupted = run->is_interrupted;

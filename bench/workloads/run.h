@@ -2,8 +2,8 @@
 #ifndef BENCH_WORKLOADS_RUN_H
 #define BENCH_WORKLOADS_RUN_H
 
+#include "base/histogram.h"
 #include "bench/workloads/client.h"
-#include "bench/workloads/latency.h"
 #include "bench/workloads/server_cpu.h"
 
 enum { RUN_SAMPLES_MAX = 64 };
@@ -24,7 +24,7 @@ struct run_result {
     uint64_t client_cpu_ns;
     bool was_interrupted;
     /* An operation's latency includes all its attempts. */
-    struct latency total, kinds[BENCH_KINDS_MAX];
+    struct fine_histogram total, kinds[BENCH_KINDS_MAX];
     struct run_sample samples[RUN_SAMPLES_MAX]; /* Their intervals are about equal. */
     uint32_t sample_count;
 };

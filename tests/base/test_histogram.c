@@ -46,3 +46,16 @@ Test(histogram, the_difference_of_two_readings_is_the_interval) {
     histogram_subtract(&later, &earlier);
     cr_assert_eq(histogram_count(&later), 1);
 }
+
+Test(histogram, the_fine_resolution_has_exact_extremes_and_close_quantiles) {
+    static struct fine_histogram sum, part;
+    cr_assert_eq(fine_histogram_quantile_us(&sum, 0.5), 0);
+    fine_histogram_add(&part, 1001);
+    for (int i = 0; i < 98; i++) fine_histogram_add(&part, 5000);
+    fine_histogram_add(&part, UINT64_C(1) << 40);
+    fine_histogram_merge(&sum, &part);
+    cr_assert_eq(fine_histogram_quantile_us(&sum, 0), 1001);
+    cr_assert_geq(fine_histogram_quantile_us(&sum, 0.02), 4920);
+    cr_assert_leq(fine_histogram_quantile_us(&sum, 0.98), 5080);
+    cr_assert_eq(fine_histogram_quantile_us(&sum, 1), UINT64_C(1) << 40);
+}
