@@ -21,6 +21,7 @@ cluster_sources = files(
     'monitor/table_sizes.c',
     'dictionary/backfill.c',
     'dictionary/ddl.c',
+    'dictionary/index_backfill.c',
     'dictionary/index_check.c',
     'dictionary/pin.c',
     'dictionary/reader.c',

@@ -1,358 +1,396 @@
-/* backfill.c: fills the index table of a new UNIQUE or GLOBAL index from the existing rows.
+/* backfill.c: the chunked scan of a backfill, with its handling of locks and its pacing.
  *
- * This is the backfill step of F1's online schema change (Rae et al., "Online, Asynchronous Schema
- * Change in F1", PVLDB 2013). The index is write-only by now, so every SQL daemon maintains it for
- * new writes, and only the entries of older rows are missing (V3).
+ * This is the backfill of F1's online schema change (Rae et al., "Online, Asynchronous Schema
+ * Change in F1", PVLDB 2013). It lists a segment of primary keys without locks, and then works
+ * through it in chunks. A chunk is one transaction. It takes shared locks on its rows, so that they
+ * cannot change meanwhile, and inserts the derived rows that no writer has inserted yet. Rows are
+ * distributed by hash, so all shards work on each chunk in parallel.
  *
- * Each transaction of the backfill reads a batch of rows in primary key order. It takes shared
- * locks, so that no row changes before its entry exists. It then locks the rows' keys in the index
- * table, which is the internal table that enforces uniqueness, and inserts the missing entries.
- *
- *   (BACKFILL-1) An existing entry for the same row is harmless, because a concurrent writer or an
- *       earlier attempt has inserted it. An entry for another row fails the backfill with
- *       DUPLICATE.
- *   (BACKFILL-2) After a lock conflict or a failover, the backfill continues after the last row of
- *       its last committed transaction.
- *   (BACKFILL-3) A batch never waits for a running transaction while it holds a lock, so it neither
- *       deadlocks with a client nor makes one wait for another. A batch that meets a lock is rolled
- *       back and halved. Only a batch of one row waits, and only for that row.
- *   (BACKFILL-4) A batch that takes longer than BATCH_TARGET_US has queued with the requests of
- *       clients, which are thus slow too. The backfill then halves its batches and pauses.
- *   (BACKFILL-5) One pass over the rows proves nothing. If two rows have the same key, the writer
- *       of the second may delete the entry of the first before the pass meets the second. Each
- *       entry belongs to a current row, so the index is complete exactly if a snapshot has as many
- *       entries as rows with a key. Otherwise the backfill makes another pass.
+ *   (BACKFILL-1) A chunk never waits for a running transaction while it holds a lock, so it is
+ *       never part of a deadlock. It skips a locked row, and that row later gets a chunk of its
+ *       own. If it meets a lock in the target, it rolls back and tries again with half its rows.
+ *   (BACKFILL-2) Every row of the target is derived from a current row. An equal row is therefore
+ *       the work of a writer or of an earlier attempt, and a row with the same key but other bytes
+ *       proves a duplicate.
+ *   (BACKFILL-3) The requests of a chunk queue together with those of clients, so a slow chunk
+ *       means that clients are delayed too. The backfill then halves its chunks and pauses, and
+ *       otherwise enlarges them step by step. This is the delay-based congestion control of LEDBAT
+ *       (RFC 6817). The commit is not measured, because its time is that of the disk.
  */
+#include "cluster/dictionary/backfill.h"
+
+#include "base/backoff.h"
+#include "base/grow.h"
 #include "cluster/cluster_private.h"
-#include "cluster/txn/txn.h"
-#include "row/format/stub.h"
 
-#define BATCH_ROWS_MAX 1024u
-/* A batch of at most this many rows is not made smaller because it was slow (BACKFILL-4). */
-#define BATCH_ROWS_SLOW_MIN 128u
-#define BATCH_TARGET_US     10000u
-#define PAUSE_US_MAX        50000u
-/* The pause after a single row has found its index entry locked. */
-#define CONFLICT_PAUSE_US 2000u
-/* A batch waits this long for a row at a time, and then the backfill checks its own time limit. */
+#define SEGMENT_KEYS_MAX  32768u
+#define SEGMENT_BYTES_MAX (2 * MIB)
+#define CHUNK_ROWS_MIN    128u
+#define CHUNK_ROWS_MAX    2048u
+#define CHUNK_BYTES_MAX   MIB
+/* The size limit for a table with FULLTEXT or multi-valued indexes. Each word or array element is
+ * an index entry, and a shard applies a request without yielding. */
+#define CHUNK_LISTS_BYTES_MAX (128 * KIB)
+#define CHUNK_TARGET_US       10000u
+#define PAUSE_US_MAX          50000u
+#define YIELD_ROWS            64
+/* A step waits this long for a row lock. It then starts again, so that its owner can move on to a
+ * newer dictionary version. */
 #define LOCK_WAIT_MS 1000
-#define PASSES_MAX   16 /* BACKFILL-5 */
+#define RETRY_US_MIN 1000
+#define RETRY_US_MAX 64000
 
-struct backfill {
-    struct cluster *cluster;
-    struct waiter *waiter;
-    const struct backfill_options *options;
-    const struct table *table;
-    const struct index_table *index_table;
-    uint32_t index;
-    struct entry_table entry;
-    struct call_arena *batch_call, *position_call;
-    struct arena *batch_arena, *position_arena;
-    struct slice position; /* The primary key of the last finished row, or empty at the start. */
-    struct row_write writes[BATCH_ROWS_MAX];
-    struct slice entry_keys[BATCH_ROWS_MAX];
-    uint32_t count;
-    uint32_t row_limit;   /* The size of the next batch. */
-    uint64_t elapsed_us;  /* The time that the last batch took until its commit. */
-    struct slice refused; /* The entry whose key another row has too. */
-    uint32_t read_count;  /* The number of rows that the current batch has read. */
-    uint64_t floor;       /* The session floor after the last transaction (T4). */
-    uint64_t progress_us; /* When a transaction last succeeded. */
-};
+/* ---- steps ---- */
 
-static void backfill_open(struct backfill *backfill, struct cluster *cluster, struct waiter *waiter,
-                          const struct table *table, uint32_t index) {
-    *backfill =
-        (struct backfill){.cluster = cluster, .waiter = waiter, .table = table, .index = index};
-    backfill->row_limit = BATCH_ROWS_SLOW_MIN;
-    backfill->progress_us = cluster->now_us;
-    backfill->index_table = &schema_table_of(table)->index_tables[index];
-    entry_table_open(&backfill->entry, table, index);
-    backfill->batch_call = call_arena_take(cluster);
-    backfill->position_call = call_arena_take(cluster);
-    backfill->batch_arena = &backfill->batch_call->arena;
-    backfill->position_arena = &backfill->position_call->arena;
-}
-
-static void backfill_close(struct backfill *backfill) {
-    call_arena_give(backfill->cluster, backfill->batch_call);
-    call_arena_give(backfill->cluster, backfill->position_call);
-}
-
-/* Adds the row's index entry to the batch of writes. A key with a NULL has no entry. */
-static void backfill_add(struct backfill *backfill, struct slice row) {
-    struct buffer entry = buffer_of(backfill->batch_arena), key = buffer_of(backfill->batch_arena);
-    if (key_row_has_null(backfill->table->index_keys[backfill->index], row)) return;
-    stub_project(backfill->table->layout, row, backfill->index_table->base_columns,
-                 backfill->index_table->layout, &entry);
-    key_of_row(backfill->index_table->key, buffer_slice(&entry), &key);
-    backfill->writes[backfill->count] =
-        (struct row_write){.kind = ROW_INSERT, .row = buffer_slice(&entry)};
-    backfill->entry_keys[backfill->count++] = buffer_slice(&key);
-}
-
-/* Locks and reads the next rows, and collects their index entries. Sets *last_out to the primary
- * key of the last row. Returns END if no rows are left. */
-static enum status backfill_read(struct backfill *backfill, struct txn *txn,
-                                 struct slice *last_out) {
-    struct buffer range = buffer_of(backfill->batch_arena);
-    bool is_first = backfill->position.size == 0;
-    struct pack_range packed = {
-        .flags = (uint8_t)(RANGE_UPPER_NONE | (is_first ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN)),
-        .lower = backfill->position};
-    pack_range(&range, &packed);
-    struct scan_spec spec = {.table = backfill->table,
-                             .position_kind = POSITION_RANGES,
-                             .positions = buffer_slice(&range),
-                             .position_count = 1,
-                             .lock_mode = LOCK_SHARED,
-                             .wait_policy = backfill->row_limit == 1 ? WAIT_TIMEOUT : WAIT_NOWAIT,
-                             .order = SCAN_INDEX_ORDER,
-                             .row_limit = backfill->row_limit,
-                             .takes_stubs = 1};
-    struct scan *scan;
-    struct scan_batch batch;
-    uint32_t seen = 0;
-    struct slice last = SLICE_EMPTY;
-    backfill->count = 0;
-    enum status status = scan_open(txn, &spec, backfill->batch_arena, &scan);
-    if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK) {
-        for (uint32_t i = 0; i < batch.count; i++, seen++)
-            backfill_add(backfill, batch.rows[i].bytes);
-        last = arena_copy(backfill->batch_arena, batch.rows[batch.count - 1].bytes);
-    }
-    scan_close(scan);
-    if (status != STATUS_END) return status;
-    backfill->read_count = seen;
-    if (seen == 0) return STATUS_END;
-    struct buffer key = buffer_of(backfill->batch_arena);
-    key_of_row(backfill->table->index_keys[0], last, &key);
-    *last_out = buffer_slice(&key);
-    return STATUS_OK;
-}
-
-/* Locks the batch's keys in the internal table that enforces the unique index, and removes the
- * entries that exist already from the batch. Returns DUPLICATE if an existing entry belongs to
- * another row (BACKFILL-1). */
-static enum status backfill_compare(struct backfill *backfill, struct txn *txn) {
-    struct buffer points = buffer_of(backfill->batch_arena);
-    for (uint32_t i = 0; i < backfill->count; i++) pack_point(&points, backfill->entry_keys[i]);
-    struct scan_spec spec = {.table = &backfill->entry.schema_table.table,
-                             .position_kind = POSITION_POINTS,
-                             .positions = buffer_slice(&points),
-                             .position_count = backfill->count,
-                             .lock_mode = LOCK_EXCLUSIVE,
-                             .wait_policy = WAIT_NOWAIT};
-    bool *is_there = arena_array(backfill->batch_arena, bool, backfill->count);
-    memset(is_there, 0, backfill->count * sizeof *is_there);
-    struct scan *scan;
-    struct scan_batch batch;
-    enum status status = scan_open(txn, &spec, backfill->batch_arena, &scan);
-    if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++) {
-            uint32_t at = batch.rows[i].ordinal;
-            if (at >= backfill->count) continue;
-            is_there[at] = true;
-            if (slice_equal(batch.rows[i].bytes, backfill->writes[at].row)) continue;
-            backfill->refused = backfill->writes[at].row;
-            scan_close(scan);
-            return STATUS_DUPLICATE;
-        }
-    scan_close(scan);
-    if (status != STATUS_END) return status;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < backfill->count; i++)
-        if (!is_there[i]) backfill->writes[kept++] = backfill->writes[i];
-    backfill->count = kept;
-    return STATUS_OK;
-}
-
-static enum status backfill_try(struct backfill *backfill, struct txn *txn,
-                                struct slice *last_out) {
-    txn_begin_statement(txn);
-    enum status status = backfill_read(backfill, txn, last_out);
-    if (status != STATUS_OK) return status;
-    txn_begin_statement(txn);
-    if (backfill->count > 0) status = backfill_compare(backfill, txn);
-    if (status != STATUS_OK) return status;
-    txn_begin_statement(txn);
-    struct write_spec spec = {.table = &backfill->entry.schema_table.table,
-                              .writes = backfill->writes,
-                              .count = backfill->count};
-    txn_begin_attempt(txn); /* The writes of an attempt do not wait (BACKFILL-3). */
-    status = txn_write(txn, &spec, backfill->batch_arena);
-    txn_end_attempt(txn);
-    if (status == STATUS_DUPLICATE) backfill->refused = txn_error(txn)->row;
-    return status;
-}
-
-static struct txn *backfill_open_txn(struct backfill *backfill) {
-    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
-                                        .lock_wait_ms = LOCK_WAIT_MS,
-                                        .session_floor = backfill->floor};
-    arena_reset(backfill->batch_arena);
-    struct txn *txn = txn_open(backfill->cluster, backfill->waiter, &options);
-    txn_set_expired(txn, EXPIRED_SHOWN);
-    return txn;
-}
-
-/* Backfills one batch of rows in a transaction of its own. Returns END when the table is done. */
-static enum status backfill_batch(struct backfill *backfill) {
-    struct txn *txn = backfill_open_txn(backfill);
-    struct slice last = SLICE_EMPTY;
-    const uint64_t since_us = backfill->cluster->now_us;
-    enum status status = backfill_try(backfill, txn, &last);
-    backfill->elapsed_us = backfill->cluster->now_us - since_us;
-    if (status != STATUS_OK) {
-        txn_rollback(txn, &backfill->floor);
-        return status;
-    }
-    status = txn_commit(txn, &backfill->floor);
-    if (status != STATUS_OK) return status;
-    arena_reset(backfill->position_arena);
-    backfill->position = arena_copy(backfill->position_arena, last);
-    return STATUS_OK;
-}
-
-/* Returns whether the backfill continues after a batch with this status. An unknown outcome is safe
- * to repeat, because existing entries are skipped (BACKFILL-1, BACKFILL-2). */
-static bool status_is_repeated(enum status status) {
-    return status == STATUS_OK || status == STATUS_DEADLOCK || status == STATUS_ABORTED ||
-           status == STATUS_UNKNOWN_OUTCOME || status == STATUS_LOCK_TIMEOUT ||
-           status == STATUS_LOCK_NOWAIT || status == STATUS_SNAPSHOT_ENDED ||
-           status == STATUS_OLD_SNAPSHOT;
-}
-
-/* Notes the `outcome` of a transaction, and returns whether all have failed for too long. */
-static bool backfill_is_stuck(struct backfill *backfill, enum status outcome) {
-    const uint64_t now_us = backfill->cluster->now_us;
-    const uint64_t wait_us = (uint64_t)backfill->options->wait_s * 1000000;
-    if (outcome == STATUS_OK) backfill->progress_us = now_us;
-    return wait_us != 0 && now_us >= backfill->progress_us + wait_us;
-}
-
-/* Chooses the size of the next batch from the `outcome` of the last one, and pauses if that is due
- * (BACKFILL-3, BACKFILL-4). Returns CANCELLED if the statement is killed meanwhile. */
-static enum status backfill_pace(struct backfill *backfill, enum status outcome) {
-    const uint32_t limit = backfill->row_limit;
-    uint64_t pause_us = 0;
-    if (backfill_is_stuck(backfill, outcome)) return STATUS_TIMEOUT;
-    if (outcome == STATUS_LOCK_NOWAIT) {
-        backfill->row_limit = MAX(limit / 2, 1u);
-        pause_us = limit == 1 ? CONFLICT_PAUSE_US : 0;
-    } else if (outcome == STATUS_LOCK_TIMEOUT) {
-        return STATUS_OK; /* The same row is awaited again. */
-    } else if (limit < BATCH_ROWS_SLOW_MIN) {
-        backfill->row_limit = 2 * limit;
-    } else if (backfill->elapsed_us <= BATCH_TARGET_US) {
-        backfill->row_limit = MIN(limit + BATCH_ROWS_SLOW_MIN / 2, BATCH_ROWS_MAX);
-    } else {
-        backfill->row_limit = MAX(limit / 2, BATCH_ROWS_SLOW_MIN);
-        pause_us = MIN(backfill->elapsed_us - BATCH_TARGET_US, (uint64_t)PAUSE_US_MAX);
-    }
-    if (pause_us == 0) return STATUS_OK;
-    return cluster_wait_change(backfill->cluster, backfill->waiter, WAIT_THROTTLE,
+static enum status backfill_pause(const struct backfill *backfill, enum wait_reason reason,
+                                  uint64_t pause_us) {
+    return cluster_wait_change(backfill->cluster, backfill->waiter, reason,
                                backfill->cluster->now_us + pause_us);
 }
 
-/* Prints the key of the refused entry, for the client's error message. */
-static void backfill_describe(const struct backfill *backfill, struct ddl_duplicate *out) {
-    const struct table_definition *definition = backfill->table->definition;
-    const struct index_definition *index = &definition->indexes[backfill->index];
-    struct buffer key = buffer_of(out->arena);
-    for (uint32_t i = 0; i < index->part_count; i++) {
-        uint32_t column = index->parts[i].column, place = 0;
-        while (backfill->index_table->base_columns[place] != column) place++;
-        const struct value value =
-            row_value(backfill->index_table->layout, backfill->refused, place, out->arena);
-        if (i > 0) buffer_append_byte(&key, '-');
-        buffer_append(&key,
-                      value_text_typed(&value, &definition->columns[column].type, out->arena));
+/* Lets other fibers run after every few rows. */
+static enum status backfill_yield(const struct backfill *backfill, uint32_t row_count) {
+    if (row_count % YIELD_ROWS != 0) return STATUS_OK;
+    return waiter_wait(backfill->waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
+}
+
+static enum status step_try(struct backfill *backfill, backfill_work *work, void *context) {
+    backfill->is_committed = false;
+    enum status status = backfill->methods->begin(backfill);
+    if (status == STATUS_OK) {
+        const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                            .lock_wait_ms = LOCK_WAIT_MS,
+                                            .session_floor = backfill->floor};
+        backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);
+        txn_set_expired(backfill->txn, EXPIRED_SHOWN);
+        txn_begin_statement(backfill->txn);
+        status = work(backfill, context);
+        if (backfill->txn != NULL) txn_rollback(backfill->txn, &backfill->floor);
+        backfill->txn = NULL;
     }
-    out->index_name = arena_copy(out->arena, index->name);
-    out->key = buffer_slice(&key);
+    backfill->methods->end(backfill);
+    return status;
 }
 
-/* Goes through all rows once, and adds their number to *row_count unless that is NULL. */
-static enum status backfill_pass(struct backfill *backfill, uint64_t *row_count) {
-    enum status status;
-    backfill->position = SLICE_EMPTY;
-    do {
-        status = backfill_batch(backfill);
-        if (status == STATUS_OK && row_count != NULL) *row_count += backfill->read_count;
-        if (status_is_repeated(status)) status = backfill_pace(backfill, status);
-    } while (status == STATUS_OK);
-    return status == STATUS_END ? STATUS_OK : status;
+/* An unknown outcome is safe to repeat, because a chunk skips the rows that exist (BACKFILL-2). */
+static bool is_repeated(enum status status) {
+    return status == STATUS_LOCK_NOWAIT || status == STATUS_LOCK_TIMEOUT ||
+           status == STATUS_DEADLOCK || status == STATUS_ABORTED ||
+           status == STATUS_UNKNOWN_OUTCOME || status == STATUS_SNAPSHOT_ENDED ||
+           status == STATUS_OLD_SNAPSHOT;
 }
 
-/* ---- counting (BACKFILL-5) ---- */
+enum status backfill_step(struct backfill *backfill, backfill_work *work, void *context) {
+    const uint64_t until_us = backfill->cluster->now_us + (uint64_t)backfill->wait_s * 1000000;
+    for (uint32_t retry = 0;; retry++) {
+        enum status status = step_try(backfill, work, context);
+        if (!is_repeated(status)) return status;
+        if (backfill->wait_s != 0 && backfill->cluster->now_us >= until_us)
+            return STATUS_LOCK_TIMEOUT;
+        status =
+            backfill_pause(backfill, WAIT_RETRY, backoff_at(retry, RETRY_US_MIN, RETRY_US_MAX));
+        if (status != STATUS_OK) return status;
+    }
+}
 
-/* Counts the rows of `table` that have no NULL in `key`, without locking them. */
-static enum status count_keys(struct backfill *backfill, struct txn *txn, const struct table *table,
-                              const struct key_layout *key, uint64_t *count_out) {
-    struct buffer range = buffer_of(backfill->batch_arena);
-    pack_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    const struct scan_spec spec = {.table = table,
+static enum status scan_partition(struct backfill *backfill, const struct backfill_scan *wanted) {
+    const struct partition_set partition = {.places = &wanted->partition, .count = 1};
+    const uint8_t lower = wanted->after.size == 0 ? RANGE_LOWER_NONE : RANGE_LOWER_OPEN;
+    struct buffer range = buffer_of(backfill->arena);
+    scan_add_range(&range,
+                   &(struct pack_range){.flags = lower | RANGE_UPPER_NONE, .lower = wanted->after});
+    const struct scan_spec spec = {.table = wanted->table,
                                    .position_kind = POSITION_RANGES,
                                    .positions = buffer_slice(&range),
                                    .position_count = 1,
-                                   .takes_stubs = 1};
+                                   .partitions =
+                                       wanted->table->partitions == NULL ? NULL : &partition,
+                                   .order = SCAN_INDEX_ORDER,
+                                   .takes_stubs = !wanted->needs_values};
     struct scan *scan;
     struct scan_batch batch;
-    *count_out = 0;
-    enum status status = scan_open(txn, &spec, backfill->batch_arena, &scan);
+    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
     if (status != STATUS_OK) return status;
-    while ((status = scan_next(scan, &batch)) == STATUS_OK)
-        for (uint32_t i = 0; i < batch.count; i++)
-            *count_out += !key_row_has_null(key, batch.rows[i].bytes);
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count && status == STATUS_OK; i++) {
+            status = wanted->visit(wanted->context, batch.rows[i].bytes);
+            if (status == STATUS_OK) status = backfill_yield(backfill, i + 1);
+        }
+    scan_close(scan);
+    return status;
+}
+
+enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *scan) {
+    const struct table *table = scan->table;
+    const uint32_t count = table->partitions == NULL ? 1 : table->definition->partitioning->count;
+    for (; scan->partition < count; scan->partition++) {
+        enum status status = scan_partition(backfill, scan);
+        if (status != STATUS_END) return status;
+        scan->after = SLICE_EMPTY;
+    }
+    return STATUS_OK;
+}
+
+/* ---- one chunk ---- */
+
+struct chunk {
+    struct backfill_key *keys; /* They belong to one partition. */
+    uint32_t key_count;
+    uint32_t *locked; /* The positions in `keys` of the rows that the chunk has locked and read. */
+    uint32_t locked_count;
+    struct row_write *writes; /* Their derived rows. */
+    uint32_t write_count;
+    size_t bytes;
+    bool is_full;        /* The chunk has reached its size limit before its last row. */
+    uint64_t elapsed_us; /* The time until the commit began. */
+};
+
+static size_t chunk_bytes_max(const struct table_definition *target) {
+    for (uint32_t i = 1; i < target->index_count; i++)
+        if (index_has_key_list(&target->indexes[i])) return CHUNK_LISTS_BYTES_MAX;
+    return CHUNK_BYTES_MAX;
+}
+
+/* Computes the derived rows of the locked rows in `batch`, as far as the chunk has room. */
+static enum status chunk_add(struct backfill *backfill, struct chunk *chunk,
+                             const struct scan_batch *batch) {
+    const size_t bytes_max = chunk_bytes_max(backfill->target->definition);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < batch->count && !chunk->is_full && status == STATUS_OK; i++) {
+        const struct scan_row *row = &batch->rows[i];
+        const uint32_t row_number = chunk->keys[row->ordinal].row_number;
+        struct row_write write = {.kind = ROW_INSERT};
+        status = backfill->methods->derive(backfill, row->bytes, row_number, &write.row);
+        if (status != STATUS_OK) return status;
+        chunk->locked[chunk->locked_count++] = row->ordinal;
+        if (write.row.size > 0) chunk->writes[chunk->write_count++] = write;
+        chunk->bytes += MAX(row->bytes.size, write.row.size);
+        chunk->is_full = chunk->bytes >= bytes_max;
+        status = backfill_yield(backfill, chunk->locked_count);
+    }
+    return status;
+}
+
+static enum status chunk_lock_rows(struct backfill *backfill, struct chunk *chunk,
+                                   enum wait_policy wait_policy) {
+    const struct partition_set partition = {.places = &chunk->keys[0].partition, .count = 1};
+    struct buffer points = buffer_of(backfill->arena);
+    for (uint32_t i = 0; i < chunk->key_count; i++) scan_add_point(&points, chunk->keys[i].key);
+    const struct scan_spec spec = {.table = backfill->source,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = buffer_slice(&points),
+                                   .position_count = chunk->key_count,
+                                   .partitions =
+                                       backfill->source->partitions == NULL ? NULL : &partition,
+                                   .lock_mode = LOCK_SHARED,
+                                   .wait_policy = wait_policy,
+                                   .takes_stubs = !backfill->needs_values};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && !chunk->is_full &&
+           (status = scan_next(scan, &batch)) == STATUS_OK)
+        status = chunk_add(backfill, chunk, &batch);
     scan_close(scan);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Returns END if every row has its entry at one snapshot, and OK if some row lacks it. */
-static enum status backfill_count(struct backfill *backfill) {
-    const struct table *table = backfill->table, *entries = &backfill->entry.schema_table.table;
-    struct txn *txn = backfill_open_txn(backfill);
-    uint64_t row_count, entry_count;
-    txn_begin_statement(txn);
-    enum status status =
-        count_keys(backfill, txn, table, table->index_keys[backfill->index], &row_count);
-    if (status == STATUS_OK)
-        status = count_keys(backfill, txn, entries, entries->index_keys[0], &entry_count);
-    txn_rollback(txn, &backfill->floor);
-    return status == STATUS_OK && entry_count == row_count ? STATUS_END : status;
-}
-
-/* ---- whole indexes ---- */
-
-static enum status backfill_run(struct backfill *backfill) {
-    for (uint32_t pass = 0; pass < PASSES_MAX; pass++) {
-        enum status status =
-            backfill_pass(backfill, pass == 0 ? backfill->options->row_count : NULL);
-        if (status == STATUS_OK) status = backfill_count(backfill);
-        if (!status_is_repeated(status)) return status == STATUS_END ? STATUS_OK : status;
-        backfill->progress_us = backfill->cluster->now_us;
+/* Notes which derived rows the target has already (BACKFILL-2). */
+static enum status chunk_compare(struct backfill *backfill, const struct chunk *chunk,
+                                 const struct scan_batch *batch, uint8_t *is_there) {
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct slice derived = chunk->writes[batch->rows[i].ordinal].row;
+        if (!slice_equal(batch->rows[i].bytes, derived))
+            return backfill->methods->report_duplicate(backfill, derived);
+        is_there[batch->rows[i].ordinal] = 1;
     }
-    return STATUS_TIMEOUT;
+    return STATUS_OK;
 }
 
-enum status cluster_backfill(struct cluster *cluster, struct waiter *waiter,
-                             const struct table *table, const struct backfill_options *options) {
-    struct call_arena *call = call_arena_take(cluster);
-    struct backfill *backfill = arena_new(&call->arena, struct backfill);
+static enum status chunk_find_existing(struct backfill *backfill, const struct chunk *chunk,
+                                       uint8_t *is_there) {
+    struct buffer points = buffer_of(backfill->arena), key = buffer_of(backfill->arena);
+    for (uint32_t i = 0; i < chunk->write_count; i++) {
+        key.size = 0;
+        key_of_row(backfill->target->index_keys[0], chunk->writes[i].row, &key);
+        scan_add_point(&points, buffer_slice(&key));
+    }
+    const struct scan_spec spec = {.table = backfill->target,
+                                   .position_kind = POSITION_POINTS,
+                                   .positions = buffer_slice(&points),
+                                   .position_count = chunk->write_count,
+                                   .lock_mode = LOCK_SHARED,
+                                   .wait_policy = WAIT_NOWAIT};
+    struct scan *scan;
+    struct scan_batch batch;
+    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while (status == STATUS_OK && (status = scan_next(scan, &batch)) == STATUS_OK)
+        status = chunk_compare(backfill, chunk, &batch, is_there);
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status chunk_insert_missing(struct backfill *backfill, const struct chunk *chunk) {
+    if (chunk->write_count == 0) return STATUS_OK;
+    uint8_t *is_there = arena_alloc_zeroed(backfill->arena, chunk->write_count);
+    enum status status = chunk_find_existing(backfill, chunk, is_there);
+    if (status != STATUS_OK) return status;
+    struct write_spec spec = {.table = backfill->target, .writes = chunk->writes};
+    for (uint32_t i = 0; i < chunk->write_count; i++)
+        if (!is_there[i]) chunk->writes[spec.count++] = chunk->writes[i];
+    return backfill->methods->insert(backfill, &spec);
+}
+
+/* Sets the states of the keys after the commit. A key without a row was either locked or deleted,
+ * which only a read that waits can tell. */
+static void chunk_note_done(struct chunk *chunk) {
+    for (uint32_t i = 0; i < chunk->key_count && !chunk->is_full; i++)
+        chunk->keys[i].state =
+            chunk->keys[i].state == BACKFILL_UNTRIED ? BACKFILL_SKIPPED : BACKFILL_DONE;
+    for (uint32_t i = 0; i < chunk->locked_count; i++)
+        chunk->keys[chunk->locked[i]].state = BACKFILL_DONE;
+}
+
+static enum status chunk_work(struct backfill *backfill, void *context) {
+    struct chunk *chunk = context;
+    const bool waits = chunk->keys[0].state == BACKFILL_SKIPPED;
+    const uint64_t since_us = backfill->cluster->now_us;
+    const uint32_t count = chunk->key_count;
+    *chunk = (struct chunk){.keys = chunk->keys,
+                            .key_count = count,
+                            .locked = arena_array(backfill->arena, uint32_t, count),
+                            .writes = arena_array(backfill->arena, struct row_write, count)};
+    /* Only the first lock of a chunk may be waited for (BACKFILL-1). */
+    if (!waits) txn_begin_attempt(backfill->txn);
+    enum status status = chunk_lock_rows(backfill, chunk, waits ? WAIT_TIMEOUT : WAIT_SKIP_LOCKED);
+    if (waits) txn_begin_attempt(backfill->txn);
+    if (status == STATUS_OK) status = chunk_insert_missing(backfill, chunk);
+    if (status == STATUS_LOCK_NOWAIT) chunk->key_count = MAX(count / 2, 1u);
+    if (status != STATUS_OK) return status;
+    txn_end_attempt(backfill->txn);
+    chunk->elapsed_us = backfill->cluster->now_us - since_us;
+    status = txn_commit(backfill->txn, &backfill->floor);
+    backfill->txn = NULL;
+    backfill->is_committed = status == STATUS_OK;
+    if (status == STATUS_OK) chunk_note_done(chunk);
+    return status;
+}
+
+/* ---- a list of keys ---- */
+
+void backfill_keys_add(struct backfill_keys *keys, const struct backfill_scan *scan,
+                       struct slice row, uint32_t row_number) {
+    struct buffer key = buffer_of(keys->arena);
+    key_of_row(scan->table->index_keys[0], row, &key);
+    keys->items =
+        array_grow(keys->arena, keys->items, keys->count, &keys->capacity, sizeof *keys->items);
+    keys->items[keys->count++] = (struct backfill_key){
+        .key = buffer_slice(&key), .row_number = row_number, .partition = scan->partition};
+    keys->bytes += key.size;
+}
+
+/* Returns how many of the `count` keys the next chunk takes. A skipped row goes alone. */
+static uint32_t chunk_key_count(const struct backfill *backfill, const struct backfill_key *keys,
+                                uint32_t count) {
+    uint32_t most = cluster_batch_rows(backfill->cluster, backfill->chunk_rows);
+    uint32_t taken = 0;
+    while (taken < MIN(count, most) && keys[taken].state == BACKFILL_UNTRIED &&
+           keys[taken].partition == keys[0].partition)
+        taken++;
+    return MAX(taken, 1u);
+}
+
+/* Moves the chunk's unfinished keys to its end, and returns the number of the finished ones. */
+static uint32_t chunk_drop_done(const struct chunk *chunk) {
+    uint32_t kept_at = chunk->key_count;
+    for (uint32_t i = chunk->key_count; i > 0; i--)
+        if (chunk->keys[i - 1].state != BACKFILL_DONE) chunk->keys[--kept_at] = chunk->keys[i - 1];
+    return kept_at;
+}
+
+/* Adapts the size of the chunks to the time that the last one took (BACKFILL-3). */
+static enum status backfill_pace(struct backfill *backfill, uint64_t elapsed_us) {
+    if (elapsed_us <= CHUNK_TARGET_US) {
+        backfill->chunk_rows = MIN(backfill->chunk_rows + CHUNK_ROWS_MIN / 2, CHUNK_ROWS_MAX);
+        return STATUS_OK;
+    }
+    backfill->chunk_rows = MAX(backfill->chunk_rows / 2, CHUNK_ROWS_MIN);
+    return backfill_pause(backfill, WAIT_THROTTLE,
+                          MIN(elapsed_us - CHUNK_TARGET_US, (uint64_t)PAUSE_US_MAX));
+}
+
+enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys) {
     enum status status = STATUS_OK;
-    for (uint32_t i = 1; i < table->definition->index_count && status == STATUS_OK; i++) {
-        const struct index_definition *index = &table->definition->indexes[i];
-        if (!index_has_table(index) || !index_is_uncommitted(index)) continue;
-        backfill_open(backfill, cluster, waiter, table, i);
-        backfill->options = options;
-        status = backfill_run(backfill);
-        if (status == STATUS_DUPLICATE && options->duplicate != NULL && backfill->refused.size > 0)
-            backfill_describe(backfill, options->duplicate);
-        backfill_close(backfill);
+    backfill->chunk_rows = MAX(backfill->chunk_rows, CHUNK_ROWS_MIN);
+    for (uint32_t at = 0; at < keys->count && status == STATUS_OK;) {
+        struct chunk chunk = {.keys = keys->items + at};
+        chunk.key_count = chunk_key_count(backfill, chunk.keys, keys->count - at);
+        status = backfill_step(backfill, chunk_work, &chunk);
+        uint32_t done_count = chunk_drop_done(&chunk);
+        at += done_count;
+        if (backfill->row_count != NULL) *backfill->row_count += done_count;
+        /* The time of a single row may be a lock wait, which says nothing about the load. */
+        if (status == STATUS_OK && chunk.key_count > 1)
+            status = backfill_pace(backfill, chunk.elapsed_us);
     }
-    call_arena_give(cluster, call);
+    return status;
+}
+
+/* ---- the whole table ---- */
+
+/* The next keys of the source, listed at one snapshot. A row that is inserted later gets its
+ * derived row from its writer. */
+struct segment {
+    struct backfill_key previous; /* The last key of the previous segment. */
+    struct backfill_scan scan;
+    struct backfill_keys keys;
+    uint32_t count_max;
+    bool is_last;
+};
+
+static enum status segment_add(void *context, struct slice row) {
+    struct segment *segment = context;
+    struct backfill_keys *keys = &segment->keys;
+    if (keys->count == segment->count_max || keys->bytes >= SEGMENT_BYTES_MAX) return STATUS_BUSY;
+    backfill_keys_add(keys, &segment->scan, row, segment->previous.row_number + keys->count + 1);
+    return STATUS_OK;
+}
+
+static enum status segment_list(struct backfill *backfill, void *context) {
+    struct segment *segment = context;
+    const struct backfill_methods *methods = backfill->methods;
+    enum status status = methods->check == NULL ? STATUS_OK : methods->check(backfill);
+    if (status != STATUS_OK) return status;
+    segment->scan = (struct backfill_scan){.table = backfill->source,
+                                           .partition = segment->previous.partition,
+                                           .after = segment->previous.key,
+                                           .visit = segment_add,
+                                           .context = segment};
+    arena_reset(segment->keys.arena);
+    segment->keys = (struct backfill_keys){.arena = segment->keys.arena};
+    status = backfill_scan_run(backfill, &segment->scan);
+    segment->is_last = status == STATUS_OK;
+    return status == STATUS_BUSY && segment->keys.count > 0 ? STATUS_OK : status;
+}
+
+enum status backfill_table(struct backfill *backfill) {
+    struct cluster *cluster = backfill->cluster;
+    struct call_arena *keys = call_arena_take(cluster), *position = call_arena_take(cluster);
+    struct segment segment = {
+        .keys.arena = &keys->arena,
+        .count_max = MIN(SEGMENT_KEYS_MAX, 4 * cluster_batch_rows(cluster, SEGMENT_KEYS_MAX))};
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && !segment.is_last) {
+        status = backfill_step(backfill, segment_list, &segment);
+        if (status != STATUS_OK || segment.keys.count == 0) break;
+        arena_reset(&position->arena);
+        segment.previous = segment.keys.items[segment.keys.count - 1];
+        segment.previous.key = arena_copy(&position->arena, segment.previous.key);
+        status = backfill_keys_run(backfill, &segment.keys);
+    }
+    call_arena_give(cluster, keys);
+    call_arena_give(cluster, position);
     return status;
 }

@@ -33,7 +33,6 @@ sources = files(
     'foreign_key.c',
     'foreign_key_fit.c',
     'rebuild.c',
-    'rebuild_step.c',
     'reconcile.c',
     'role.c',
     'replicated.c',

@@ -171,14 +171,14 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
 
 /* Sets *largest_out to the largest value of a column that leads an index of the shadow table. It is
  * 0 if no value is positive, or if no index is ordered by the column (counter_needs_scan). */
-static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64_t *largest_out) {
-    const struct index_definition *indexes = step->shadow->definition->indexes;
-    const int32_t index = index_ordered_by(step->shadow->definition, column);
+static enum status largest_of(struct backfill *backfill, uint32_t column, uint64_t *largest_out) {
+    const struct index_definition *indexes = backfill->target->definition->indexes;
+    const int32_t index = index_ordered_by(backfill->target->definition, column);
     *largest_out = 0;
     if (index < 0) return STATUS_OK;
-    struct buffer range = buffer_of(step->arena);
+    struct buffer range = buffer_of(backfill->arena);
     scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    struct scan_spec spec = {.table = step->shadow,
+    struct scan_spec spec = {.table = backfill->target,
                              .index = (uint16_t)index,
                              .position_kind = POSITION_RANGES,
                              .positions = buffer_slice(&range),
@@ -190,12 +190,12 @@ static enum status largest_of(struct rebuild_step *step, uint32_t column, uint64
         spec.flags = READ_DESCENDING;
     struct scan *scan;
     struct scan_batch batch;
-    enum status status = scan_open(step->txn, &spec, step->arena, &scan);
+    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
     if (status != STATUS_OK) return status;
     status = scan_next(scan, &batch);
     if (status == STATUS_OK) {
         struct value value =
-            row_value(step->shadow->layout, batch.rows[0].bytes, column, step->arena);
+            row_value(backfill->target->layout, batch.rows[0].bytes, column, backfill->arena);
         if (value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i > 0))
             *largest_out = value.u;
     }
@@ -212,52 +212,69 @@ struct cut_over {
 /* Raises the shadow table's AUTO_INCREMENT counter above its values, and to the old table's
  * counter.
  */
-static enum status carry_counter(struct rebuild_step *step, const struct cut_over *cut_over) {
-    struct session *session = step->rebuild->session;
+static enum status carry_counter(struct backfill *backfill, const struct cut_over *cut_over) {
+    struct session *session = rebuild_of(backfill)->session;
     struct cluster *cluster = session_cluster(session);
-    int32_t column = table_auto_increment_column(step->shadow->definition);
+    int32_t column = table_auto_increment_column(backfill->target->definition);
     uint64_t largest, next = 1;
     if (column < 0) return STATUS_OK;
-    enum status status = largest_of(step, (uint32_t)column, &largest);
+    enum status status = largest_of(backfill, (uint32_t)column, &largest);
     if (status == STATUS_OK && !cut_over->lowers_counter &&
-        table_auto_increment_column(step->old->definition) >= 0)
-        status = cluster_sequence_peek(cluster, session->waiter, step->old, &next);
+        table_auto_increment_column(backfill->source->definition) >= 0)
+        status = cluster_sequence_peek(cluster, session->waiter, backfill->source, &next);
     if (status != STATUS_OK || MAX(largest, next - 1) == 0) return status;
-    return cluster_sequence_raise(cluster, session->waiter, step->shadow, MAX(largest, next - 1));
+    return cluster_sequence_raise(cluster, session->waiter, backfill->target,
+                                  MAX(largest, next - 1));
 }
 
-static enum status carry_row_ids(struct rebuild_step *step) {
-    struct session *session = step->rebuild->session;
-    int32_t column = table_row_id_column(step->shadow->definition);
+static enum status carry_row_ids(struct backfill *backfill) {
+    struct session *session = rebuild_of(backfill)->session;
+    int32_t column = table_row_id_column(backfill->target->definition);
     uint64_t next;
     if (column < 0) return STATUS_OK;
-    enum status status = largest_of(step, (uint32_t)column, &next);
+    enum status status = largest_of(backfill, (uint32_t)column, &next);
     if (status != STATUS_OK) return status;
     next++;
-    return cluster_row_ids_raise(session_cluster(session), session->waiter, step->shadow, &next);
+    return cluster_row_ids_raise(session_cluster(session), session->waiter, backfill->target,
+                                 &next);
 }
 
 /* ---- the cut-over ---- */
 
+enum status rebuild_count_settled(struct session *session, const struct table *table,
+                                  uint64_t until_us, uint64_t *count_out) {
+    enum { SETTLE_POLL_US = 500 };
+    struct cluster *cluster = session_cluster(session);
+    struct waiter *waiter = session->waiter;
+    for (;;) {
+        enum status status = cluster_count_rows(cluster, waiter, table, count_out);
+        if (status != STATUS_BUSY || waiter->now_us >= until_us) return status;
+        status = cluster_wait_change(cluster, waiter, WAIT_OTHER_COMMIT,
+                                     waiter->now_us + SETTLE_POLL_US);
+        if (status != STATUS_OK) return status;
+    }
+}
+
 /* Decides whether the shadow table is complete (DDL-REBUILD-1), and if so sets its counters. */
-static enum status cut_over_work(struct rebuild_step *step, void *context) {
+static enum status cut_over_work(struct backfill *backfill, void *context) {
     struct cut_over *cut_over = context;
-    struct session *session = step->rebuild->session;
+    struct session *session = rebuild_of(backfill)->session;
     const uint64_t until_us = session->waiter->now_us + SETTLE_US;
     uint64_t image_count = 0;
     cut_over->state = CUT_OVER_UNSETTLED;
-    enum status status = rebuild_count_settled(session, step->old, until_us, &cut_over->row_count);
+    enum status status =
+        rebuild_count_settled(session, backfill->source, until_us, &cut_over->row_count);
     if (status == STATUS_OK)
-        status = rebuild_count_settled(session, step->shadow, until_us, &image_count);
+        status = rebuild_count_settled(session, backfill->target, until_us, &image_count);
     if (status == STATUS_OK)
-        status = image_check_stale(session_cluster(session), session->waiter, step->shadow);
+        status = image_check_stale(session_cluster(session), session->waiter, backfill->target);
     if (status != STATUS_OK) return status == STATUS_BUSY ? STATUS_OK : status;
     bool is_complete = image_count == cut_over->row_count || PLANTED(SKIP_ROW_COUNTS);
     cut_over->state = is_complete ? CUT_OVER_READY : CUT_OVER_INCOMPLETE;
     if (!is_complete) return STATUS_OK;
-    status = carry_counter(step, cut_over);
+    status = carry_counter(backfill, cut_over);
     /* The row ids come last, because their counter also holds the mark of a stale shadow table. */
-    return status == STATUS_OK ? carry_row_ids(step) : status;
+    return status == STATUS_OK ? carry_row_ids(backfill) : status;
 }
 
 /* Locks the table and examines the shadow table. The lock stays only if the shadow table is
@@ -267,7 +284,7 @@ static enum status cut_over_try(struct rebuild *rebuild, const struct ddl_lock *
     struct session *session = rebuild->session;
     enum status status = table_lock_take_again(session, lock);
     if (status != STATUS_OK) return ddl_refused(session, status);
-    status = rebuild_step_run(rebuild, cut_over_work, cut_over);
+    status = rebuild_report(rebuild, backfill_step(&rebuild->backfill, cut_over_work, cut_over));
     if (status != STATUS_OK || cut_over->state != CUT_OVER_READY) table_lock_give_back(session);
     return status;
 }
@@ -332,10 +349,10 @@ static enum status validate_parents(struct rebuild *rebuild, const struct ddl_lo
                               lock->tables[0].table, &row_count);
 }
 
-static enum status check_stale(struct rebuild_step *step, void *context) {
-    struct session *session = step->rebuild->session;
+static enum status check_stale(struct backfill *backfill, void *context) {
+    struct session *session = rebuild_of(backfill)->session;
     (void)context;
-    return image_check_stale(session_cluster(session), session->waiter, step->shadow);
+    return image_check_stale(session_cluster(session), session->waiter, backfill->target);
 }
 
 /* Turns the failure of a backfill into that of the statement. A stale image can look like a
@@ -344,7 +361,8 @@ static enum status failure_of(struct rebuild *rebuild, enum status status) {
     struct session *session = rebuild->session;
     const uint16_t error = session->frame->diagnostics->error.number;
     if ((error == ER_DUP_ENTRY || error == ER_NO_REFERENCED_ROW_2) &&
-        rebuild_step_run(rebuild, check_stale, NULL) == STATUS_OLD_SCHEMA)
+        rebuild_report(rebuild, backfill_step(&rebuild->backfill, check_stale, NULL)) ==
+            STATUS_OLD_SCHEMA)
         status = STATUS_OLD_SCHEMA;
     if (status == STATUS_OLD_SCHEMA || status == STATUS_UNSUPPORTED)
         diagnostics_clear(session->frame->diagnostics);
@@ -356,15 +374,16 @@ enum status alter_rebuild_rows(const struct ddl_alter *alter, uint64_t shadow_id
     struct session *session = alter->table.session;
     const struct table_definition *old = alter->old;
     const struct ddl_lock lock = lock_of(alter, schema_table_by_id(session->schema, shadow_id));
-    struct rebuild rebuild = {.session = session,
+    struct rebuild rebuild = {.backfill = rebuild_backfill(session),
+                              .session = session,
                               .old_id = old->id,
                               .shadow_id = shadow_id,
-                              .partition_count =
-                                  old->partitioning == NULL ? 1 : old->partitioning->count,
                               .is_first_pass = true};
     struct cut_over cut_over = {.lowers_counter = alter->lowers_counter};
     session_stage_begin(session, STAGE_COPY, old);
-    enum status status = backfill_table(&rebuild);
+    rebuild.backfill.row_count = &session->stage->rows_done;
+    enum status status = rebuild_report(&rebuild, backfill_table(&rebuild.backfill));
+    rebuild.backfill.row_count = NULL;
     rebuild.is_first_pass = false;
     if (status == STATUS_OK) status = validate_parents(&rebuild, &lock);
     if (status == STATUS_OK) status = cut_over_run(&rebuild, &lock, &cut_over);

@@ -19,11 +19,12 @@
 #define SUSPECTS_BYTES_MAX (4 * MIB)
 
 struct reconciliation {
-    struct rebuild_step *step;
+    struct rebuild *rebuild;
     int32_t *surpluses;            /* For each bucket, its rows minus its images. */
     struct backfill_keys suspects; /* The rows in buckets with a surplus. */
     struct value_table image_keys; /* The keys of their images. */
-    struct backfill_key place;     /* The partition and number of the current row. */
+    struct backfill_scan scan;
+    uint32_t row_number; /* The position of the current row in the scan. */
     struct arena *row_arena;
     bool is_truncated; /* There are more suspects than the list may hold. */
 };
@@ -37,8 +38,8 @@ static int32_t *surplus_of(const struct reconciliation *search, struct slice key
 static enum status key_of_image(struct reconciliation *search, struct slice row,
                                 struct slice *key_out) {
     arena_reset(search->row_arena);
-    search->step->diagnostics.row_number = ++search->place.row_number;
-    return image_key(search->step->images, row, search->row_arena, key_out);
+    search->rebuild->diagnostics.row_number = ++search->row_number;
+    return image_key(search->rebuild->images, row, search->row_arena, key_out);
 }
 
 static enum status count_row(void *context, struct slice row) {
@@ -53,15 +54,15 @@ static enum status count_image(void *context, struct slice image) {
     struct reconciliation *search = context;
     arena_reset(search->row_arena);
     struct buffer key = buffer_of(search->row_arena);
-    key_of_row(search->step->shadow->index_keys[0], image, &key);
+    key_of_row(search->rebuild->backfill.target->index_keys[0], image, &key);
     --*surplus_of(search, buffer_slice(&key));
     return STATUS_OK;
 }
 
 static enum status report_twin(struct reconciliation *search, struct slice row) {
-    struct txn_error error = {.table = search->step->shadow};
-    enum status status = image_make(search->step->images, row, search->row_arena, &error.row);
-    return status == STATUS_OK ? image_report_duplicate(search->step->images, &error) : status;
+    struct txn_error error = {.table = search->rebuild->backfill.target};
+    enum status status = image_make(search->rebuild->images, row, search->row_arena, &error.row);
+    return status == STATUS_OK ? image_report_duplicate(search->rebuild->images, &error) : status;
 }
 
 /* Lists the row if its bucket has a surplus. A full list still finds the twins of its rows. */
@@ -78,36 +79,31 @@ static enum status list_suspect(void *context, struct slice row) {
     search->is_truncated = suspects->count == SUSPECTS_MAX || suspects->bytes >= SUSPECTS_BYTES_MAX;
     if (search->is_truncated) return STATUS_OK;
     value_table_add(&search->image_keys, hash, &value, 1);
-    backfill_keys_add(suspects, search->step->old, row, &search->place);
+    backfill_keys_add(suspects, &search->scan, row, search->row_number);
     suspects->bytes += key.size;
     return STATUS_OK;
 }
 
-static enum status scan_all(struct reconciliation *search, struct rebuild_scan scan) {
-    const struct partitioning *partitioning = scan.table->definition->partitioning;
-    const uint32_t partition_count = partitioning == NULL ? 1 : partitioning->count;
-    enum status status = STATUS_END;
-    scan.context = search;
-    search->place.row_number = 0;
-    for (; scan.partition < partition_count && status == STATUS_END; scan.partition++) {
-        search->place.partition = scan.partition;
-        status = rebuild_scan_run(search->step, &scan);
-    }
-    return status == STATUS_END ? STATUS_OK : status;
+static enum status scan_all(struct reconciliation *search, struct backfill_scan scan) {
+    search->scan = scan;
+    search->scan.context = search;
+    search->row_number = 0;
+    return backfill_scan_run(&search->rebuild->backfill, &search->scan);
 }
 
-static enum status search_work(struct rebuild_step *step, void *context) {
+static enum status search_work(struct backfill *backfill, void *context) {
     static const uint16_t of_key = COLLATION_BINARY;
     struct reconciliation *search = context;
     arena_reset(search->suspects.arena);
     *search = (struct reconciliation){
-        .step = step,
-        .surpluses = arena_alloc_zeroed(step->arena, BIT(BUCKET_BITS) * sizeof(int32_t)),
+        .rebuild = rebuild_of(backfill),
+        .surpluses = arena_alloc_zeroed(backfill->arena, BIT(BUCKET_BITS) * sizeof(int32_t)),
         .suspects.arena = search->suspects.arena,
-        .row_arena = frame_add_arena(step->rebuild->session)};
-    value_table_open(&search->image_keys, step->arena, &of_key, 1, 0);
-    struct rebuild_scan rows = {.table = step->old, .needs_values = true, .visit = count_row};
-    const struct rebuild_scan images = {.table = step->shadow, .visit = count_image};
+        .row_arena = frame_add_arena(rebuild_of(backfill)->session)};
+    value_table_open(&search->image_keys, backfill->arena, &of_key, 1, 0);
+    struct backfill_scan rows = {
+        .table = backfill->source, .needs_values = true, .visit = count_row};
+    const struct backfill_scan images = {.table = backfill->target, .visit = count_image};
     enum status status = scan_all(search, rows);
     if (status == STATUS_OK) status = scan_all(search, images);
     rows.visit = list_suspect;
@@ -118,10 +114,10 @@ enum status reconcile_run(struct rebuild *rebuild) {
     struct session *session = rebuild->session;
     frame_push(session);
     struct reconciliation search = {.suspects.arena = frame_add_arena(session)};
-    enum status status = rebuild_step_run(rebuild, search_work, &search);
+    enum status status = backfill_step(&rebuild->backfill, search_work, &search);
     if (status == STATUS_OK)
-        status = search.is_truncated ? backfill_table(rebuild)
-                                     : backfill_keys_run(rebuild, &search.suspects);
+        status = search.is_truncated ? backfill_table(&rebuild->backfill)
+                                     : backfill_keys_run(&rebuild->backfill, &search.suspects);
     frame_pop(session);
-    return status;
+    return rebuild_report(rebuild, status);
 }

@@ -1,0 +1,94 @@
+/* cluster/dictionary/backfill.h: the chunked scan that fills one table from the rows of another.
+ *
+ * Each row of the source table determines at most one row of the target table, which is called its
+ * derived row. The target is the index table of a new index (index_backfill.c), or the shadow table
+ * of an online rebuild (sql/ddl/backfill.c). All writers must already maintain the
+ * target, and the transactions that did not maintain it must have ended.
+ *
+ * A backfill consists of steps, each of which is one short transaction. Its functions suspend the
+ * fiber. They return the first error of cluster/ or of a method that a repetition cannot cure.
+ */
+#ifndef CLUSTER_DICTIONARY_BACKFILL_H
+#define CLUSTER_DICTIONARY_BACKFILL_H
+
+#include "base/arena.h"
+#include "base/status.h"
+
+struct backfill;
+struct write_spec;
+
+struct backfill_methods {
+    /* Sets the tables and the arena for a step. */
+    enum status (*begin)(struct backfill *backfill);
+    /* Frees the step's memory after its transaction has ended, or after `begin` has failed. */
+    void (*end)(struct backfill *backfill);
+    /* Is called at intervals, and returns an error if the work has become useless. May be NULL. */
+    enum status (*check)(struct backfill *backfill);
+    /* Computes a derived row in the step's arena. It is left empty if the row has none. */
+    enum status (*derive)(struct backfill *backfill, struct slice row, uint32_t row_number,
+                          struct slice *derived_out);
+    /* Writes the derived rows that the target lacks. It must not wait for a lock. */
+    enum status (*insert)(struct backfill *backfill, const struct write_spec *spec);
+    /* Returns the error for a derived row whose key belongs to a different row of the target. */
+    enum status (*report_duplicate)(struct backfill *backfill, struct slice derived);
+};
+
+/* The owner embeds this struct, sets the first group of fields, and zeroes the rest. */
+struct backfill {
+    const struct backfill_methods *methods;
+    struct cluster *cluster;
+    struct waiter *waiter;
+    uint32_t wait_s;     /* The longest time for which one step is repeated. 0 means no limit. */
+    bool needs_values;   /* Without this flag, `derive` may get a row without its long values. */
+    uint64_t *row_count; /* The finished rows are added here, unless it is NULL. */
+
+    /* These describe the current step. */
+    const struct table *source, *target;
+    struct arena *arena;
+    struct txn *txn;
+    bool is_committed;
+
+    uint64_t floor;      /* The session floor of the next transaction (T4). `begin` may raise it. */
+    uint32_t chunk_rows; /* The size of the next chunk (BACKFILL-3). */
+};
+
+typedef enum status backfill_work(struct backfill *backfill, void *context);
+/* Runs `work` in a new step, and then rolls the transaction back. The step is repeated after a lock
+ * conflict or a failover. Returns LOCK_TIMEOUT if that has gone on for wait_s. */
+MUST_USE enum status backfill_step(struct backfill *backfill, backfill_work *work, void *context);
+
+/* A non-locking scan within a step. It returns each partition in primary key order. */
+struct backfill_scan {
+    const struct table *table;
+    uint16_t partition; /* The first partition to read, and later the current one. */
+    struct slice after; /* The scan begins after this key, or at the start if it is empty. */
+    bool needs_values;  /* Without this flag, only the key columns of a row may be read. */
+    /* Is called for each row, and returns OK to continue. */
+    enum status (*visit)(void *context, struct slice row);
+    void *context;
+};
+/* Returns OK after the last row of the table, or the status that has stopped the scan. */
+MUST_USE enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *scan);
+
+/* A row of the source whose derived row may be missing. */
+struct backfill_key {
+    struct slice key;
+    uint32_t row_number; /* The row's position in the table, for messages such as "at row 3". */
+    uint16_t partition;
+    enum { BACKFILL_UNTRIED, BACKFILL_SKIPPED, BACKFILL_DONE } state;
+};
+struct backfill_keys {
+    struct arena *arena;
+    struct backfill_key *items;
+    uint32_t count, capacity;
+    size_t bytes;
+};
+/* Appends the key of the row that `scan` is visiting. */
+void backfill_keys_add(struct backfill_keys *keys, const struct backfill_scan *scan,
+                       struct slice row, uint32_t row_number);
+
+/* These insert the missing derived rows of the listed rows that still exist, or of all rows. */
+MUST_USE enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys);
+MUST_USE enum status backfill_table(struct backfill *backfill);
+
+#endif
