@@ -38,7 +38,6 @@ tool_sources = files(
     'console/static_files.c',
     'console/web_server.c',
     'demo/demo.c',
-    'demo/demo_client.c',
     'demo/demo_ledger.c',
     'host/binlog_request.c',
     'host/console_node.c',

@@ -12,12 +12,15 @@
 #include <time.h>
 
 #include "base/random.h"
-#include "tool/demo/demo_client.h"
+#include "base/text.h"
+#include "io/io.h"
+#include "tool/link/sql_link.h"
 
 enum { FIRST_BALANCE = 1000, AMOUNT_MAX = 20, RETRY_NS = 10000000, READ_ATTEMPTS_MAX = 5 };
+enum { TIMEOUT_S = 60, FIELDS_MAX = 4 };
 
 struct ledger {
-    const char *socket_path;
+    struct sql_servers servers;
     pthread_t threads[LEDGER_CLIENT_COUNT];
     pthread_mutex_t mutex; /* Protects all following fields. */
     bool is_stopping;
@@ -51,7 +54,7 @@ static void ledger_record(struct ledger *ledger, uint32_t id, enum status status
     pthread_mutex_unlock(&ledger->mutex);
 }
 
-static enum status transfer_run(struct demo_client *client, uint32_t id, struct random *random) {
+static enum status transfer_run(struct sql_link *client, uint32_t id, struct random *random) {
     char statements[5][128] = {"BEGIN", "", "", "", "COMMIT"};
     /* The account with the lower number is locked first, so that transfers do not deadlock. */
     int low = (int)(random_u64(random) % (LEDGER_ACCOUNT_COUNT - 1));
@@ -65,55 +68,58 @@ static enum status transfer_run(struct demo_client *client, uint32_t id, struct 
              "INSERT INTO demo.transfers VALUES (%u, %d, %d, %d)", id, low, high, amount);
     enum status status = STATUS_OK;
     for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(statements); i++)
-        status = demo_client_run(client, statements[i], NULL);
+        status = sql_link_run(client, slice_of_text(statements[i]));
     /* The next BEGIN would commit the remains of this transaction. */
-    if (status == STATUS_ABORTED && demo_client_run(client, "ROLLBACK", NULL) != STATUS_OK)
-        demo_client_close(client);
+    if (status == STATUS_ABORTED && sql_link_run(client, slice_of_text("ROLLBACK")) != STATUS_OK)
+        sql_link_close(client);
     return status;
 }
 
 static void *client_main(void *argument) {
     const struct timespec pause = {.tv_nsec = RETRY_NS};
     struct ledger *ledger = argument;
-    struct demo_client client = {.fd = -1};
+    struct sql_link client = {0};
     struct random random;
     random_open(&random, entropy_u64());
     for (uint32_t id; ledger_begin(ledger, &id);) {
-        enum status status =
-            client.fd >= 0 ? STATUS_OK : demo_client_open(&client, ledger->socket_path);
+        enum status status = sql_link_is_open(&client)
+                                 ? STATUS_OK
+                                 : sql_link_open(&client, &ledger->servers, 0, TIMEOUT_S);
         if (status == STATUS_OK) status = transfer_run(&client, id, &random);
         ledger_record(ledger, id, status);
         if (status != STATUS_OK) nanosleep(&pause, NULL);
     }
-    demo_client_close(&client);
+    sql_link_close(&client);
     return NULL;
 }
 
-static bool tables_create(const char *socket_path) {
+static bool tables_create(const struct sql_servers *servers) {
     static const char *const definitions[] = {
         "CREATE DATABASE demo",
         "CREATE TABLE demo.accounts (id INT PRIMARY KEY, balance BIGINT NOT NULL)",
         "CREATE TABLE demo.transfers (id INT PRIMARY KEY, payer INT, payee INT, amount INT)",
     };
-    char insert[DEMO_PACKET_BYTES_MAX - 16] = "INSERT INTO demo.accounts VALUES ";
-    struct demo_client client;
+    char insert[64 + 16 * LEDGER_ACCOUNT_COUNT] = "INSERT INTO demo.accounts VALUES ";
+    struct sql_link client = {0};
     for (int i = 0; i < LEDGER_ACCOUNT_COUNT; i++)
         snprintf(insert + strlen(insert), sizeof insert - strlen(insert), "%s(%d,%d)",
                  i == 0 ? "" : ",", i, FIRST_BALANCE);
-    enum status status = demo_client_open(&client, socket_path);
+    enum status status = sql_link_open(&client, servers, 0, TIMEOUT_S);
     for (size_t i = 0; status == STATUS_OK && i < ARRAY_COUNT(definitions); i++)
-        status = demo_client_run(&client, definitions[i], NULL);
-    if (status == STATUS_OK) status = demo_client_run(&client, insert, NULL);
+        status = sql_link_run(&client, slice_of_text(definitions[i]));
+    if (status == STATUS_OK) status = sql_link_run(&client, slice_of_text(insert));
     if (status != STATUS_OK) log_error("cannot create the ledger: %s", client.error);
-    demo_client_close(&client);
+    sql_link_close(&client);
     return status == STATUS_OK;
 }
 
 struct ledger *demo_ledger_open(const char *socket_path, uint32_t attempts_max) {
-    if (!tables_create(socket_path)) return NULL;
+    struct sql_servers servers = {.count = 1, .user = "root"};
+    snprintf(servers.addresses[0].name, sizeof servers.addresses[0].name, "%s", socket_path);
+    if (!tables_create(&servers)) return NULL;
     struct ledger *ledger = calloc(1, sizeof *ledger + attempts_max * sizeof(bool));
     if (ledger == NULL) die_no_memory("the ledger");
-    ledger->socket_path = socket_path;
+    ledger->servers = servers;
     ledger->attempts_max = attempts_max;
     pthread_mutex_init(&ledger->mutex, NULL);
     for (size_t i = 0; i < LEDGER_CLIENT_COUNT; i++)
@@ -155,8 +161,7 @@ struct reading {
 
 static bool is_account(int64_t id) { return id >= 0 && id < LEDGER_ACCOUNT_COUNT; }
 
-static void reading_on_transfer(void *context, const int64_t columns[DEMO_COLUMNS_MAX]) {
-    struct reading *reading = context;
+static void reading_on_transfer(struct reading *reading, const int64_t *columns) {
     int64_t id = columns[0], payer = columns[1], payee = columns[2], amount = columns[3];
     if (id >= 0 && id < reading->ledger->attempt_count)
         reading->found_count += reading->ledger->is_acknowledged[id];
@@ -164,28 +169,42 @@ static void reading_on_transfer(void *context, const int64_t columns[DEMO_COLUMN
     if (is_account(payee)) reading->changes[payee] += amount;
 }
 
-static void reading_on_account(void *context, const int64_t columns[DEMO_COLUMNS_MAX]) {
-    struct reading *reading = context;
+static void reading_on_account(struct reading *reading, const int64_t *columns) {
     if (is_account(columns[0]))
         reading->right_count += columns[1] == FIRST_BALANCE + reading->changes[columns[0]];
 }
 
+/* Passes each row of a query, whose columns are all integers, to `on_row`. */
+static enum status reading_query(struct reading *reading, struct sql_link *client,
+                                 const char *query,
+                                 void (*on_row)(struct reading *, const int64_t *)) {
+    struct slice fields[FIELDS_MAX];
+    enum status status = sql_link_query(client, slice_of_text(query));
+    while (status == STATUS_OK &&
+           (status = sql_link_next(client, fields, FIELDS_MAX)) == STATUS_OK) {
+        int64_t columns[FIELDS_MAX];
+        for (size_t i = 0; i < FIELDS_MAX; i++)
+            if (text_parse_i64(fields[i], &columns[i]) != STATUS_OK) columns[i] = 0;
+        on_row(reading, columns);
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 /* Reads both tables in one snapshot. */
-static enum status reading_take(struct reading *reading, struct demo_client *client) {
-    const struct demo_rows transfers = {reading_on_transfer, reading};
-    const struct demo_rows accounts = {reading_on_account, reading};
-    enum status status = demo_client_open(client, reading->ledger->socket_path);
-    if (status == STATUS_OK) status = demo_client_run(client, "BEGIN", NULL);
+static enum status reading_take(struct reading *reading, struct sql_link *client) {
+    enum status status = sql_link_open(client, &reading->ledger->servers, 0, TIMEOUT_S);
+    if (status == STATUS_OK) status = sql_link_run(client, SLICE_LITERAL("BEGIN"));
     if (status == STATUS_OK)
-        status = demo_client_run(client, "SELECT * FROM demo.transfers", &transfers);
+        status =
+            reading_query(reading, client, "SELECT * FROM demo.transfers", reading_on_transfer);
     if (status == STATUS_OK)
-        status = demo_client_run(client, "SELECT * FROM demo.accounts", &accounts);
-    demo_client_close(client);
+        status = reading_query(reading, client, "SELECT * FROM demo.accounts", reading_on_account);
+    sql_link_close(client);
     return status;
 }
 
 bool ledger_audit(struct ledger *ledger, struct ledger_audit *audit_out) {
-    struct demo_client client;
+    struct sql_link client = {0};
     /* A failover that is still in progress may abort the transaction. */
     for (uint32_t i = 0; i < READ_ATTEMPTS_MAX; i++) {
         struct reading reading = {.ledger = ledger};
