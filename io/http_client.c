@@ -22,6 +22,7 @@
 
 #include "io/log.h"
 #include "io/timer.h"
+#include "io/tls.h"
 
 enum { HOST_BYTES_MAX = 256, HEADER_BYTES_MAX = 8192, IDLE_CONNECTIONS_MAX = 3 };
 
@@ -84,47 +85,29 @@ bool http_url_is_valid(const char *url) {
 
 /* ---- TLS ---- */
 
-/* Returns NULL, or the reason why the files cannot be loaded. */
-static const char *context_load(SSL_CTX *context, const struct http_credentials *files) {
-    /* An empty passphrase keeps OpenSSL from asking for one on the terminal. */
-    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)"");
-    if (files->ca_file == NULL ? SSL_CTX_set_default_verify_paths(context) != 1
-                               : SSL_CTX_load_verify_locations(context, files->ca_file, NULL) != 1)
-        return "the CA's file cannot be read, or holds no PEM certificate";
-    if (files->cert_file == NULL) return NULL;
-    if (SSL_CTX_use_certificate_chain_file(context, files->cert_file) != 1)
-        return "the certificate's file cannot be read, or holds no PEM certificate";
-    if (SSL_CTX_use_PrivateKey_file(context, files->key_file, SSL_FILETYPE_PEM) != 1 ||
-        SSL_CTX_check_private_key(context) != 1)
-        return "the key's file cannot be read, or does not hold the certificate's key";
-    return NULL;
-}
-
-/* Returns a session that accepts only the certificates of the authorities, or NULL and the reason
- * in *failure_out. */
-static SSL *session_open(const struct http_credentials *files, const char **failure_out) {
-    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    if (context == NULL) die_no_memory("a TLS session");
-    SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    *failure_out = context_load(context, files);
-    SSL *session = *failure_out == NULL ? SSL_new(context) : NULL;
-    if (*failure_out == NULL && session == NULL) die_no_memory("a TLS session");
-    SSL_CTX_free(context);
-    ERR_clear_error();
+/* Returns a session that accepts only the host's certificate from one of the authorities, or NULL
+ * and the reason in *failure_out. */
+static SSL *session_open(const struct http_credentials *files, const char *host,
+                         const char **failure_out) {
+    const struct tls_client_options options = {.authority_file = files->ca_file,
+                                               .host = host,
+                                               .certificate_file = files->cert_file,
+                                               .key_file = files->key_file};
+    struct tls_context *context;
+    /* An empty path, as from an unset variable, must not select the system's authorities. */
+    *failure_out = files->ca_file != NULL && is_empty(files->ca_file)
+                       ? "the CA's path is empty"
+                       : tls_context_open_for_client(&options, &context);
+    if (*failure_out != NULL) return NULL;
+    SSL *session = tls_context_new_session(context);
+    tls_context_close(context);
     return session;
 }
 
 const char *http_credentials_check(const struct http_credentials *credentials) {
     const char *failure;
-    SSL_free(session_open(credentials, &failure));
+    SSL_free(session_open(credentials, NULL, &failure));
     return failure;
-}
-
-static void session_expect_host(SSL *session, char *host) {
-    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host) == 1) return;
-    if (SSL_set1_host(session, host) != 1 || SSL_set_tlsext_host_name(session, host) != 1)
-        die_no_memory("a TLS session");
 }
 
 /* ---- connections ---- */
@@ -160,9 +143,8 @@ static const char *connection_open(struct http_request *request) {
     struct bufferevent *stream;
     if (url->is_secure) {
         const char *failure;
-        SSL *session = session_open(&request->client->credentials, &failure);
+        SSL *session = session_open(&request->client->credentials, url->host, &failure);
         if (session == NULL) return failure;
-        session_expect_host(session, url->host);
         stream = bufferevent_openssl_socket_new(base, -1, session, BUFFEREVENT_SSL_CONNECTING,
                                                 BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
     } else {

@@ -44,7 +44,19 @@ static SSL_CTX *ssl_context_make(const SSL_METHOD *method, int version_min) {
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(ssl, 0);
     SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET);
+    /* OpenSSL would otherwise prompt on the terminal for the password of an encrypted key. */
+    SSL_CTX_set_default_passwd_cb_userdata(ssl, (void *)"");
     return ssl;
+}
+
+/* Loads this end's certificate and key. Returns NULL, or the reason why they cannot be used. */
+static const char *ssl_load_identity(SSL_CTX *ssl, const char *certificate, const char *key) {
+    if (SSL_CTX_use_certificate_chain_file(ssl, certificate) != 1)
+        return "the certificate's file cannot be read, or holds no PEM certificate";
+    if (SSL_CTX_use_PrivateKey_file(ssl, key, SSL_FILETYPE_PEM) != 1 ||
+        SSL_CTX_check_private_key(ssl) != 1)
+        return "the key's file cannot be read, or does not hold the certificate's key";
+    return NULL;
 }
 
 /* Wraps a context that has been set up with the result `status`, or frees it after a failure. */
@@ -75,7 +87,7 @@ static void ssl_offer_authority(SSL_CTX *ssl, const char *directory) {
 
 enum status tls_context_open(const char *directory, const char *host_directory,
                              struct tls_context **context_out) {
-    char certificate[PATH_MAX], key[PATH_MAX], no_password[] = "";
+    char certificate[PATH_MAX], key[PATH_MAX];
     if ((size_t)snprintf(certificate, sizeof certificate, "%s/server-cert.pem", directory) >=
             sizeof certificate ||
         (size_t)snprintf(key, sizeof key, "%s/server-key.pem", directory) >= sizeof key)
@@ -86,12 +98,7 @@ enum status tls_context_open(const char *directory, const char *host_directory,
         return status == STATUS_CORRUPT ? STATUS_INVALID : status;
     SSL_CTX *ssl = ssl_context_make(TLS_server_method(), TLS1_2_VERSION);
     SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
-    /* OpenSSL would otherwise prompt on the terminal for the password of an encrypted key. */
-    SSL_CTX_set_default_passwd_cb_userdata(ssl, no_password);
-    bool is_pair = SSL_CTX_use_certificate_chain_file(ssl, certificate) == 1 &&
-                   SSL_CTX_use_PrivateKey_file(ssl, key, SSL_FILETYPE_PEM) == 1 &&
-                   SSL_CTX_check_private_key(ssl) == 1;
-    SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
+    bool is_pair = ssl_load_identity(ssl, certificate, key) == NULL;
     ssl_offer_authority(ssl, directory);
     return tls_context_finish(ssl, is_pair ? STATUS_OK : STATUS_INVALID, context_out);
 }
@@ -142,41 +149,42 @@ struct tls_context *tls_context_open_for_guest(void) {
     return context;
 }
 
-static const char *or_null(const char *text) { return text[0] == '\0' ? NULL : text; }
+static const char *or_null(const char *text) {
+    return text == NULL || text[0] == '\0' ? NULL : text;
+}
 
-static bool ssl_trust(SSL_CTX *ssl, const struct tls_client_options *options) {
+/* Sets up the verification of the server. Returns NULL, or the reason why that is impossible. */
+static const char *ssl_trust(SSL_CTX *ssl, const struct tls_client_options *options) {
     const char *file = or_null(options->authority_file);
     const char *directory = or_null(options->authority_directory);
+    const char *revocations = or_null(options->revocation_file), *host = or_null(options->host);
     X509_VERIFY_PARAM *rules = SSL_CTX_get0_param(ssl);
     bool has_authority = file != NULL || directory != NULL;
-    if (!has_authority && options->host[0] == '\0') return options->revocation_file[0] == '\0';
+    if (!has_authority && host == NULL)
+        return revocations == NULL ? NULL : "a revocation list needs a CA";
     SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     if ((has_authority ? SSL_CTX_load_verify_locations(ssl, file, directory)
                        : SSL_CTX_set_default_verify_paths(ssl)) != 1)
-        return false;
-    if (options->revocation_file[0] != '\0' &&
-        (SSL_CTX_load_verify_file(ssl, options->revocation_file) != 1 ||
-         X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_CRL_CHECK) != 1))
-        return false;
-    return options->host[0] == '\0' || X509_VERIFY_PARAM_set1_ip_asc(rules, options->host) == 1 ||
-           X509_VERIFY_PARAM_set1_host(rules, options->host, 0) == 1;
+        return "the CA's file cannot be read, or holds no PEM certificate";
+    if (revocations != NULL && (SSL_CTX_load_verify_file(ssl, revocations) != 1 ||
+                                X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_CRL_CHECK) != 1))
+        return "the revocation list cannot be read";
+    if (host != NULL && X509_VERIFY_PARAM_set1_ip_asc(rules, host) != 1 &&
+        X509_VERIFY_PARAM_set1_host(rules, host, 0) != 1)
+        return "the host's name is invalid";
+    return NULL;
 }
 
-enum status tls_context_open_for_client(const struct tls_client_options *options,
+const char *tls_context_open_for_client(const struct tls_client_options *options,
                                         struct tls_context **context_out) {
-    char no_password[] = "";
     const char *certificate = or_null(options->certificate_file), *key = or_null(options->key_file);
     SSL_CTX *ssl = ssl_context_make(TLS_client_method(), TLS1_2_VERSION);
-    SSL_CTX_set_default_passwd_cb_userdata(ssl, no_password);
-    bool is_loaded = ssl_trust(ssl, options);
-    if (certificate != NULL || key != NULL) /* One file may hold both. */
-        is_loaded =
-            is_loaded &&
-            SSL_CTX_use_certificate_chain_file(ssl, certificate != NULL ? certificate : key) == 1 &&
-            SSL_CTX_use_PrivateKey_file(ssl, key != NULL ? key : certificate, SSL_FILETYPE_PEM) ==
-                1;
-    SSL_CTX_set_default_passwd_cb_userdata(ssl, NULL);
-    return tls_context_finish(ssl, is_loaded ? STATUS_OK : STATUS_INVALID, context_out);
+    const char *failure = ssl_trust(ssl, options);
+    if (failure == NULL && (certificate != NULL || key != NULL)) /* One file may hold both. */
+        failure = ssl_load_identity(ssl, certificate != NULL ? certificate : key,
+                                    key != NULL ? key : certificate);
+    (void)tls_context_finish(ssl, failure == NULL ? STATUS_OK : STATUS_INVALID, context_out);
+    return failure;
 }
 
 void tls_context_close(struct tls_context *context) {
@@ -184,13 +192,22 @@ void tls_context_close(struct tls_context *context) {
     free(context);
 }
 
+SSL *tls_context_new_session(struct tls_context *context) {
+    SSL *ssl = SSL_new(context->ssl);
+    /* A server with several certificates chooses one by the name that the client expects (SNI). */
+    char *host = X509_VERIFY_PARAM_get0_host(SSL_CTX_get0_param(context->ssl), 0);
+    if (ssl == NULL) die_no_memory("TLS");
+    if (host != NULL && SSL_set_tlsext_host_name(ssl, host) != 1) ERR_clear_error();
+    return ssl;
+}
+
 static struct tls *tls_make(struct tls_context *context) {
     struct tls *tls = calloc(1, sizeof *tls);
     if (tls == NULL) die_no_memory("TLS");
-    tls->ssl = SSL_new(context->ssl);
+    tls->ssl = tls_context_new_session(context);
     tls->in = BIO_new(BIO_s_mem());
     tls->out = BIO_new(BIO_s_mem());
-    if (tls->ssl == NULL || tls->in == NULL || tls->out == NULL) die_no_memory("TLS");
+    if (tls->in == NULL || tls->out == NULL) die_no_memory("TLS");
     SSL_set_bio(tls->ssl, tls->in, tls->out);
     return tls;
 }

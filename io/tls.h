@@ -31,7 +31,7 @@ MUST_USE enum status tls_context_open_for_links(const char *directory,
                                                 struct tls_context **context_out);
 /* Works like tls_context_open_for_links, for a client that shows no certificate. */
 struct tls_context *tls_context_open_for_guest(void);
-/* The files and the name for a connection to a MySQL server. Each is empty if it is not used. */
+/* The files and the name for a connection to a server. Each is NULL or empty if it is not used. */
 struct tls_client_options {
     /* The server's certificate is verified if there is an authority or a host. Without an
      * authority, those of the operating system are used. */
@@ -39,9 +39,11 @@ struct tls_client_options {
     const char *host; /* The name or address that the server's certificate must have. */
     const char *certificate_file, *key_file; /* The client's own. */
 };
-/* Opens a client's context for TLS 1.2 and 1.3. Returns STATUS_INVALID if a file is unusable. */
-MUST_USE enum status tls_context_open_for_client(const struct tls_client_options *options,
+/* Opens a client's context for TLS 1.2 and 1.3. Returns NULL, or the reason for its failure. */
+MUST_USE const char *tls_context_open_for_client(const struct tls_client_options *options,
                                                  struct tls_context **context_out);
+/* Returns a bare OpenSSL session, for a library that does its own I/O. The caller owns it. */
+struct ssl_st *tls_context_new_session(struct tls_context *context);
 /* The sessions of the context stay usable. */
 void tls_context_close(struct tls_context *context);
 

@@ -170,7 +170,7 @@ static enum status start_tls(struct source_socket *socket) {
                                                .key_file = request->tls_key,
                                                .host = request->verifies_host ? request->host : ""};
     struct tls_context *context;
-    if (tls_context_open_for_client(&options, &context) != STATUS_OK)
+    if (tls_context_open_for_client(&options, &context) != NULL)
         return fail(socket, CR_SSL_CONNECTION_ERROR,
                     "SSL connection error: cannot load the files of the SOURCE_SSL options");
     socket->tls = tls_connect(context);
