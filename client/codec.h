@@ -7,9 +7,7 @@
 
 #include "client/failure.h"
 #include "client/memory.h"
-
-/* The first byte of a reply. */
-enum { MARK_OK = 0x00, MARK_MORE = 0x01, MARK_END = 0xfe, MARK_ERROR = 0xff };
+#include "protocol/mysql/client_packet.h"
 
 /* ---- packet.c ---- */
 
@@ -33,7 +31,6 @@ void tessera_packet_end(struct stream *stream);
 /* Sends COM_QUERY. */
 void tessera_packet_query(struct stream *stream, const char *sql);
 
-enum packet_result { PACKET_TAKEN, PACKET_INCOMPLETE, PACKET_TOO_LARGE };
 /* Consumes the next packet. The payload is valid until more input is added. */
 enum packet_result tessera_packet_take(struct stream *stream, size_t size_max,
                                        struct slice *payload_out);

@@ -44,7 +44,7 @@ static void wipe_output(struct stream *stream) {
 static void end_round(struct tessera_connection *connection) {
     tessera_transport_begin_round(connection->transport);
     connection->must_connect = false;
-    connection->pause_ms = backoff_next(connection->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
+    connection->pause_ms = (uint32_t)backoff_next(connection->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
     connection->deadline_ms = now_of(connection) + connection->pause_ms;
 }
 
@@ -259,10 +259,8 @@ static void dial(struct tessera_connection *connection, uint64_t now_ms) {
     if (connection->state != CONNECTION_DIALING) return;
     if (!check(connection, tessera_transport_finish_dial(connection->transport))) return;
     connection->state = CONNECTION_LOGGING_IN;
-    connection->login =
-        (struct client_login){.options = &connection->options,
-                              .stream = &connection->stream,
-                              .is_local = tessera_transport_is_local(connection->transport)};
+    tessera_login_begin(&connection->login, &connection->options, &connection->stream,
+                        connection->transport);
 }
 
 static int timeout_ms_of(const struct tessera_connection *connection) {

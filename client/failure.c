@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/version.h"
+#include "protocol/mysql/client_packet.h"
 
 /* The numbers are written out because Tessera's own list lacks those that only MySQL sends. */
 static const struct {
@@ -81,17 +82,14 @@ enum tessera_status tessera_failure_no_memory(struct failure *failure) {
 }
 
 enum tessera_status tessera_failure_decode(struct failure *failure, struct slice payload) {
-    enum { SQLSTATE_BYTES = 6 };
-    struct reader reader = reader_of(payload);
-    (void)reader_u8(&reader);
-    uint16_t number = reader_u16(&reader);
-    if (reader_left(&reader) > 0 && *reader.at == '#') (void)reader_take(&reader, SQLSTATE_BYTES);
+    struct slice message;
+    uint16_t number = client_packet_error(payload, &message);
     enum tessera_status status = TESSERA_SERVER_ERROR;
     for (size_t i = 0; i < ARRAY_COUNT(classes); i++) {
         if (classes[i].number == number) status = classes[i].status;
     }
-    int size = (int)MIN(reader_left(&reader), sizeof failure->text);
-    tessera_failure_set(failure, status, "%.*s", size, size == 0 ? "" : (const char *)reader.at);
+    int size = (int)message.size;
+    tessera_failure_set(failure, status, "%.*s", size, size == 0 ? "" : (const char *)message.data);
     failure->error.number = number;
     return status;
 }

@@ -1,20 +1,15 @@
-/* login.h: the client's side of the MySQL handshake, as a state machine without I/O. */
+/* login.h: the login of a connection, which drives protocol/mysql/client_handshake.h. */
 #ifndef CLIENT_LOGIN_H
 #define CLIENT_LOGIN_H
 
 #include "client/codec.h"
-
-#define LOGIN_NONCE_BYTES ((size_t)20)
+#include "client/transport.h"
+#include "protocol/mysql/client_handshake.h"
 
 struct client_login {
-    const struct tessera_options *options; /* No string that the login sends is NULL. */
+    struct client_handshake handshake;
     struct stream *stream;
-    bool is_local;  /* The connection is a Unix socket. */
-    bool is_secure; /* The password may be sent as it is. */
-    bool is_native; /* The plugin is mysql_native_password and not caching_sha2_password. */
-    uint8_t state, packet_count;
-    uint32_t capabilities;
-    uint8_t nonce[LOGIN_NONCE_BYTES];
+    const char *key_file; /* The path of the server's RSA key, or NULL. */
 };
 
 enum login_step {
@@ -26,7 +21,9 @@ enum login_step {
     LOGIN_FAILED,
 };
 
-/* To begin, zero the struct and set its first three fields. */
+/* The user and the password must not be NULL, and the options must outlive the login. */
+void tessera_login_begin(struct client_login *login, const struct tessera_options *options,
+                         struct stream *stream, const struct client_transport *transport);
 enum login_step tessera_login_on_packet(struct client_login *login, struct slice payload,
                                         struct failure *failure_out);
 void tessera_login_secured(struct client_login *login);

@@ -1,4 +1,5 @@
 client_sources = files(
+    '../protocol/mysql/client_handshake.c',
     'batch.c',
     'collector.c',
     'connection.c',

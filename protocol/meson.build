@@ -4,6 +4,7 @@ protocol_sources = files(
     'http/http_head.c',
     'http/rest.c',
     'http/rest_value.c',
+    'mysql/client_handshake.c',
     'mysql/command.c',
     'mysql/compression.c',
     'mysql/connection.c',

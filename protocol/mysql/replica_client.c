@@ -1,14 +1,12 @@
 /* replica_client.c: the conversation of a replica with its source.
  *
- *     GREETING --> [SECURING] --> LOGIN --> SELECT_HEAD --> SELECT_ROW --> SELECT_END
- *                                 |   ^                                        |
- *                      KEY --> ENCRYPTING       STREAM <-- REGISTER <-- SET <--+
+ *     LOGIN --> SELECT_HEAD --> SELECT_ROW --> SELECT_END --> SET --> REGISTER --> STREAM
+ *     |   ^
+ *     SECURING or ENCRYPTING
  *
  * The commands are those of MySQL's own replica (sql/rpl_replica.cc).
  *
- *   (REPLICA-CLIENT-1) A client that was told to use TLS never goes on without it, and takes no
- *       input from before the handshake for protected.
- *   (REPLICA-CLIENT-2) The input buffer grows only for bytes that have arrived, up to the size of
+ *   (REPLICA-CLIENT-1) The input buffer grows only for bytes that have arrived, up to the size of
  *       one event, and shrinks again after it.
  */
 #include "protocol/mysql/replica_client.h"
@@ -18,19 +16,14 @@
 #include "base/limits.h"
 #include "base/machine.h"
 #include "base/text.h"
+#include "protocol/mysql/client_handshake.h"
+#include "protocol/mysql/client_packet.h"
 #include "protocol/mysql/lenenc.h"
-#include "protocol/mysql/scramble.h"
 
-#define HEAD_BYTES        ((size_t)4)
-#define PIECE_BYTES_MAX   ((size_t)0xffffff) /* A longer payload continues in the next packet. */
 #define INPUT_BYTES_USUAL ((size_t)256 * KIB)
 #define EVENT_BYTES_MAX   ((size_t)GIB + MIB)
 #define REPLY_BYTES_MAX   ((size_t)64 * KIB)
-#define NONCE_BYTES       20
-#define LOGIN_ROUNDS_MAX  8
 
-enum { PACKET_OK = 0, PACKET_MORE = 1, PACKET_EOF = 0xfe, PACKET_ERROR = 0xff };
-enum { SHA2_ASK_KEY = 2, SHA2_FAST_OK = 3, SHA2_SEND_PASSWORD = 4 };
 enum { COM_QUERY_CODE = 0x03, COM_REGISTER_CODE = 0x15, COM_DUMP_GTID_CODE = 0x1e };
 /* The numbers that SHOW REPLICA STATUS has for these failures in MySQL. */
 enum {
@@ -45,10 +38,8 @@ enum {
 };
 
 enum state {
-    GREETING,
     SECURING,
     LOGIN,
-    KEY,
     ENCRYPTING,
     SELECT_HEAD,
     SELECT_ROW,
@@ -59,10 +50,8 @@ enum state {
     OVER
 };
 static const struct machine_state states[] = {
-    [GREETING] = {"greeting", TO(SECURING) | TO(LOGIN) | TO(OVER)},
     [SECURING] = {"securing", TO(LOGIN)},
-    [LOGIN] = {"login", TO(KEY) | TO(ENCRYPTING) | TO(SELECT_HEAD) | TO(OVER)},
-    [KEY] = {"key", TO(ENCRYPTING) | TO(OVER)},
+    [LOGIN] = {"login", TO(SECURING) | TO(ENCRYPTING) | TO(SELECT_HEAD) | TO(OVER)},
     [ENCRYPTING] = {"encrypting", TO(LOGIN)},
     [SELECT_HEAD] = {"select_head", TO(SELECT_ROW) | TO(OVER)},
     [SELECT_ROW] = {"select_row", TO(SELECT_END) | TO(OVER)},
@@ -82,9 +71,7 @@ struct replica_client {
     size_t capacity, begin, end;
     struct buffer output;
     uint8_t sequence;
-    uint8_t nonce[NONCE_BYTES];
-    enum scramble_plugin plugin;
-    uint32_t round_count;
+    struct client_handshake handshake;
     struct replica_source source;
     struct replica_step waiting; /* The step that SECURING, ENCRYPTING and OVER repeat. */
 };
@@ -101,7 +88,13 @@ struct replica_client *replica_client_open(const struct replica_client_options *
                                       .input = source->take(source, INPUT_BYTES_USUAL),
                                       .capacity = INPUT_BYTES_USUAL};
     client->output = buffer_of(&client->arena);
-    machine_open(&client->machine, states, GREETING);
+    client->handshake = (struct client_handshake){.user = options->user,
+                                                  .password = options->password,
+                                                  .tls = options->uses_tls ? HANDSHAKE_TLS_REQUIRED
+                                                                           : HANDSHAKE_TLS_NEVER,
+                                                  .has_key = options->public_key.size > 0,
+                                                  .requests_key = options->gets_public_key};
+    machine_open(&client->machine, states, LOGIN);
     return client;
 }
 
@@ -139,8 +132,9 @@ static struct replica_step fail_malformed(struct replica_client *client) {
 uint8_t *replica_client_room(struct replica_client *client, size_t *size_out) {
     struct chunk_source *source = client->arena.source;
     size_t kept = client->end - client->begin, capacity = client->capacity;
-    if (kept == capacity) capacity = MIN(2 * capacity, EVENT_BYTES_MAX + 2 * PIECE_BYTES_MAX);
-    if (kept < INPUT_BYTES_USUAL / 2) capacity = INPUT_BYTES_USUAL; /* REPLICA-CLIENT-2 */
+    if (kept == capacity)
+        capacity = MIN(2 * capacity, EVENT_BYTES_MAX + 2 * PACKET_PIECE_BYTES_MAX);
+    if (kept < INPUT_BYTES_USUAL / 2) capacity = INPUT_BYTES_USUAL; /* REPLICA-CLIENT-1 */
     uint8_t *input = capacity == client->capacity ? client->input : source->take(source, capacity);
     if (input != client->input || client->begin > 0)
         memmove(input, client->input + client->begin, kept);
@@ -158,38 +152,17 @@ void replica_client_received(struct replica_client *client, size_t size) {
     client->end += size;
 }
 
-/* Removes the next payload from the input. Returns BUSY if it is incomplete, and TOO_LARGE. */
-static enum status take_payload(struct replica_client *client, struct slice *payload_out) {
-    size_t size_max = client->machine.state == STREAM ? EVENT_BYTES_MAX : REPLY_BYTES_MAX;
-    size_t at = client->begin, size = 0, piece;
-    do {
-        if (client->end - at < HEAD_BYTES) return STATUS_BUSY;
-        piece = load_le24(client->input + at);
-        if ((size += piece) > size_max) return STATUS_TOO_LARGE;
-        if (client->end - at - HEAD_BYTES < piece) return STATUS_BUSY;
-        client->sequence = (uint8_t)(client->input[at + 3] + 1);
-        at += HEAD_BYTES + piece;
-    } while (piece == PIECE_BYTES_MAX);
-    uint8_t *payload = client->input + client->begin + HEAD_BYTES;
-    for (size_t done = PIECE_BYTES_MAX; done < size; done += PIECE_BYTES_MAX)
-        memmove(payload + done, payload + done + done / PIECE_BYTES_MAX * HEAD_BYTES,
-                MIN(size - done, PIECE_BYTES_MAX));
-    client->begin = at;
-    *payload_out = slice_of(payload, size);
-    return STATUS_OK;
-}
-
-static void send_payload(struct replica_client *client, struct slice payload) {
-    for (bool has_more = true; has_more;) {
-        const struct slice piece = slice_part(payload, 0, PIECE_BYTES_MAX);
-        uint8_t head[HEAD_BYTES];
-        store_le24(head, (uint32_t)piece.size);
-        head[3] = client->sequence++;
-        buffer_append(&client->output, slice_of(head, sizeof head));
-        buffer_append(&client->output, piece);
-        payload = slice_part(payload, piece.size, payload.size);
-        has_more = piece.size == PIECE_BYTES_MAX;
-    }
+/* Sends the parts as one packet, unless there are none. */
+static void send_parts(struct replica_client *client, const struct slice *parts, size_t count) {
+    struct buffer *output = &client->output;
+    const size_t packet_at = output->size;
+    if (count == 0) return;
+    buffer_append(output, slice_of((uint8_t[PIECE_HEADER_BYTES]){0}, PIECE_HEADER_BYTES));
+    for (size_t i = 0; i < count; i++) buffer_append(output, parts[i]);
+    const size_t size = output->size - packet_at - PIECE_HEADER_BYTES;
+    buffer_reserve(output, client_packet_growth(size));
+    output->size += client_packet_growth(size);
+    client_packet_split(output->data + packet_at, size, &client->sequence);
 }
 
 struct slice replica_client_take_output(struct replica_client *client) {
@@ -205,126 +178,26 @@ static struct writer writer_for(struct replica_client *client, size_t variable_b
 
 /* ---- logging in ---- */
 
-/* Both plugins answer with H(password) XOR H(H(H(password)), nonce), but mysql_native_password
- * hashes the nonce first. */
-static struct slice scramble(struct replica_client *client) {
-    const struct slice password = client->options.password;
-    bool is_native = client->plugin == SCRAMBLE_NATIVE;
-    void (*hash)(const struct slice *, size_t, uint8_t *) = is_native ? digest_sha1 : digest_sha256;
-    size_t size = is_native ? DIGEST_SHA1_BYTES : DIGEST_SHA256_BYTES;
-    uint8_t *response = arena_alloc(&client->arena, size), twice[DIGEST_SHA256_BYTES];
-    struct slice parts[2];
-    if (password.size == 0) return SLICE_EMPTY;
-    hash(&password, 1, response);
-    hash(&(struct slice){response, size}, 1, twice);
-    parts[is_native] = slice_of(twice, size);
-    parts[!is_native] = slice_of(client->nonce, NONCE_BYTES);
-    hash(parts, 2, twice);
-    for (size_t i = 0; i < size; i++) response[i] ^= twice[i];
-    return slice_of(response, size);
-}
-
-static void put_login_head(const struct replica_client *client, struct writer *writer) {
-    enum { UTF8MB4_GENERAL_CI = 45 };
-    const uint8_t filler[23] = {0};
-    writer_u32(writer, CAPABILITY_LONG_PASSWORD | CAPABILITY_LONG_FLAG | CAPABILITY_PROTOCOL_41 |
-                           CAPABILITY_TRANSACTIONS | CAPABILITY_SECURE_CONNECTION |
-                           CAPABILITY_PLUGIN_AUTH |
-                           (client->options.uses_tls ? CAPABILITY_SSL : 0));
-    writer_u32(writer, GIB);
-    writer_u8(writer, UTF8MB4_GENERAL_CI);
-    writer_bytes(writer, slice_of(filler, sizeof filler));
-}
-
-static void send_login(struct replica_client *client) {
-    const struct slice response = scramble(client);
-    struct writer writer = writer_for(client, client->options.user.size);
-    put_login_head(client, &writer);
-    writer_bytes(&writer, client->options.user);
-    writer_u8(&writer, 0);
-    writer_u8(&writer, (uint8_t)response.size);
-    writer_bytes(&writer, response);
-    writer_bytes(&writer, scramble_plugin_name(client->plugin));
-    writer_u8(&writer, 0);
-    send_payload(client, writer_written(&writer));
+void replica_client_secured(struct replica_client *client) {
+    tessera_handshake_secured(&client->handshake);
+    send_parts(client, client->handshake.parts, client->handshake.part_count);
     machine_move(&client->machine, LOGIN);
 }
 
-void replica_client_secured(struct replica_client *client) { send_login(client); }
-
-static struct replica_step on_greeting(struct replica_client *client, struct reader *reader) {
-    uint8_t version = reader_u8(reader);
-    (void)reader_text_nul(reader);
-    (void)reader_u32(reader); /* the connection id */
-    const struct slice first = reader_take(reader, 8);
-    (void)reader_u8(reader);
-    uint16_t capabilities = reader_u16(reader);
-    (void)reader_take(reader, 16); /* a collation, flags, more capabilities and filler */
-    const struct slice second = reader_take(reader, NONCE_BYTES - 8 + 1);
-    if (reader->failed || version != 10) return fail_malformed(client);
-    memcpy(client->nonce, first.data, 8);
-    memcpy(client->nonce + 8, second.data, NONCE_BYTES - 8);
-    client->plugin = scramble_plugin_of(reader_text(reader));
-    if (client->plugin == SCRAMBLE_UNKNOWN) client->plugin = SCRAMBLE_CACHING_SHA2;
-    if (!client->options.uses_tls) {
-        send_login(client);
-        return go_on;
-    }
-    if ((capabilities & CAPABILITY_SSL) == 0 || client->begin != client->end) /* REPLICA-CLIENT-1 */
-        return fail(client, CR_SSL_CONNECTION_ERROR,
-                    "SSL connection error: SSL is required but the server doesn't support it");
-    struct writer writer = writer_for(client, 0);
-    put_login_head(client, &writer);
-    send_payload(client, writer_written(&writer));
-    return wait_in(client, SECURING, (struct replica_step){.kind = REPLICA_START_TLS});
-}
-
-static struct slice terminated_password(struct replica_client *client) {
-    const struct slice password = client->options.password;
-    return slice_of(arena_text(&client->arena, password), password.size + 1);
-}
-
-static struct replica_step ask_to_encrypt(struct replica_client *client, struct slice key) {
-    const struct slice password = client->options.password;
-    uint8_t *masked = (uint8_t *)arena_text(&client->arena, password);
-    scramble_unmask(masked, password.size + 1, client->nonce); /* XOR is its own inverse. */
+static struct replica_step ask_to_encrypt(struct replica_client *client) {
+    const struct client_handshake *handshake = &client->handshake;
+    const struct slice key = handshake->has_key ? client->options.public_key : handshake->key;
+    const size_t size = handshake->password.size + 1;
+    uint8_t *masked = arena_alloc(&client->arena, size);
+    tessera_handshake_mask(handshake, masked);
     return wait_in(client, ENCRYPTING,
-                   (struct replica_step){.kind = REPLICA_ENCRYPT,
-                                         .bytes = slice_of(masked, password.size + 1),
-                                         .key = key});
+                   (struct replica_step){
+                       .kind = REPLICA_ENCRYPT, .bytes = slice_of(masked, size), .key = key});
 }
 
 void replica_client_encrypted(struct replica_client *client, struct slice encrypted) {
-    send_payload(client, encrypted);
+    send_parts(client, &encrypted, 1);
     machine_move(&client->machine, LOGIN);
-}
-
-static struct replica_step send_password(struct replica_client *client) {
-    const struct replica_client_options *options = &client->options;
-    if (options->uses_tls) {
-        send_payload(client, terminated_password(client));
-        return go_on;
-    }
-    if (options->public_key.size > 0) return ask_to_encrypt(client, options->public_key);
-    if (!options->gets_public_key)
-        return fail(client, CR_AUTH_PLUGIN_ERR,
-                    "Authentication plugin 'caching_sha2_password' reported error: Authentication "
-                    "requires secure connection. Set SOURCE_SSL = 1 or GET_SOURCE_PUBLIC_KEY = 1.");
-    send_payload(client, slice_of(&(uint8_t){SHA2_ASK_KEY}, 1));
-    machine_move(&client->machine, KEY);
-    return go_on;
-}
-
-static struct replica_step on_plugin_switch(struct replica_client *client, struct reader *reader) {
-    client->plugin = scramble_plugin_of(reader_text_nul(reader));
-    if (client->plugin == SCRAMBLE_UNKNOWN)
-        return fail(client, CR_AUTH_PLUGIN_CANNOT_LOAD,
-                    "The account must use caching_sha2_password or mysql_native_password");
-    const struct slice nonce = reader_take(reader, NONCE_BYTES);
-    if (reader->failed) return fail_malformed(client);
-    memcpy(client->nonce, nonce.data, NONCE_BYTES);
-    send_payload(client, scramble(client));
-    return go_on;
 }
 
 /* ---- commands ---- */
@@ -333,7 +206,8 @@ static struct replica_step send_command(struct replica_client *client, const str
                                         enum state next) {
     CHECK(!writer->failed);
     client->sequence = 0;
-    send_payload(client, writer_written(writer));
+    const struct slice payload = writer_written(writer);
+    send_parts(client, &payload, 1);
     machine_move(&client->machine, (uint8_t)next);
     return next == STREAM ? (struct replica_step){.kind = REPLICA_REQUESTED} : go_on;
 }
@@ -346,19 +220,34 @@ static struct replica_step send_query(struct replica_client *client, const char 
     return send_command(client, &writer, next);
 }
 
-static struct replica_step on_login_reply(struct replica_client *client, struct reader *reader) {
-    uint8_t kind = reader_u8(reader);
-    if (++client->round_count > LOGIN_ROUNDS_MAX) return fail_malformed(client);
-    if (kind == PACKET_OK)
+static struct replica_step on_login_packet(struct replica_client *client, struct slice payload) {
+    enum handshake_step step =
+        tessera_handshake_on_packet(&client->handshake, payload, client->end - client->begin);
+    send_parts(client, client->handshake.parts, client->handshake.part_count);
+    switch (step) {
+    case HANDSHAKE_CONTINUES: return go_on;
+    case HANDSHAKE_NEEDS_TLS:
+        return wait_in(client, SECURING, (struct replica_step){.kind = REPLICA_START_TLS});
+    case HANDSHAKE_NEEDS_RSA: return ask_to_encrypt(client);
+    case HANDSHAKE_SUCCEEDED:
         return send_query(client,
                           "SELECT UNIX_TIMESTAMP(), @@GLOBAL.server_id, @@GLOBAL.server_uuid, "
                           "@@GLOBAL.gtid_mode",
                           SELECT_HEAD);
-    if (kind == PACKET_EOF) return on_plugin_switch(client, reader);
-    uint8_t request = reader_u8(reader);
-    if (kind == PACKET_MORE && request == SHA2_FAST_OK) return go_on;
-    return kind == PACKET_MORE && request == SHA2_SEND_PASSWORD ? send_password(client)
-                                                                : fail_malformed(client);
+    case HANDSHAKE_MALFORMED:
+    case HANDSHAKE_OLD_SERVER: return fail_malformed(client);
+    case HANDSHAKE_NO_TLS:
+        return fail(client, CR_SSL_CONNECTION_ERROR,
+                    "SSL connection error: SSL is required but the server doesn't support it");
+    case HANDSHAKE_UNKNOWN_PLUGIN:
+        return fail(client, CR_AUTH_PLUGIN_CANNOT_LOAD,
+                    "The account must use caching_sha2_password or mysql_native_password");
+    case HANDSHAKE_INSECURE:
+        return fail(client, CR_AUTH_PLUGIN_ERR,
+                    "Authentication plugin 'caching_sha2_password' reported error: Authentication "
+                    "requires secure connection. Set SOURCE_SSL = 1 or GET_SOURCE_PUBLIC_KEY = 1.");
+    }
+    UNREACHABLE();
 }
 
 static struct replica_step on_row(struct replica_client *client, struct reader *reader) {
@@ -412,12 +301,10 @@ static struct replica_step send_dump_request(struct replica_client *client) {
     return send_command(client, &writer, STREAM);
 }
 
-static struct replica_step on_error(struct replica_client *client, struct reader *reader) {
-    (void)reader_u8(reader);
-    uint16_t number = reader_u16(reader);
-    if (reader_left(reader) > 0 && *reader->at == '#') (void)reader_take(reader, 6); /* SQLSTATE */
-    const char *text =
-        arena_text(&client->arena, reader_take(reader, MIN(reader_left(reader), KIB)));
+static struct replica_step on_error(struct replica_client *client, struct slice payload) {
+    struct slice message;
+    const uint16_t number = client_packet_error(payload, &message);
+    const char *text = arena_text(&client->arena, message);
     if (number != SOURCE_BINLOG_ERROR) return fail(client, number, text);
     return fail(
         client, REPLICA_BINLOG_ERROR,
@@ -431,20 +318,18 @@ static struct replica_step on_payload(struct replica_client *client, struct slic
     struct reader reader = reader_of(payload);
     const struct slice rest = slice_part(payload, 1, payload.size);
     uint8_t kind = payload.data[0];
-    if (kind == PACKET_ERROR) return on_error(client, &reader);
+    if (kind == MARK_ERROR) return on_error(client, payload);
     switch ((enum state)client->machine.state) {
-    case GREETING: return on_greeting(client, &reader);
-    case LOGIN: return on_login_reply(client, &reader);
-    case KEY: return kind == PACKET_MORE ? ask_to_encrypt(client, rest) : fail_malformed(client);
+    case LOGIN: return on_login_packet(client, payload);
     case SELECT_HEAD:
-        if (kind == PACKET_EOF) machine_move(&client->machine, SELECT_ROW);
+        if (kind == MARK_END) machine_move(&client->machine, SELECT_ROW);
         return go_on;
     case SELECT_ROW: return on_row(client, &reader);
-    case SELECT_END: return kind == PACKET_EOF ? send_settings(client) : fail_malformed(client);
-    case SET: return kind == PACKET_OK ? send_registration(client) : fail_malformed(client);
-    case REGISTER: return kind == PACKET_OK ? send_dump_request(client) : fail_malformed(client);
+    case SELECT_END: return kind == MARK_END ? send_settings(client) : fail_malformed(client);
+    case SET: return kind == MARK_OK ? send_registration(client) : fail_malformed(client);
+    case REGISTER: return kind == MARK_OK ? send_dump_request(client) : fail_malformed(client);
     case STREAM:
-        if (kind == PACKET_OK) return (struct replica_step){.kind = REPLICA_EVENT, .bytes = rest};
+        if (kind == MARK_OK) return (struct replica_step){.kind = REPLICA_EVENT, .bytes = rest};
         return fail(client, CR_SERVER_LOST, "The source has ended the binlog dump");
     case SECURING:
     case ENCRYPTING:
@@ -456,12 +341,16 @@ static struct replica_step on_payload(struct replica_client *client, struct slic
 struct replica_step replica_client_step(struct replica_client *client) {
     for (;;) {
         enum state state = client->machine.state;
-        struct slice payload;
+        struct client_packet packet;
         if (state == SECURING || state == ENCRYPTING || state == OVER) return client->waiting;
-        enum status status = take_payload(client, &payload);
-        if (status == STATUS_BUSY) return go_on;
-        const struct replica_step step =
-            status == STATUS_OK ? on_payload(client, payload) : fail_malformed(client);
+        const size_t size_max = state == STREAM ? EVENT_BYTES_MAX : REPLY_BYTES_MAX;
+        enum packet_result result =
+            client_packet_join(client->input, client->begin, client->end, size_max, &packet);
+        if (result != PACKET_TAKEN)
+            return result == PACKET_INCOMPLETE ? go_on : fail_malformed(client);
+        client->begin = packet.end;
+        client->sequence = packet.reply_sequence;
+        const struct replica_step step = on_payload(client, packet.payload);
         if (step.kind != REPLICA_NEEDS_INPUT) return step;
     }
 }

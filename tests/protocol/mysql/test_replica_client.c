@@ -102,6 +102,17 @@ Test(replica_client, a_password_never_travels_in_the_clear) {
     replica_client_close(client);
 }
 
+Test(replica_client, bytes_from_before_the_tls_handshake_are_refused) {
+    const struct slice greeting = script_packet(0);
+    struct replica_client *client =
+        replica_client_open(&(struct replica_client_options){.uses_tls = true}, &heap);
+    feed_bytes(client, slice_of((uint8_t[4]){(uint8_t)greeting.size}, 4));
+    feed_bytes(client, greeting);
+    cr_assert_eq(feed(client, OK_PACKET).kind, REPLICA_FAILED);
+    cr_assert_eq(replica_client_take_output(client).size, 0);
+    replica_client_close(client);
+}
+
 Test(replica_client, only_a_source_that_cannot_serve_is_given_up) {
     struct replica_client *client = client_after(SCRIPT_ROW);
     cr_assert_eq(feed(client, SLICE_LITERAL("\00212\0017\1u\3OFF")).kind, REPLICA_REFUSED);
