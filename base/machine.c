@@ -12,9 +12,8 @@ void machine_open(struct machine *machine, const struct machine_state *states, u
     *machine = (struct machine){.states = states, .state = first};
 }
 
-void machine_trace(struct machine *machine, struct trace *trace, const char *name, uint64_t id) {
+void machine_set_name(struct machine *machine, const char *name, uint64_t id) {
     CHECK(name != NULL);
-    machine->trace = trace;
     machine->name = name;
     machine->id = id;
 }
@@ -31,8 +30,5 @@ void machine_move(struct machine *machine, uint8_t to) {
     const struct machine_state *from = &machine->states[machine->state];
     if (to >= 64 || (from->moves & BIT(to)) == 0) refuse_move(machine, to);
     CHECK(machine->states[to].name != NULL);
-    if (machine->trace != NULL)
-        trace_move(machine->trace, machine->name, machine->id, from->name,
-                   machine->states[to].name);
     machine->state = to;
 }

@@ -2,13 +2,13 @@
  *
  * The states are an enum with at most 64 values, private to the file that owns the machine. A
  * constant table has a row for each state, with its name and the states that may follow it. Only
- * machine_move changes the state, so every transition is checked and can be traced. base/fiber.c
- * has a short example.
+ * machine_move changes the state, so every transition is checked. base/fiber.c has a short
+ * example.
  */
 #ifndef BASE_MACHINE_H
 #define BASE_MACHINE_H
 
-#include "base/trace.h"
+#include "base/bytes.h"
 
 #define BIT(number) ((uint64_t)1 << (number))
 /* In a table of states, this allows the transition to `state`. */
@@ -21,16 +21,14 @@ struct machine_state {
 
 struct machine {
     const struct machine_state *states;
-    struct trace *trace; /* If it is NULL, transitions are not traced. */
-    const char *name;    /* The kind of machine, as traces print it. */
-    uint64_t id;         /* Identifies this machine in traces. */
-    uint8_t state;       /* Any code may read it, but only machine_move writes it. */
+    const char *name; /* The kind of machine, or NULL. */
+    uint64_t id;      /* Identifies this machine among those of its kind. */
+    uint8_t state;    /* Any code may read it, but only machine_move writes it. */
 };
 
 void machine_open(struct machine *machine, const struct machine_state *states, uint8_t first);
-/* Traces each later transition as "name id: from -> to". `name` must be a string literal, because
- * it is not copied. */
-void machine_trace(struct machine *machine, struct trace *trace, const char *name, uint64_t id);
+/* Names the machine in the message about an illegal transition. `name` is not copied. */
+void machine_set_name(struct machine *machine, const char *name, uint64_t id);
 /* Changes the state. The process ends if the table does not allow the transition. */
 void machine_move(struct machine *machine, uint8_t to);
 

@@ -28,7 +28,6 @@ base_sources = files(
     'slice_map.c',
     'status.c',
     'text.c',
-    'trace.c',
     'utf8.c',
     'wait.c',
     'wait_times.c',

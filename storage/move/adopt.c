@@ -33,7 +33,7 @@ static const struct machine_state states[] = {
 void adopt_open(struct shard *shard) {
     struct move_adopt *adopt = &shard->move->adopt;
     machine_open(&adopt->machine, states, ADOPT_IDLE);
-    machine_trace(&adopt->machine, shard->store->trace, "adopt", shard->id);
+    machine_set_name(&adopt->machine, "adopt", shard->id);
     arena_open(&adopt->cession_arena, shard->store->options.source, 0);
     adopt->request_id = FETCH_ID_FIRST;
 }

@@ -63,7 +63,7 @@ static void export_on_stamped(void *context, uint32_t table_id,
 void export_open(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     machine_open(&export->machine, states, EXPORT_IDLE);
-    machine_trace(&export->machine, shard->store->trace, "export", shard->id);
+    machine_set_name(&export->machine, "export", shard->id);
     export->portion_max = BUCKET_COUNT;
     export->listener = (struct fragment_listener){&export->remaining, shard, export_on_stamped};
     walk_open(&export->walk, shard->store->options.source);

@@ -33,7 +33,7 @@ static const struct machine_state states[] = {
 void purge_open(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     machine_open(&purge->machine, states, PURGE_CLEAN);
-    machine_trace(&purge->machine, shard->store->trace, "purge", shard->id);
+    machine_set_name(&purge->machine, "purge", shard->id);
     walk_open(&purge->walk, shard->store->options.source);
 }
 

@@ -18,7 +18,7 @@ static const struct machine_state states[] = {
 
 void agent_open(struct agent *agent, struct store *store) {
     machine_open(&agent->machine, states, AGENT_RECOVERING);
-    machine_trace(&agent->machine, store->common.trace, "agent", store->common.options.node);
+    machine_set_name(&agent->machine, "agent", store->common.options.node);
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;

@@ -65,7 +65,7 @@ struct replica_peer *replica_add(struct shard *shard, uint16_t node, uint32_t in
     struct replica_peer *peer = &replication->peers[replication->peer_count++];
     *peer = (struct replica_peer){.node = node, .incarnation = incarnation};
     machine_open(&peer->machine, states, (uint8_t)state);
-    machine_trace(&peer->machine, shard->store->trace, "replica", node);
+    machine_set_name(&peer->machine, "replica", node);
     return peer;
 }
 

@@ -41,7 +41,7 @@ struct hand_over_attempt *hand_over_open(struct shard *shard) {
     struct store_common *store = shard->store;
     struct hand_over_attempt *attempt = arena_new(&store->store_arena, struct hand_over_attempt);
     machine_open(&attempt->machine, states, HAND_OVER_IDLE);
-    machine_trace(&attempt->machine, store->trace, "hand-over", shard->id);
+    machine_set_name(&attempt->machine, "hand-over", shard->id);
     attempt->deadline_us = UINT64_MAX;
     attempt->obstacle = "";
     request_queue_open(&attempt->held, store->options.source, HELD_MAX);

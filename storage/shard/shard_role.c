@@ -60,7 +60,7 @@ static const struct machine_state states[] = {
 
 void shard_role_open(struct shard *shard) {
     machine_open(&shard->role, states, SHARD_IDLE);
-    machine_trace(&shard->role, shard->store->trace, "shard", shard->id);
+    machine_set_name(&shard->role, "shard", shard->id);
     shard->failover = arena_new(&shard->store->store_arena, struct failover);
     list_open(&shard->failover->waiting);
 }

@@ -22,7 +22,6 @@ struct store_common {
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct group_disks disks;
-    struct trace *trace;
     struct leader leader; /* the controller to which requests go */
     uint32_t incarnation; /* this node's incarnation, or 0 before it has registered */
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the

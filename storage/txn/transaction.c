@@ -95,7 +95,7 @@ struct shard_txn *txn_new(struct shard *shard, struct writer_id id) {
     struct shard_txn *txn = pool_take(&participants->pool);
     if (txn == NULL) return NULL;
     machine_open(&txn->machine, states, TXN_ACTIVE);
-    machine_trace(&txn->machine, shard->store->trace, "transaction", id.txn_number);
+    machine_set_name(&txn->machine, "transaction", id.txn_number);
     txn->id = id;
     txn->slot = WRITER_NONE;
     txn->statements = txn->statements_inline;

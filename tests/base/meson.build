@@ -29,7 +29,6 @@ base_tests = [
     'slice_map',
     'status',
     'text',
-    'trace',
     'utf8',
     'wait',
 ]
