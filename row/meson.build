@@ -17,7 +17,6 @@ row_sources = files(
     'table/partition.c',
     'program/builder.c',
     'program/collect.c',
-    'program/print.c',
     'program/program.c',
     'program/run.c',
     'format/row.c',

@@ -42,7 +42,6 @@ void binlog_files_end_step(struct binlog_files *files);
 /* Returns the newest configuration, which stays valid until the second next one arrives. It is NULL
  * until the node has registered, and never in any other phase than BINLOG_FILES_WAITING. */
 const struct cluster_configuration *binlog_files_configuration(const struct binlog_files *files);
-uint32_t binlog_files_incarnation(const struct binlog_files *files);
 /* Queues a message whose header names this node and its incarnation as the sender. */
 struct message *binlog_files_message(struct binlog_files *files, enum message_kind kind,
                                      uint16_t to_node);

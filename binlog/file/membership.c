@@ -13,10 +13,6 @@ const struct cluster_configuration *binlog_files_configuration(const struct binl
     return files->membership.incarnation == 0 ? NULL : files->membership.configuration;
 }
 
-uint32_t binlog_files_incarnation(const struct binlog_files *files) {
-    return files->membership.incarnation;
-}
-
 struct message *binlog_files_message(struct binlog_files *files, enum message_kind kind,
                                      uint16_t to_node) {
     struct message *message = effects_message(files->out, kind);

@@ -386,15 +386,6 @@ struct stream_node *stream_node_open(const struct stream_node_options *options, 
     return node;
 }
 
-void stream_node_close(struct stream_node *node) {
-    struct chunk_source *source = node->options.files.source;
-    stream_close(node);
-    arena_close(&node->txn_arena);
-    renderer_close(node->renderer);
-    binlog_files_close(node->files);
-    source->give(source, node, sizeof *node);
-}
-
 struct binlog_files *stream_node_files(const struct stream_node *node) {
     return node->files;
 }

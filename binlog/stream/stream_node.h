@@ -28,7 +28,6 @@ struct stream_node;
 /* The options are copied. */
 struct stream_node *stream_node_open(const struct stream_node_options *options, uint64_t now_us,
                                      struct effects *out);
-void stream_node_close(struct stream_node *node);
 void stream_node_step(struct stream_node *node, const struct event *event, struct effects *out);
 
 struct binlog_files *stream_node_files(const struct stream_node *node);

@@ -240,10 +240,6 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
  * assign the value of a column. Testing the column for NULL does not count. */
 bool program_uses_value(const struct program *program, enum program_section section,
                         uint32_t column);
-/* Prints a program for EXPLAIN and traces. Columns get their names from `table`, or print as c0, c1
- * if it is NULL. Parameters print as their values, or as ?1, ?2 if `params` is NULL. */
-void program_print(const struct program *program, const struct table_definition *table,
-                   const struct value *params, struct buffer *out);
 
 /* --- running --- */
 

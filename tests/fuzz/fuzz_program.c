@@ -68,8 +68,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     arena_open(&arena, &chunks.source, 0);
     struct row_layout *layout = row_layout_of_types(types, COLUMN_COUNT, &arena);
     if (program_open(slice_of(data, size), layout, &arena, &program) == STATUS_OK) {
-        struct buffer text = buffer_of(&arena);
-        program_print(program, NULL, NULL, &text);
         run(program, layout, &arena);
     }
     arena_close(&arena);

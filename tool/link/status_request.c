@@ -29,14 +29,6 @@ enum status request_exchange(const struct status_target *target, const struct me
     return status == STATUS_OK ? request_on(link, query, arena, reply_out) : status;
 }
 
-enum status request_as_guest(const char *address, const struct fingerprint *authority,
-                             const struct message *query, struct arena *arena,
-                             const struct message **reply_out) {
-    struct daemon_link *link = NULL;
-    enum status status = daemon_link_open_as_guest(address, authority, TIMEOUT_US, &link);
-    return status == STATUS_OK ? request_on(link, query, arena, reply_out) : status;
-}
-
 enum status request_json(const struct status_target *target, const struct message *query,
                          struct arena *arena, const struct json **json_out) {
     const struct message *reply = NULL;

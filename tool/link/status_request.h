@@ -19,11 +19,6 @@ MUST_USE enum status request_json(const struct status_target *target, const stru
 MUST_USE enum status request_exchange(const struct status_target *target,
                                       const struct message *query, struct arena *arena,
                                       const struct message **reply_out);
-/* Works like request_exchange, for the ADMIN_JOIN command of a host that has no certificate yet. It
- * fails like daemon_link_open_as_guest. */
-MUST_USE enum status request_as_guest(const char *address, const struct fingerprint *authority,
-                                      const struct message *query, struct arena *arena,
-                                      const struct message **reply_out);
 /* Works like request_status, for a node of a cluster on this machine. */
 MUST_USE enum status request_state(const struct deployment *deployment,
                                    const struct deployment_node *node, struct arena *arena,

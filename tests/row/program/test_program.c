@@ -91,10 +91,6 @@ Test(program, a_filter_compares_columns_with_parameters) {
     cr_assert(!accepts(&b, bench_row(&b, 1, 5, "bob", 0)));
     cr_assert(!accepts(&b, bench_row(&b, 1, INT64_MIN, "ann", 0)));
     cr_assert(!accepts(&b, bench_row(&b, 1, 5, NULL, 0)));
-    struct buffer text = buffer_of(b.arena);
-    program_print(b.program, b.table, NULL, &text);
-    cr_assert_str_eq(arena_text(b.arena, buffer_slice(&text)),
-                     "filter ((`k` < ?1) and (`name` = ?2))");
     bench_close(&b);
 }
 
@@ -563,8 +559,6 @@ static void run_all(struct bench *b, struct program *program, struct arena *aren
             cr_assert_eq(row_verify(program_output_layout(program), out_row), STATUS_OK);
         }
     }
-    struct buffer text = buffer_of(arena);
-    program_print(program, b->table, b->params, &text);
     (void)status;
 }
 

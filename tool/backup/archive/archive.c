@@ -26,8 +26,6 @@ enum status archive_fail(struct archive *archive, enum status status, const char
 }
 
 const char *archive_error(const struct archive *archive) { return archive->error; }
-bool archive_is_encrypted(const struct archive *archive) { return archive->has_key; }
-
 void *archive_allocate(size_t size) {
     void *memory = calloc(1, size);
     if (memory == NULL) die_no_memory("a buffer of the backup store");

@@ -62,7 +62,6 @@ MUST_USE enum status archive_open(const struct archive_options *options,
 void archive_close(struct archive *archive);
 /* Describes the last failure. The text contains no secret. */
 const char *archive_error(const struct archive *archive);
-bool archive_is_encrypted(const struct archive *archive);
 
 /* Returns NOT_FOUND for a directory that does not exist, as after a typing error or while its file
  * system is not mounted. A missing bucket is reported by every request instead. */
