@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -59,6 +60,19 @@ enum status directory_make(const char *path) {
     if (fd < 0) return file_status(errno);
     close(fd);
     return STATUS_OK;
+}
+
+/* The shape is fixed by nftw(3). */
+static int entry_remove(const char *path, const struct stat *about, int type, struct FTW *place) {
+    (void)about;
+    (void)type;
+    (void)place;
+    return remove(path);
+}
+
+bool directory_remove(const char *path) {
+    enum { DESCRIPTORS_MAX = 8 };
+    return nftw(path, entry_remove, DESCRIPTORS_MAX, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
 }
 
 void directory_sync(const char *path) {

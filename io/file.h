@@ -19,6 +19,9 @@ const char *file_status_text(enum status status);
 MUST_USE enum status directory_make(const char *path);
 /* Syncs a directory, which makes the names in it durable. The process exits if that fails. */
 void directory_sync(const char *path);
+/* Removes a directory with its contents, without following symbolic links. Returns whether it is
+ * gone, and sets errno otherwise. */
+bool directory_remove(const char *path);
 
 /* Reads a whole file into memory from malloc, with a NUL after it. The caller frees it. Returns
  * STATUS_TOO_LARGE if the file exceeds `bytes_max`, and STATUS_CORRUPT if it is unreadable. It can

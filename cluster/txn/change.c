@@ -55,12 +55,6 @@ struct table_change {
     struct change_result result;
 };
 
-static bool is_column_of(const struct index_definition *index, uint16_t column) {
-    for (uint32_t i = 0; i < index->part_count; i++)
-        if (index->parts[i].column == column) return true;
-    return false;
-}
-
 /* Returns UNSUPPORTED if a pushed-down UPDATE or DELETE would affect a UNIQUE or GLOBAL index.
  * A row's entries in their index tables may be in other shards, so only txn_write
  * can maintain them. */
@@ -78,7 +72,7 @@ static enum status change_check(const struct change_spec *spec, struct arena *ar
         for (uint32_t j = 0; j < definition->index_count; j++)
             if ((definition->indexes[j].kind != INDEX_ORDERED ||
                  definition->indexes[j].is_global) &&
-                is_column_of(&definition->indexes[j], columns[i]))
+                index_has_column(&definition->indexes[j], columns[i]))
                 return STATUS_UNSUPPORTED;
     return STATUS_OK;
 }

@@ -56,8 +56,8 @@ static void operation_begin(struct controller *controller, struct config_store_o
 /* ---- packing all key-value pairs into one stored value ---- */
 
 static void pair_pack(struct buffer *packed, const struct config_store_pair *pair) {
-    state_append_text(packed, pair->key);
-    state_append_text(packed, pair->value);
+    buffer_append_sized(packed, pair->key);
+    buffer_append_sized(packed, pair->value);
 }
 
 bool placement_store_next_pair(struct reader *reader, struct config_store_pair *pair_out) {

@@ -49,7 +49,7 @@ static size_t part_bytes(const struct controller *controller) {
 
 static void entry_append(struct buffer *entries, uint8_t kind, const struct slice *texts) {
     buffer_append_byte(entries, kind);
-    for (uint32_t i = 0; i < 3; i++) state_append_text(entries, texts[i]);
+    for (uint32_t i = 0; i < 3; i++) buffer_append_sized(entries, texts[i]);
 }
 
 static void table_append(struct buffer *entries, struct slice database, struct slice name,
@@ -165,7 +165,7 @@ static struct slice keys_of(const struct meta_dictionary *all, struct arena *are
     struct slice name;
     for (uint32_t at = 0; slice_map_next(&all->databases, &at, &name) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_DATABASE);
-        state_append_text(&keys, name);
+        buffer_append_sized(&keys, name);
     }
     for (uint64_t cursor = 0, id; map_next(&all->tables, &cursor, &id) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_TABLE);
@@ -173,7 +173,7 @@ static struct slice keys_of(const struct meta_dictionary *all, struct arena *are
     }
     for (uint32_t at = 0; slice_map_next(&all->objects, &at, &name) != NULL;) {
         buffer_append_byte(&keys, DICTIONARY_OBJECT);
-        state_append_text(&keys, name);
+        buffer_append_sized(&keys, name);
     }
     return buffer_slice(&keys);
 }

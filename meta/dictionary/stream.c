@@ -62,7 +62,7 @@ static uint32_t definitions_append(const struct meta_dictionary *dictionary, uin
     for (uint32_t i = 0; i < count && out->size < REPEATED_BYTES; i++) {
         const struct meta_table *table = map_find(&dictionary->tables, after = ids[i]);
         pack_u32(out, table->id);
-        state_append_text(out, table->definition_bytes);
+        buffer_append_sized(out, table->definition_bytes);
     }
     return after;
 }

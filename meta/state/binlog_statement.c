@@ -29,8 +29,8 @@ static struct slice logged_key(struct decision *decision, uint64_t nonce) {
 static void logged_put(struct decision *decision, uint64_t nonce, const struct logged *logged) {
     struct buffer value = buffer_of(decision->arena);
     buffer_append_byte(&value, logged->state);
-    state_append_text(&value, logged->event);
-    state_append_text(&value, logged->undo);
+    buffer_append_sized(&value, logged->event);
+    buffer_append_sized(&value, logged->undo);
     decision_put(decision, logged_key(decision, nonce), buffer_slice(&value));
 }
 

@@ -91,14 +91,6 @@ static struct slice key_named(struct decision *decision, const char *prefix, str
 
 static void put_u8(struct buffer *value, uint8_t number) { buffer_append_byte(value, number); }
 
-void state_append_text(struct buffer *value, struct slice text) {
-    uint8_t head[10];
-    struct writer writer = writer_of(head, sizeof head);
-    writer_varint(&writer, text.size);
-    buffer_append(value, writer_written(&writer));
-    buffer_append(value, text);
-}
-
 void decision_put_node(struct decision *decision, const struct meta_node *node) {
     struct buffer value = buffer_of(decision->arena);
     put_u8(&value, node->role);
@@ -106,9 +98,9 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     pack_u32(&value, node->incarnation);
     pack_u16(&value, node->group);
     pack_u64(&value, node->nonce);
-    state_append_text(&value, node->name);
-    state_append_text(&value, node->address);
-    state_append_text(&value, node->host);
+    buffer_append_sized(&value, node->name);
+    buffer_append_sized(&value, node->address);
+    buffer_append_sized(&value, node->host);
     pack_u32(&value, node->recorded_incarnation);
     pack_u64(&value, node->recorded_nonce);
     pack_u64(&value, node->revision_max);
@@ -232,7 +224,7 @@ void decision_put_level(struct decision *decision) {
 
 void decision_put_primary_zone(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
-    state_append_text(&value, decision->proposed.primary_zone);
+    buffer_append_sized(&value, decision->proposed.primary_zone);
     decision_put(decision, SLICE_LITERAL("zone"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }
@@ -248,7 +240,7 @@ void decision_put_binlog(struct decision *decision) {
 void decision_put_restarter(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
     pack_u64(&value, decision->proposed.restarter);
-    state_append_text(&value, decision->proposed.restarter_name);
+    buffer_append_sized(&value, decision->proposed.restarter_name);
     decision_put(decision, SLICE_LITERAL("restarts"), buffer_slice(&value));
 }
 
@@ -406,7 +398,7 @@ void decision_put_statement(struct decision *decision, const struct ddl *ddl) {
     if (ddl->statement.size == 0) return;
     stream_on_request(decision, ddl);
     struct buffer value = buffer_of(decision->arena);
-    state_append_text(&value, ddl->current_database);
+    buffer_append_sized(&value, ddl->current_database);
     buffer_append(&value, ddl->statement);
     decision_put(decision, statement_key(decision, ddl->nonce), buffer_slice(&value));
 }

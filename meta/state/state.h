@@ -337,8 +337,6 @@ void decision_put(struct decision *decision, struct slice key, struct slice valu
 /* Adds the updated version counters, and collects all changes in `pairs`. Call it exactly once,
  * before the decision is written. Returns false if there is nothing to write. */
 bool decision_finish(struct decision *decision);
-/* Appends a varint length and the bytes, which is the encoding of every string in the state. */
-void state_append_text(struct buffer *value, struct slice text);
 struct slice object_key(struct arena *arena, struct slice database, struct slice name);
 
 /* Encodes the placement for a CONFIGURATION message, in the arena. */

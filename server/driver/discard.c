@@ -16,10 +16,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -33,24 +33,13 @@
 #define REQUEST_TEXT                                                                               \
     "At its next start, the daemon moves its redo log and checkpoints to " FOLDER "/.\n"
 
-enum { FOLDER_DEPTH_MAX = 4 };
-
 static void path_of(const char *directory, const char *name, char path_out[PATH_MAX]) {
     if (snprintf(path_out, PATH_MAX, "%s/%s", directory, name) < PATH_MAX) return;
     die("the path %s is too long. Move the data directory to a shorter path.", directory);
 }
 
-/* The shape is fixed by nftw(3). */
-static int entry_remove(const char *path, const struct stat *about, int type, struct FTW *place) {
-    (void)about;
-    (void)type;
-    (void)place;
-    return remove(path);
-}
-
 static void folder_remove(const char *folder) {
-    if (nftw(folder, entry_remove, FOLDER_DEPTH_MAX, FTW_DEPTH | FTW_PHYS) != 0 && errno != ENOENT)
-        die_errno("cannot remove %s", folder);
+    if (!directory_remove(folder)) die_errno("cannot remove %s", folder);
 }
 
 void discard_request(const char *directory) {

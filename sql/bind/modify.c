@@ -194,7 +194,7 @@ static void take_set_subqueries(struct binder *binder, struct bound_modify *modi
     source->row_subquery_count = from_count;
 }
 
-/* UPDATE and DELETE have no grouping, so the subqueries of ORDER BY run per row like the others. */
+/* Without grouping, the subqueries of ORDER BY run per row like the others (BIND-SELECT-2). */
 void bind_join_subqueries(struct binder *binder, struct bound_select *source) {
     for (uint32_t i = 0; i < source->group_subquery_count; i++) {
         *BIND_PUSH(binder->arena, &source->row_subqueries, &source->row_subquery_count) =

@@ -615,15 +615,6 @@ static enum status lift_all(struct binder *binder, struct bound_select *select) 
     return STATUS_OK;
 }
 
-/* Moves the per-group subqueries of an ungrouped block to its per-row list (BIND-SELECT-2). */
-static void move_subqueries(struct binder *binder, struct bound_select *select) {
-    for (uint32_t i = 0; i < select->group_subquery_count; i++) {
-        *BIND_PUSH(binder->arena, &select->row_subqueries, &select->row_subquery_count) =
-            select->group_subqueries[i];
-    }
-    select->group_subquery_count = 0;
-}
-
 static enum status bind_clauses(struct binder *binder, const struct ast_select *ast,
                                 struct bound_select *select) {
     struct scope *scope = binder->scope;
@@ -684,7 +675,7 @@ static enum status finish_block(struct binder *binder, struct bound_select *sele
     if (status == STATUS_OK && select->is_grouped) status = lift_all(binder, select);
     if (status == STATUS_OK) status = bind_finish_windows(binder, select);
     if (status != STATUS_OK) return status;
-    if (!select->is_grouped) move_subqueries(binder, select);
+    if (!select->is_grouped) bind_join_subqueries(binder, select);
     for (uint32_t i = 0; i < select->item_count + select->hidden_item_count; i++) {
         bind_finish_item(binder, &select->items[i]);
     }

@@ -21,25 +21,15 @@
 
 /* ---- the stored format ---- */
 
-static void put_number(struct buffer *out, uint64_t number) {
-    uint8_t bytes[10];
-    buffer_append(out, slice_of(bytes, (size_t)(varint_write(bytes, number) - bytes)));
-}
-
-static void put_text(struct buffer *out, struct slice text) {
-    put_number(out, text.size);
-    buffer_append(out, text);
-}
-
 static void put_entry(struct buffer *out, const struct tablespace *entry) {
-    put_number(out, entry->kind);
-    put_text(out, entry->name);
-    put_text(out, entry->group);
-    put_number(out, entry->unit_bytes);
-    put_number(out, entry->file_count);
+    buffer_append_varint(out, entry->kind);
+    buffer_append_sized(out, entry->name);
+    buffer_append_sized(out, entry->group);
+    buffer_append_varint(out, entry->unit_bytes);
+    buffer_append_varint(out, entry->file_count);
     for (uint32_t i = 0; i < entry->file_count; i++) {
-        put_text(out, entry->files[i].name);
-        put_number(out, entry->files[i].initial_bytes);
+        buffer_append_sized(out, entry->files[i].name);
+        buffer_append_varint(out, entry->files[i].initial_bytes);
     }
 }
 
@@ -77,7 +67,7 @@ struct tablespaces tablespaces_read(struct session *session) {
 
 enum status tablespaces_write(struct session *session, const struct tablespaces *all) {
     struct buffer out = buffer_of(session->frame->arena);
-    put_number(&out, FORMAT_LEVEL);
+    buffer_append_varint(&out, FORMAT_LEVEL);
     for (uint32_t i = 0; i < all->count; i++) put_entry(&out, &all->items[i]);
     struct slice before;
     const bool exists =

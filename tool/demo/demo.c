@@ -6,7 +6,6 @@
  * sends it SIGTERM if this process dies, so no daemon outlives the demonstration.
  */
 #include <fcntl.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -153,18 +152,10 @@ static bool demo_run(struct demo *demo) {
            demo_await_transfers(demo) && demo_audit(demo, &victim);
 }
 
-/* Shape fixed by nftw. */
-static int entry_remove(const char *path, const struct stat *facts, int kind, struct FTW *place) {
-    (void)facts;
-    (void)kind;
-    (void)place;
-    return remove(path);
-}
-
 static void demo_clean_up(struct demo *demo) {
     if (demo->ledger != NULL) ledger_close(demo->ledger);
     if (demo->up_pid != 0) (void)process_end(demo->up_pid, SIGTERM, END_TIMEOUT_MS);
-    if (nftw(demo->directory, entry_remove, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
+    if (!directory_remove(demo->directory))
         log_warning("cannot remove %s. Remove it yourself.", demo->directory);
 }
 

@@ -2,7 +2,6 @@
 #include "tool/host/etcd_files.h"
 
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -15,7 +14,6 @@
 #define OUTDATED_PANIC   "panic: tocommit("
 
 enum { DATABASE_BYTES = 16 << 20, RESERVE_BYTES = 4 << 20, RELEASED_BYTES = 256 << 10 };
-enum { FOLDER_DEPTH_MAX = 8 };
 
 static const char *path_of(const char *directory, const char *name, char path_out[PATH_MAX]) {
     snprintf(path_out, PATH_MAX, "%s/%s", directory, name);
@@ -31,19 +29,11 @@ static void database_allocate(const char *directory) {
     close(fd);
 }
 
-/* The shape is fixed by nftw(3). */
-static int entry_remove(const char *path, const struct stat *facts, int kind, struct FTW *place) {
-    (void)facts;
-    (void)kind;
-    (void)place;
-    return remove(path);
-}
-
 static void data_discard(const char *directory) {
     char data[PATH_MAX], discarded[PATH_MAX];
     if (!file_exists(path_of(directory, ETCD_DATA_FOLDER, data))) return;
     path_of(directory, DISCARDED_FOLDER, discarded);
-    (void)nftw(discarded, entry_remove, FOLDER_DEPTH_MAX, FTW_DEPTH | FTW_PHYS);
+    (void)directory_remove(discarded);
     if (rename(data, discarded) != 0) die_errno("cannot move %s to %s", data, discarded);
     log_warning("the data of this member was an old copy, and is now in %s. The member copies the "
                 "placement from the others.",

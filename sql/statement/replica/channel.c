@@ -26,27 +26,18 @@ struct slice channel_lock_name(struct slice name, struct arena *arena) {
     return prefixed(SLICE_LITERAL("REPLICA/"), name, arena);
 }
 
-static void put_number(struct buffer *out, uint64_t number) {
-    uint8_t bytes[10];
-    buffer_append(out, slice_of(bytes, (size_t)(varint_write(bytes, number) - bytes)));
-}
-
-static void put_text(struct buffer *out, struct slice text) {
-    put_number(out, text.size);
-    buffer_append(out, text);
-}
-
 /* ---- the definition ---- */
 
 struct slice channel_encode(const struct channel *channel, struct arena *arena) {
     struct buffer out = buffer_of(arena);
     buffer_append_byte(&out, FORMAT_LEVEL);
-    for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) put_text(&out, channel->texts[i]);
-    for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) put_number(&out, channel->numbers[i]);
+    for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) buffer_append_sized(&out, channel->texts[i]);
+    for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++)
+        buffer_append_varint(&out, channel->numbers[i]);
     for (size_t i = 0; i < FILTER_RULE_COUNT; i++) {
         const struct ast_identifiers *list = &channel->filter.rules[i];
-        put_number(&out, list->count);
-        for (uint32_t k = 0; k < list->count; k++) put_text(&out, list->items[k]);
+        buffer_append_varint(&out, list->count);
+        for (uint32_t k = 0; k < list->count; k++) buffer_append_sized(&out, list->items[k]);
     }
     return buffer_slice(&out);
 }
@@ -97,9 +88,9 @@ static struct slice status_name_of(struct slice name, struct arena *arena) {
 }
 
 static void put_error(struct buffer *out, const struct channel_error *error) {
-    put_number(out, error->number);
-    put_number(out, error->time_s);
-    put_text(out, slice_of_text(error->text));
+    buffer_append_varint(out, error->number);
+    buffer_append_varint(out, error->time_s);
+    buffer_append_sized(out, slice_of_text(error->text));
 }
 
 enum status channel_status_write(const struct replica_state *state, struct slice name,
@@ -107,14 +98,14 @@ enum status channel_status_write(const struct replica_state *state, struct slice
     struct buffer out = buffer_of(state->arena);
     if (status != NULL) {
         buffer_append_byte(&out, FORMAT_LEVEL);
-        put_number(&out, status->run);
-        put_number(&out, status->phase);
-        put_number(&out, status->incarnation);
-        put_number(&out, status->source_id);
-        put_text(&out, slice_of_text(status->source_uuid));
-        put_text(&out, slice_of_text(status->file));
-        put_number(&out, status->position);
-        put_number(&out, status->behind_since_s);
+        buffer_append_varint(&out, status->run);
+        buffer_append_varint(&out, status->phase);
+        buffer_append_varint(&out, status->incarnation);
+        buffer_append_varint(&out, status->source_id);
+        buffer_append_sized(&out, slice_of_text(status->source_uuid));
+        buffer_append_sized(&out, slice_of_text(status->file));
+        buffer_append_varint(&out, status->position);
+        buffer_append_varint(&out, status->behind_since_s);
         put_error(&out, &status->io_error);
         put_error(&out, &status->sql_error);
         gtid_set_encode(&status->retrieved, &out);
