@@ -24,7 +24,7 @@ void tessera_collector_restart(struct collector *collector) {
 }
 
 /* Makes the values independent of the packet that they point into. */
-static bool keep_bytes(struct heap *heap, struct tessera_value *values, size_t count) {
+static bool keep_bytes(struct client_heap *heap, struct tessera_value *values, size_t count) {
     for (size_t i = 0; i < count; i++) {
         if (!value_has_bytes(&values[i])) continue;
         struct tessera_bytes *bytes = &values[i].as.bytes;
@@ -34,7 +34,8 @@ static bool keep_bytes(struct heap *heap, struct tessera_value *values, size_t c
     return true;
 }
 
-static struct tessera_value *keep_values(struct heap *heap, const void *values, size_t size) {
+static struct tessera_value *keep_values(struct client_heap *heap, const void *values,
+                                         size_t size) {
     struct tessera_value *kept = tessera_heap_take(heap, size);
     if (kept != NULL) memcpy(kept, values, size);
     return kept;
@@ -61,7 +62,7 @@ static struct slice key_of(const struct tessera_batch *batch, uint32_t index) {
     return slice_of(batch->arguments.data + operation->arguments_at, operation->arguments_size);
 }
 
-static void index_keys(const struct tessera_batch *batch, const struct request *request,
+static void index_keys(const struct tessera_batch *batch, const struct client_request *request,
                        struct collector *collector) {
     memset(collector->slots, 0xff, sizeof collector->slots); /* NO_OPERATION */
     for (uint32_t i = request->first; i != NO_OPERATION; i = batch_operation(batch, i)->next) {
@@ -106,7 +107,7 @@ static bool give_row_by_key(struct tessera_batch *batch, const struct collector 
 }
 
 static const struct tessera_error *on_read_row(struct tessera_batch *batch,
-                                               const struct request *request,
+                                               const struct client_request *request,
                                                const struct tessera_value *row) {
     struct collector *collector = &batch->connection->collector;
     struct operation *first = batch_operation(batch, request->first);
@@ -152,7 +153,7 @@ static bool finish_query(struct tessera_batch *batch, struct tessera_result *res
 
 /* ---- Replies ---- */
 
-bool tessera_collector_on_row(struct tessera_batch *batch, const struct request *request) {
+bool tessera_collector_on_row(struct tessera_batch *batch, const struct client_request *request) {
     struct collector *collector = &batch->connection->collector;
     const struct reply_decoder *reply = &batch->connection->pipeline.reply;
     const struct operation *first = batch_operation(batch, request->first);
@@ -186,7 +187,7 @@ static bool has_found(const struct operation *operation, const struct reply_deco
 }
 
 struct tessera_error tessera_collector_finish(struct tessera_batch *batch,
-                                              const struct request *request) {
+                                              const struct client_request *request) {
     const struct collector *collector = &batch->connection->collector;
     const struct reply_decoder *reply = &batch->connection->pipeline.reply;
     if (collector->error.status != TESSERA_OK) return collector->error;

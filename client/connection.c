@@ -83,7 +83,7 @@ static void go_down_because(struct tessera_connection *connection, enum tessera_
 }
 
 /* Returns whether the transfer is done, and closes the connection if it has failed. */
-static bool check(struct tessera_connection *connection, enum transfer transfer) {
+static bool check(struct tessera_connection *connection, enum transfer_result transfer) {
     if (transfer == TRANSFER_FAILED) {
         go_down_because(connection, TESSERA_UNAVAILABLE,
                         tessera_transport_failure(connection->transport));
@@ -166,7 +166,7 @@ static bool receive_once(struct tessera_connection *connection) {
 }
 
 static void receive(struct tessera_connection *connection, uint64_t now_ms) {
-    const struct pipeline *pipeline = &connection->pipeline;
+    const struct client_pipeline *pipeline = &connection->pipeline;
     /* If the server closed an idle connection, noticing that now spares the next write an unknown
      * outcome. Within a millisecond of the last reply, that is not worth a system call. */
     bool is_idle =
@@ -188,7 +188,7 @@ static bool flush(struct tessera_connection *connection) {
         go_down_because(connection, TESSERA_NO_MEMORY, OUT_OF_MEMORY);
         return false;
     }
-    enum transfer transfer = TRANSFER_DONE;
+    enum transfer_result transfer = TRANSFER_DONE;
     while (transfer == TRANSFER_DONE && stream_unsent(stream) > 0) {
         struct slice unsent = slice_of(stream->output.data + stream->sent, stream_unsent(stream));
         size_t size;
@@ -252,7 +252,7 @@ static void dial(struct tessera_connection *connection, uint64_t now_ms) {
         if (!is_needed(connection) || now_ms < connection->deadline_ms) return;
         connection->state = CONNECTION_DIALING;
         connection->generation++;
-        enum transfer transfer = tessera_transport_dial(connection->transport);
+        enum transfer_result transfer = tessera_transport_dial(connection->transport);
         connection->deadline_ms = now_of(connection) + connection->options.connect_timeout_ms;
         (void)check(connection, transfer);
     }

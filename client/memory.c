@@ -38,7 +38,7 @@ void tessera_vector_shift(struct vector *vector, size_t size) {
 
 /* Moves on to a chunk with room for `size` bytes. A kept chunk that is too small is replaced, so
  * that the list does not grow when the sizes vary. */
-static bool advance(struct heap *heap, size_t size) {
+static bool advance(struct client_heap *heap, size_t size) {
     struct heap_chunk **link = heap->current == NULL ? &heap->first : &heap->current->next;
     struct heap_chunk *kept = *link;
     if (kept == NULL || kept->capacity < size) {
@@ -55,7 +55,7 @@ static bool advance(struct heap *heap, size_t size) {
     return true;
 }
 
-void *tessera_heap_take(struct heap *heap, size_t size) {
+void *tessera_heap_take(struct client_heap *heap, size_t size) {
     size = (size + 7) & ~(size_t)7;
     if (size > heap->total_max - heap->total) return NULL;
     bool fits = heap->current != NULL && size <= heap->current->capacity - heap->used;
@@ -65,7 +65,7 @@ void *tessera_heap_take(struct heap *heap, size_t size) {
     return heap->current->data + heap->used - size;
 }
 
-char *tessera_heap_copy(struct heap *heap, struct slice bytes) {
+char *tessera_heap_copy(struct client_heap *heap, struct slice bytes) {
     char *copy = tessera_heap_take(heap, bytes.size + 1);
     if (copy == NULL) return NULL;
     if (bytes.size > 0) memcpy(copy, bytes.data, bytes.size);
@@ -73,12 +73,12 @@ char *tessera_heap_copy(struct heap *heap, struct slice bytes) {
     return copy;
 }
 
-void tessera_heap_clear(struct heap *heap) {
+void tessera_heap_clear(struct client_heap *heap) {
     heap->current = NULL;
     heap->used = heap->total = 0;
 }
 
-void tessera_heap_free(struct heap *heap) {
+void tessera_heap_free(struct client_heap *heap) {
     while (heap->first != NULL) {
         struct heap_chunk *chunk = heap->first;
         heap->first = chunk->next;

@@ -55,17 +55,17 @@ static inline struct slice vector_slice(const struct vector *vector) {
 }
 
 /* An arena whose allocations never move. A zeroed heap with a limit is empty. */
-struct heap {
+struct client_heap {
     struct heap_chunk *first, *current;
     size_t used; /* The bytes of `current` that have been handed out. */
     size_t total, total_max;
 };
 
 /* Returns memory that is aligned to 8 bytes, or NULL if there is none or the limit is reached. */
-void *tessera_heap_take(struct heap *heap, size_t size);
+void *tessera_heap_take(struct client_heap *heap, size_t size);
 /* Returns a copy with a NUL after it, or NULL. */
-char *tessera_heap_copy(struct heap *heap, struct slice bytes);
-void tessera_heap_clear(struct heap *heap);
-void tessera_heap_free(struct heap *heap);
+char *tessera_heap_copy(struct client_heap *heap, struct slice bytes);
+void tessera_heap_clear(struct client_heap *heap);
+void tessera_heap_free(struct client_heap *heap);
 
 #endif

@@ -39,23 +39,23 @@ struct command {
     struct tessera_batch *batch; /* The batch that cannot complete before the reply, or NULL. */
 };
 
-void tessera_pipeline_open(struct pipeline *pipeline) {
+void tessera_pipeline_open(struct client_pipeline *pipeline) {
     TAILQ_INIT(&pipeline->queue);
     TAILQ_INIT(&pipeline->completed);
 }
 
-void tessera_pipeline_free(struct pipeline *pipeline) {
+void tessera_pipeline_free(struct client_pipeline *pipeline) {
     tessera_vector_free(&pipeline->awaited);
     tessera_reply_free(&pipeline->reply);
 }
 
 /* ---- Awaited replies ---- */
 
-bool tessera_pipeline_awaits_reply(const struct pipeline *pipeline) {
+bool tessera_pipeline_awaits_reply(const struct client_pipeline *pipeline) {
     return pipeline->awaited_first < pipeline->awaited.size;
 }
 
-static struct command first_awaited(const struct pipeline *pipeline) {
+static struct command first_awaited(const struct client_pipeline *pipeline) {
     return *(const struct command *)(const void *)(pipeline->awaited.data +
                                                    pipeline->awaited_first);
 }
@@ -68,7 +68,7 @@ static void await(struct tessera_connection *connection, struct command command)
     if (command.batch != NULL) command.batch->awaited_count++;
 }
 
-static void drop_first_awaited(struct pipeline *pipeline) {
+static void drop_first_awaited(struct client_pipeline *pipeline) {
     struct tessera_batch *batch = first_awaited(pipeline).batch;
     if (batch != NULL) batch->awaited_count--;
     pipeline->awaited_first += sizeof(struct command);
@@ -89,13 +89,13 @@ static bool is_aborted(const struct tessera_batch *batch) {
     return batch->txn != 0 && batch->error.status != TESSERA_OK;
 }
 
-static void stop_sending(struct pipeline *pipeline, struct tessera_batch *batch) {
+static void stop_sending(struct client_pipeline *pipeline, struct tessera_batch *batch) {
     batch->stage = BATCH_SENT;
     while (pipeline->unsent != NULL && pipeline->unsent->stage == BATCH_SENT)
         pipeline->unsent = TAILQ_NEXT(pipeline->unsent, queue_link);
 }
 
-static void complete_batches(struct pipeline *pipeline) {
+static void complete_batches(struct client_pipeline *pipeline) {
     struct tessera_batch *batch;
     while ((batch = TAILQ_FIRST(&pipeline->queue)) != NULL && batch->stage == BATCH_SENT &&
            batch->awaited_count == 0) {
@@ -112,7 +112,7 @@ static void complete_batches(struct pipeline *pipeline) {
 
 static void end_server_txn(struct tessera_connection *connection, const char *sql,
                            struct tessera_batch *batch) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     send_query(connection, sql, SENT_END_OF_TXN, batch);
     pipeline->must_drain |= pipeline->server_txn_writes; /* CLIENT-PIPELINE-2 */
     pipeline->server_txn = 0;
@@ -129,7 +129,7 @@ static void abort_batch(struct tessera_batch *batch, const struct tessera_error 
  */
 static void abort_txn(struct tessera_connection *connection, uint64_t txn,
                       const struct tessera_error *cause, struct tessera_batch *culprit) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     struct failure aborted;
     tessera_failure_set(&aborted, TESSERA_ABORTED, "the transaction was rolled back: %s",
                         cause->message);
@@ -151,7 +151,7 @@ static void fail_batch(struct tessera_batch *batch, const struct tessera_error *
     if (batch->txn != 0 && !was_aborted) abort_txn(batch->connection, batch->txn, error, batch);
 }
 
-static void fail_request(struct tessera_batch *batch, struct request *request,
+static void fail_request(struct tessera_batch *batch, struct client_request *request,
                          const struct tessera_error *error) {
     if (is_aborted(batch)) return; /* The error may be a mere consequence of the first one. */
     tessera_request_fail(batch, request, tessera_batch_keep_error(batch, error));
@@ -168,7 +168,7 @@ void tessera_pipeline_fail_first(struct tessera_connection *connection,
 /* ---- Submission ---- */
 
 /* Returns the transaction of a batch with this mode, and opens one if necessary. */
-static uint64_t join_txn(struct pipeline *pipeline, enum tessera_mode mode) {
+static uint64_t join_txn(struct client_pipeline *pipeline, enum tessera_mode mode) {
     if (mode == TESSERA_AUTOCOMMIT) return 0;
     if (pipeline->open_txn == 0) {
         pipeline->open_txn = ++pipeline->serial;
@@ -191,7 +191,7 @@ static enum tessera_status admit(struct tessera_batch *batch, enum tessera_mode 
 
 static enum tessera_status enqueue(struct tessera_batch *batch, enum tessera_mode mode,
                                    uint64_t txn) {
-    struct pipeline *pipeline = &batch->connection->pipeline;
+    struct client_pipeline *pipeline = &batch->connection->pipeline;
     tessera_batch_receive(batch);
     batch->stage = BATCH_FILLING;
     batch->mode = mode;
@@ -209,7 +209,7 @@ static enum tessera_status enqueue(struct tessera_batch *batch, enum tessera_mod
 enum tessera_status tessera_pipeline_submit(struct tessera_batch *batch, enum tessera_mode mode,
                                             uint64_t now_ms) {
     struct tessera_connection *connection = batch->connection;
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     enum tessera_status status = admit(batch, mode);
     uint64_t txn = join_txn(pipeline, mode);
     if (status == TESSERA_OK) status = enqueue(batch, mode, txn);
@@ -242,7 +242,7 @@ void tessera_pipeline_set_up(struct tessera_connection *connection) {
 }
 
 static void send_preparations(struct tessera_connection *connection, struct tessera_batch *batch) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     uint64_t round = ++pipeline->serial;
     bool needs_autocommit = batch->txn == 0;
     batch->stage = BATCH_PREPARING;
@@ -251,8 +251,8 @@ static void send_preparations(struct tessera_connection *connection, struct tess
                    SENT_AUTOCOMMIT, batch);
     }
     for (uint32_t i = 0; i < batch_request_count(batch); i++) {
-        const struct request *request = batch_request(batch, i);
-        struct prepared *prepared = request->prepared;
+        const struct client_request *request = batch_request(batch, i);
+        struct server_statement *prepared = request->prepared;
         if (prepared == NULL || prepared->generation == connection->generation) continue;
         if (prepared->round == round || request->is_finished) continue;
         prepared->round = round;
@@ -262,7 +262,7 @@ static void send_preparations(struct tessera_connection *connection, struct tess
     pipeline->must_drain = batch->awaited_count > 0; /* CLIENT-PIPELINE-1 */
 }
 
-static void check_parameter_count(struct tessera_batch *batch, struct request *request) {
+static void check_parameter_count(struct tessera_batch *batch, struct client_request *request) {
     size_t count = batch_operation(batch, request->first)->parameter_count;
     if (request->is_finished || request->prepared == NULL) return;
     if (request->prepared->parameter_count == count * request->key_count) return;
@@ -273,7 +273,7 @@ static void check_parameter_count(struct tessera_batch *batch, struct request *r
 }
 
 static void send_requests(struct tessera_connection *connection, struct tessera_batch *batch) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     for (uint32_t i = 0; i < batch_request_count(batch); i++)
         check_parameter_count(batch, batch_request(batch, i));
     if (is_aborted(batch)) return;
@@ -292,7 +292,7 @@ static void send_requests(struct tessera_connection *connection, struct tessera_
 }
 
 static void send_end(struct tessera_connection *connection, struct tessera_batch *batch) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     stop_sending(pipeline, batch);
     if (pipeline->server_txn == 0 || batch->mode == TESSERA_NO_COMMIT) return;
     if (batch->mode == TESSERA_COMMIT && pipeline->server_txn_writes) {
@@ -305,7 +305,7 @@ static void send_end(struct tessera_connection *connection, struct tessera_batch
 }
 
 /* A request that was sent and not awaited would have no outcome. */
-static bool has_room_to_await(struct pipeline *pipeline, const struct tessera_batch *batch) {
+static bool has_room_to_await(struct client_pipeline *pipeline, const struct tessera_batch *batch) {
     size_t count = (size_t)batch_request_count(batch) + 1;
     bool has_room = vector_reserve(&pipeline->awaited, count * sizeof(struct command));
     pipeline->awaited.failed = false;
@@ -313,7 +313,7 @@ static bool has_room_to_await(struct pipeline *pipeline, const struct tessera_ba
 }
 
 void tessera_pipeline_send(struct tessera_connection *connection) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     struct tessera_batch *batch;
     while ((batch = pipeline->unsent) != NULL) {
         if (pipeline->must_drain && tessera_pipeline_awaits_reply(pipeline)) break;
@@ -334,7 +334,7 @@ void tessera_pipeline_send(struct tessera_connection *connection) {
 
 /* ---- Replies ---- */
 
-static void on_request_done(struct tessera_batch *batch, struct request *request) {
+static void on_request_done(struct tessera_batch *batch, struct client_request *request) {
     if (is_aborted(batch)) return;
     struct tessera_error error = tessera_collector_finish(batch, request);
     request->is_finished = true;
@@ -342,7 +342,7 @@ static void on_request_done(struct tessera_batch *batch, struct request *request
 }
 
 static void on_done(struct tessera_connection *connection, struct command command) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     struct tessera_batch *batch = command.batch;
     switch (command.kind) {
     case SENT_SETUP:
@@ -350,9 +350,9 @@ static void on_done(struct tessera_connection *connection, struct command comman
     case SENT_AUTOCOMMIT: pipeline->is_autocommit = batch->txn == 0; return;
     case SENT_PREPARE:
         *batch_request(batch, command.request_index)->prepared =
-            (struct prepared){.generation = connection->generation,
-                              .id = pipeline->reply.statement_id,
-                              .parameter_count = pipeline->reply.parameter_count};
+            (struct server_statement){.generation = connection->generation,
+                                      .id = pipeline->reply.statement_id,
+                                      .parameter_count = pipeline->reply.parameter_count};
         return;
     case SENT_REQUEST: on_request_done(batch, batch_request(batch, command.request_index)); return;
     case SENT_COMMIT:
@@ -364,14 +364,14 @@ static void on_done(struct tessera_connection *connection, struct command comman
 
 static void on_prepare_error(struct tessera_batch *batch, uint32_t first,
                              const struct tessera_error *error) {
-    const struct prepared *prepared = batch_request(batch, first)->prepared;
+    const struct server_statement *prepared = batch_request(batch, first)->prepared;
     for (uint32_t i = first; i < batch_request_count(batch); i++) {
-        struct request *request = batch_request(batch, i);
+        struct client_request *request = batch_request(batch, i);
         if (request->prepared == prepared) fail_request(batch, request, error);
     }
 }
 
-static void on_request_error(struct tessera_batch *batch, struct request *request,
+static void on_request_error(struct tessera_batch *batch, struct client_request *request,
                              const struct tessera_error *error) {
     static const struct tessera_error conflict = {
         TESSERA_DUPLICATE, ER_DUP_ENTRY, "a row with another key has the same unique value"};
@@ -398,14 +398,14 @@ static bool on_error(struct command command, const struct tessera_error *error) 
     return false;
 }
 
-static enum reply_event decode(struct pipeline *pipeline, struct command command,
+static enum reply_event decode(struct client_pipeline *pipeline, struct command command,
                                struct slice payload) {
     if (command.kind != SENT_REQUEST) {
         bool is_prepare = command.kind == SENT_PREPARE;
         return tessera_reply_decode(&pipeline->reply,
                                     is_prepare ? REPLY_TO_PREPARE : REPLY_TO_QUERY, payload);
     }
-    const struct request *request = batch_request(command.batch, command.request_index);
+    const struct client_request *request = batch_request(command.batch, command.request_index);
     enum reply_format format = request->prepared == NULL ? REPLY_TO_QUERY : REPLY_TO_EXECUTE;
     enum reply_event event = tessera_reply_decode(&pipeline->reply, format, payload);
     if (event == REPLY_ROW && !tessera_collector_on_row(command.batch, request))
@@ -415,7 +415,7 @@ static enum reply_event decode(struct pipeline *pipeline, struct command command
 
 bool tessera_pipeline_on_packet(struct tessera_connection *connection, struct slice payload,
                                 struct failure *failure_out, enum doubt *doubt_out) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     bool is_error = payload.size > 0 && payload.data[0] == MARK_ERROR;
     bool is_awaited = tessera_pipeline_awaits_reply(pipeline);
     *doubt_out = DOUBT_MAY_HAVE_RUN;
@@ -447,7 +447,7 @@ bool tessera_pipeline_on_packet(struct tessera_connection *connection, struct sl
 /* ---- A lost connection ---- */
 
 /* CLIENT-PIPELINE-4 */
-static bool can_repeat_all(const struct pipeline *pipeline) {
+static bool can_repeat_all(const struct client_pipeline *pipeline) {
     for (const struct tessera_batch *batch = TAILQ_FIRST(&pipeline->queue);
          batch != NULL && batch->stage >= BATCH_EXECUTING; batch = TAILQ_NEXT(batch, queue_link)) {
         if (!batch->can_repeat) return false;
@@ -456,7 +456,7 @@ static bool can_repeat_all(const struct pipeline *pipeline) {
 }
 
 /* Fails the commands without a reply. */
-static void fail_awaited(struct pipeline *pipeline, const struct tessera_error *reason,
+static void fail_awaited(struct client_pipeline *pipeline, const struct tessera_error *reason,
                          enum doubt doubt) {
     struct failure unknown;
     tessera_failure_set(&unknown, TESSERA_UNKNOWN_OUTCOME,
@@ -469,7 +469,7 @@ static void fail_awaited(struct pipeline *pipeline, const struct tessera_error *
         if (batch->txn != 0) {
             fail_batch(batch, command.kind == SENT_COMMIT ? of_writes : reason);
         } else if (command.kind == SENT_REQUEST) {
-            struct request *request = batch_request(batch, command.request_index);
+            struct client_request *request = batch_request(batch, command.request_index);
             bool writes = operation_writes(batch_operation(batch, request->first));
             fail_request(batch, request, writes ? of_writes : reason);
             stop_sending(pipeline, batch);
@@ -478,7 +478,7 @@ static void fail_awaited(struct pipeline *pipeline, const struct tessera_error *
 }
 
 /* Returns the batches that will still be sent to the start of their way. */
-static void rewind_batches(struct pipeline *pipeline, enum batch_stage stage_max) {
+static void rewind_batches(struct client_pipeline *pipeline, enum batch_stage stage_max) {
     struct tessera_batch *batch;
     pipeline->unsent = NULL;
     TAILQ_FOREACH(batch, &pipeline->queue, queue_link) {
@@ -495,7 +495,7 @@ static void rewind_batches(struct pipeline *pipeline, enum batch_stage stage_max
 
 void tessera_pipeline_on_loss(struct tessera_connection *connection,
                               const struct tessera_error *reason, enum doubt doubt) {
-    struct pipeline *pipeline = &connection->pipeline;
+    struct client_pipeline *pipeline = &connection->pipeline;
     uint64_t txn = pipeline->server_txn;
     pipeline->server_txn = 0; /* The server rolls it back by itself. */
     pipeline->server_txn_writes = pipeline->must_drain = false;

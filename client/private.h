@@ -30,7 +30,7 @@ enum operation_kind {
 #define GROUP_KEYS_MAX   128
 
 /* A statement as the server knows it. */
-struct prepared {
+struct server_statement {
     uint64_t generation; /* It is prepared if this is the connection's generation. */
     uint32_t id;
     uint16_t parameter_count;
@@ -57,7 +57,7 @@ struct table_column {
 struct tessera_table {
     SLIST_ENTRY(tessera_table) link;
     struct tessera_connection *connection;
-    struct heap heap;
+    struct client_heap heap;
     const char *database, *name;
     struct table_column *columns; /* The key's columns come first. */
     size_t key_count, column_count;
@@ -66,8 +66,8 @@ struct tessera_table {
     /* While a batch is planned: the request that collects the table's reads of this run. */
     uint64_t run;
     uint32_t run_request;
-    struct prepared single[OPERATION_QUERY];
-    struct prepared reads[SIZE_CLASS_COUNT], upserts[SIZE_CLASS_COUNT];
+    struct server_statement single[OPERATION_QUERY];
+    struct server_statement reads[SIZE_CLASS_COUNT], upserts[SIZE_CLASS_COUNT];
 };
 
 struct tessera_statement {
@@ -75,7 +75,7 @@ struct tessera_statement {
     const char *sql;
     bool writes;
     bool is_direct; /* The library's own statement is sent as text, and returns text. */
-    struct prepared prepared;
+    struct server_statement prepared;
 };
 
 /* ---- Batches ---- */
@@ -95,8 +95,8 @@ struct operation {
 };
 
 /* One execution of a statement, for one or more operations of the same kind and table. */
-struct request {
-    struct prepared *prepared; /* This is NULL for a direct statement. */
+struct client_request {
+    struct server_statement *prepared; /* This is NULL for a direct statement. */
     uint32_t first, last, operation_count;
     uint32_t key_count; /* The statement's size class. A read repeats its last key to fill it. */
     bool is_finished;
@@ -118,7 +118,7 @@ struct tessera_batch {
     void *context;
     enum batch_stage stage;
     struct vector operations, requests, arguments;
-    struct heap results;
+    struct client_heap results;
     struct failure refusal; /* The first operation that could not be added. */
 
     /* The following fields describe the last submission. */
@@ -137,11 +137,12 @@ TAILQ_HEAD(batch_list, tessera_batch);
 static inline struct operation *batch_operation(const struct tessera_batch *batch, size_t index) {
     return (struct operation *)(void *)batch->operations.data + index;
 }
-static inline struct request *batch_request(const struct tessera_batch *batch, size_t index) {
-    return (struct request *)(void *)batch->requests.data + index;
+static inline struct client_request *batch_request(const struct tessera_batch *batch,
+                                                   size_t index) {
+    return (struct client_request *)(void *)batch->requests.data + index;
 }
 static inline uint32_t batch_request_count(const struct tessera_batch *batch) {
-    return (uint32_t)(batch->requests.size / sizeof(struct request));
+    return (uint32_t)(batch->requests.size / sizeof(struct client_request));
 }
 static inline bool batch_is_in_flight(const struct tessera_batch *batch) {
     return batch->stage >= BATCH_QUEUED && batch->stage <= BATCH_SENT;
@@ -154,7 +155,7 @@ static inline bool operation_writes(const struct operation *operation) {
 /* ---- Connections ---- */
 
 /* The batches in flight, and the state of the server's session. */
-struct pipeline {
+struct client_pipeline {
     struct batch_list queue, completed;
     struct tessera_batch *unsent; /* The first batch of the queue that is not BATCH_SENT. */
     struct vector awaited;        /* The commands whose replies have not ended, oldest first. */
@@ -192,7 +193,7 @@ enum connection_state {
 
 struct tessera_connection {
     struct tessera_options options; /* With the defaults filled in, and the strings in `heap`. */
-    struct heap heap;
+    struct client_heap heap;
     struct client_transport *transport; /* This is NULL if the options were refused. */
     enum connection_state state;
     uint64_t generation;  /* The number of sockets so far. */
@@ -204,7 +205,7 @@ struct tessera_connection {
     struct failure failure; /* For tessera_last_error. */
     struct stream stream;
     struct client_login login;
-    struct pipeline pipeline;
+    struct client_pipeline pipeline;
     struct collector collector;
     struct batch_list batches;
     SLIST_HEAD(, tessera_table) tables;
@@ -249,19 +250,20 @@ void tessera_batch_free(struct tessera_batch *batch);
 
 /* Divides the operations into requests. Returns false if there is no memory. */
 bool tessera_request_plan(struct tessera_batch *batch);
-void tessera_request_send_prepare(struct tessera_batch *batch, const struct request *request);
-void tessera_request_send(struct tessera_batch *batch, const struct request *request);
+void tessera_request_send_prepare(struct tessera_batch *batch,
+                                  const struct client_request *request);
+void tessera_request_send(struct tessera_batch *batch, const struct client_request *request);
 /* Gives a kept error to all operations of the request, and to the batch. */
-void tessera_request_fail(struct tessera_batch *batch, struct request *request,
+void tessera_request_fail(struct tessera_batch *batch, struct client_request *request,
                           struct tessera_error error);
 
 /* ---- collector.c ---- */
 
 /* Takes the row that the pipeline has decoded. Returns false if it cannot belong to the request. */
-bool tessera_collector_on_row(struct tessera_batch *batch, const struct request *request);
+bool tessera_collector_on_row(struct tessera_batch *batch, const struct client_request *request);
 /* Fills in the results at the end of a reply, and returns the error that the request ends with. */
 struct tessera_error tessera_collector_finish(struct tessera_batch *batch,
-                                              const struct request *request);
+                                              const struct client_request *request);
 void tessera_collector_restart(struct collector *collector);
 
 /* ---- pipeline.c ---- */
@@ -269,8 +271,8 @@ void tessera_collector_restart(struct collector *collector);
 /* Whether the server may have run the commands that it has not answered. */
 enum doubt { DOUBT_MAY_HAVE_RUN, DOUBT_NONE };
 
-void tessera_pipeline_open(struct pipeline *pipeline);
-void tessera_pipeline_free(struct pipeline *pipeline);
+void tessera_pipeline_open(struct client_pipeline *pipeline);
+void tessera_pipeline_free(struct client_pipeline *pipeline);
 /* Queues a batch, or refuses it and sets connection->failure. */
 enum tessera_status tessera_pipeline_submit(struct tessera_batch *batch, enum tessera_mode mode,
                                             uint64_t now_ms);
@@ -278,7 +280,7 @@ enum tessera_status tessera_pipeline_submit(struct tessera_batch *batch, enum te
 void tessera_pipeline_set_up(struct tessera_connection *connection);
 /* Appends to the output what can be sent now. */
 void tessera_pipeline_send(struct tessera_connection *connection);
-bool tessera_pipeline_awaits_reply(const struct pipeline *pipeline);
+bool tessera_pipeline_awaits_reply(const struct client_pipeline *pipeline);
 /* Handles a packet. Returns false, with the reason, if the connection must be closed. */
 bool tessera_pipeline_on_packet(struct tessera_connection *connection, struct slice payload,
                                 struct failure *failure_out, enum doubt *doubt_out);

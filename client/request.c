@@ -29,12 +29,13 @@ static size_t class_for(uint32_t count) {
 /* ---- Planning ---- */
 
 static bool add_request(struct tessera_batch *batch, uint32_t index) {
-    struct request request = {.first = index, .last = index, .operation_count = 1};
+    struct client_request request = {.first = index, .last = index, .operation_count = 1};
     vector_bytes(&batch->requests, &request, sizeof request);
     return !batch->requests.failed;
 }
 
-static void extend_request(struct tessera_batch *batch, struct request *request, uint32_t index) {
+static void extend_request(struct tessera_batch *batch, struct client_request *request,
+                           uint32_t index) {
     batch_operation(batch, request->last)->next = index;
     request->last = index;
     request->operation_count++;
@@ -48,7 +49,7 @@ static bool plan_read(struct tessera_batch *batch, uint32_t index, uint64_t run)
         return add_request(batch, index);
     }
     if (table->run == run) {
-        struct request *request = batch_request(batch, table->run_request);
+        struct client_request *request = batch_request(batch, table->run_request);
         if (request->operation_count < GROUP_KEYS_MAX) {
             extend_request(batch, request, index);
             return true;
@@ -77,12 +78,12 @@ static uint32_t count_upserts(const struct tessera_batch *batch, uint32_t first)
 
 static bool plan_consecutive(struct tessera_batch *batch, uint32_t first, uint32_t count) {
     if (!add_request(batch, first)) return false;
-    struct request *request = batch_request(batch, batch_request_count(batch) - 1);
+    struct client_request *request = batch_request(batch, batch_request_count(batch) - 1);
     for (uint32_t i = 1; i < count; i++) extend_request(batch, request, first + i);
     return true;
 }
 
-static void choose_statement(struct tessera_batch *batch, struct request *request) {
+static void choose_statement(struct tessera_batch *batch, struct client_request *request) {
     const struct operation *operation = batch_operation(batch, request->first);
     struct tessera_table *table = operation->table;
     size_t size_class = class_for(request->operation_count);
@@ -94,7 +95,8 @@ static void choose_statement(struct tessera_batch *batch, struct request *reques
     } else if (request->key_count == 1) {
         request->prepared = &table->single[operation->kind];
     } else {
-        struct prepared *sizes = operation->kind == OPERATION_READ ? table->reads : table->upserts;
+        struct server_statement *sizes =
+            operation->kind == OPERATION_READ ? table->reads : table->upserts;
         request->prepared = &sizes[size_class];
     }
     batch->writes |= operation_writes(operation);
@@ -121,7 +123,8 @@ bool tessera_request_plan(struct tessera_batch *batch) {
 
 /* ---- Sending ---- */
 
-void tessera_request_send_prepare(struct tessera_batch *batch, const struct request *request) {
+void tessera_request_send_prepare(struct tessera_batch *batch,
+                                  const struct client_request *request) {
     struct stream *stream = &batch->connection->stream;
     tessera_packet_begin_command(stream, COMMAND_STMT_PREPARE);
     tessera_statement_put(&stream->output, batch_operation(batch, request->first),
@@ -130,7 +133,7 @@ void tessera_request_send_prepare(struct tessera_batch *batch, const struct requ
 }
 
 /* Appends | NULL bitmap | 1 | types | values |. The 1 says that the types are present. */
-static void put_parameters(const struct tessera_batch *batch, const struct request *request,
+static void put_parameters(const struct tessera_batch *batch, const struct client_request *request,
                            struct vector *output) {
     const struct operation *operation = batch_operation(batch, request->first);
     size_t count = (size_t)operation->parameter_count * request->key_count;
@@ -151,7 +154,7 @@ static void put_parameters(const struct tessera_batch *batch, const struct reque
     }
 }
 
-void tessera_request_send(struct tessera_batch *batch, const struct request *request) {
+void tessera_request_send(struct tessera_batch *batch, const struct client_request *request) {
     const struct operation *operation = batch_operation(batch, request->first);
     struct stream *stream = &batch->connection->stream;
     if (request->prepared == NULL) {
@@ -166,7 +169,7 @@ void tessera_request_send(struct tessera_batch *batch, const struct request *req
     tessera_packet_end(stream);
 }
 
-void tessera_request_fail(struct tessera_batch *batch, struct request *request,
+void tessera_request_fail(struct tessera_batch *batch, struct client_request *request,
                           struct tessera_error error) {
     for (uint32_t i = request->first; i != NO_OPERATION; i = batch_operation(batch, i)->next)
         batch_operation(batch, i)->result = (struct tessera_result){.error = error};

@@ -173,7 +173,7 @@ static enum tessera_status check_key(struct builder *builder) {
 static enum tessera_status build(struct builder *builder,
                                  const struct tessera_table_options *options) {
     struct tessera_table *table = builder->table;
-    struct heap *heap = &table->heap;
+    struct client_heap *heap = &table->heap;
     table->name = tessera_heap_copy(heap, slice_of_text(options->name));
     table->columns = tessera_heap_take(heap, builder->columns->row_count * sizeof *table->columns);
     if (options->database != NULL)

@@ -42,12 +42,12 @@ struct client_transport {
     char failure[256];
 };
 
-static enum transfer fail(struct client_transport *transport, const char *reason) {
+static enum transfer_result fail(struct client_transport *transport, const char *reason) {
     (void)snprintf(transport->failure, sizeof transport->failure, "%s", reason);
     return TRANSFER_FAILED;
 }
 
-static enum transfer fail_with_errno(struct client_transport *transport, int number) {
+static enum transfer_result fail_with_errno(struct client_transport *transport, int number) {
     char text[128];
     return fail(transport, strerror_r(number, text, sizeof text));
 }
@@ -134,8 +134,8 @@ bool tessera_transport_has_untried(const struct client_transport *transport) {
 
 /* ---- The socket ---- */
 
-static enum transfer dial_address(struct client_transport *transport,
-                                  const struct sockaddr *address, socklen_t size) {
+static enum transfer_result dial_address(struct client_transport *transport,
+                                         const struct sockaddr *address, socklen_t size) {
     const int on = 1;
     transport->fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (transport->fd < 0) return fail_with_errno(transport, errno);
@@ -150,14 +150,14 @@ static enum transfer dial_address(struct client_transport *transport,
     return TRANSFER_WAITS;
 }
 
-static enum transfer dial_path(struct client_transport *transport, const char *path) {
+static enum transfer_result dial_path(struct client_transport *transport, const char *path) {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     memcpy(address.sun_path, path, strlen(path));
     return dial_address(transport, (const struct sockaddr *)&address, sizeof address);
 }
 
 /* A name is looked up in each round, because its address may have moved to another machine. */
-enum transfer tessera_transport_dial(struct client_transport *transport) {
+enum transfer_result tessera_transport_dial(struct client_transport *transport) {
     if (transport->untried_address == NULL) {
         forget_addresses(transport);
         transport->host_index = (transport->host_index + 1) % transport->host_count;
@@ -174,7 +174,7 @@ enum transfer tessera_transport_dial(struct client_transport *transport) {
     return dial_address(transport, address->ai_addr, address->ai_addrlen);
 }
 
-enum transfer tessera_transport_finish_dial(struct client_transport *transport) {
+enum transfer_result tessera_transport_finish_dial(struct client_transport *transport) {
     struct pollfd writable = {.fd = transport->fd, .events = POLLOUT};
     if (poll(&writable, 1, 0) <= 0) return TRANSFER_WAITS;
     int error = 0;
@@ -192,36 +192,36 @@ void tessera_transport_hang_up(struct client_transport *transport) {
     transport->sending_waits = transport->tls_must_send = false;
 }
 
-static enum transfer transfer_of(struct client_transport *transport, ssize_t size,
-                                 size_t *size_out) {
+static enum transfer_result transfer_of(struct client_transport *transport, ssize_t size,
+                                        size_t *size_out) {
     *size_out = size > 0 ? (size_t)size : 0;
     if (size > 0) return TRANSFER_DONE;
     if (size == 0) return fail(transport, "the server closed the connection");
     return errno == EAGAIN || errno == EINTR ? TRANSFER_WAITS : fail_with_errno(transport, errno);
 }
 
-static enum transfer send_plain(struct client_transport *transport, struct slice bytes,
-                                size_t *size_out) {
+static enum transfer_result send_plain(struct client_transport *transport, struct slice bytes,
+                                       size_t *size_out) {
     ssize_t size = send(transport->fd, bytes.data, bytes.size, MSG_NOSIGNAL);
     return transfer_of(transport, size, size_out);
 }
 
-static enum transfer receive_plain(struct client_transport *transport, void *to, size_t capacity,
-                                   size_t *size_out) {
+static enum transfer_result receive_plain(struct client_transport *transport, void *to,
+                                          size_t capacity, size_t *size_out) {
     return transfer_of(transport, recv(transport->fd, to, capacity, 0), size_out);
 }
 
 /* ---- TLS ---- */
 
 static int bio_write(BIO *bio, const char *data, size_t size, size_t *size_out) {
-    enum transfer transfer = send_plain(BIO_get_data(bio), slice_of(data, size), size_out);
+    enum transfer_result transfer = send_plain(BIO_get_data(bio), slice_of(data, size), size_out);
     BIO_clear_retry_flags(bio);
     if (transfer == TRANSFER_WAITS) BIO_set_retry_write(bio);
     return transfer == TRANSFER_DONE;
 }
 
 static int bio_read(BIO *bio, char *to, size_t capacity, size_t *size_out) {
-    enum transfer transfer = receive_plain(BIO_get_data(bio), to, capacity, size_out);
+    enum transfer_result transfer = receive_plain(BIO_get_data(bio), to, capacity, size_out);
     BIO_clear_retry_flags(bio);
     if (transfer == TRANSFER_WAITS) BIO_set_retry_read(bio);
     return transfer == TRANSFER_DONE;
@@ -299,8 +299,8 @@ static bool start_tls(struct client_transport *transport) {
 }
 
 /* Translates the result of a call of OpenSSL, and sets *must_send_out. */
-static enum transfer tls_transfer(struct client_transport *transport, int result,
-                                  bool *must_send_out) {
+static enum transfer_result tls_transfer(struct client_transport *transport, int result,
+                                         bool *must_send_out) {
     int error = result == 1 ? SSL_ERROR_NONE : SSL_get_error(transport->tls, result);
     *must_send_out = error == SSL_ERROR_WANT_WRITE;
     if (error == SSL_ERROR_NONE) return TRANSFER_DONE;
@@ -314,7 +314,7 @@ static enum transfer tls_transfer(struct client_transport *transport, int result
     return TRANSFER_FAILED;
 }
 
-enum transfer tessera_transport_secure(struct client_transport *transport) {
+enum transfer_result tessera_transport_secure(struct client_transport *transport) {
     if (transport->tls == NULL && !start_tls(transport)) return fail(transport, take_tls_error());
     ERR_clear_error();
     return tls_transfer(transport, SSL_connect(transport->tls), &transport->tls_must_send);
@@ -322,10 +322,10 @@ enum transfer tessera_transport_secure(struct client_transport *transport) {
 
 /* ---- Both ---- */
 
-enum transfer tessera_transport_send(struct client_transport *transport, struct slice bytes,
-                                     size_t *size_out) {
+enum transfer_result tessera_transport_send(struct client_transport *transport, struct slice bytes,
+                                            size_t *size_out) {
     if (transport->tls == NULL) {
-        enum transfer transfer = send_plain(transport, bytes, size_out);
+        enum transfer_result transfer = send_plain(transport, bytes, size_out);
         transport->sending_waits = transfer == TRANSFER_WAITS;
         return transfer;
     }
@@ -334,8 +334,8 @@ enum transfer tessera_transport_send(struct client_transport *transport, struct 
     return tls_transfer(transport, result, &transport->sending_waits);
 }
 
-enum transfer tessera_transport_receive(struct client_transport *transport, uint8_t *to,
-                                        size_t capacity, size_t *size_out) {
+enum transfer_result tessera_transport_receive(struct client_transport *transport, uint8_t *to,
+                                               size_t capacity, size_t *size_out) {
     if (transport->tls == NULL) return receive_plain(transport, to, capacity, size_out);
     ERR_clear_error();
     int result = SSL_read_ex(transport->tls, to, capacity, size_out);

@@ -10,7 +10,7 @@
 struct client_transport;
 
 /* After TRANSFER_FAILED, tessera_transport_failure gives the reason. */
-enum transfer { TRANSFER_DONE, TRANSFER_WAITS, TRANSFER_FAILED };
+enum transfer_result { TRANSFER_DONE, TRANSFER_WAITS, TRANSFER_FAILED };
 
 /* Checks the hosts and loads the files for TLS. Returns NULL after a failure. */
 struct client_transport *tessera_transport_open(const struct tessera_options *options,
@@ -22,20 +22,20 @@ const char *tessera_transport_failure(const struct client_transport *transport);
 void tessera_transport_begin_round(struct client_transport *transport);
 bool tessera_transport_has_untried(const struct client_transport *transport);
 /* Starts to connect to the round's next address. It never returns TRANSFER_DONE. */
-enum transfer tessera_transport_dial(struct client_transport *transport);
-enum transfer tessera_transport_finish_dial(struct client_transport *transport);
+enum transfer_result tessera_transport_dial(struct client_transport *transport);
+enum transfer_result tessera_transport_finish_dial(struct client_transport *transport);
 void tessera_transport_hang_up(struct client_transport *transport);
 /* These describe the host that was dialed last. */
 const char *tessera_transport_host(const struct client_transport *transport);
 bool tessera_transport_is_local(const struct client_transport *transport);
 
 /* Starts or continues the TLS handshake, which includes the check of the certificate. */
-enum transfer tessera_transport_secure(struct client_transport *transport);
+enum transfer_result tessera_transport_secure(struct client_transport *transport);
 /* With TRANSFER_DONE, these have moved at least one byte. */
-enum transfer tessera_transport_send(struct client_transport *transport, struct slice bytes,
-                                     size_t *size_out);
-enum transfer tessera_transport_receive(struct client_transport *transport, uint8_t *to,
-                                        size_t capacity, size_t *size_out);
+enum transfer_result tessera_transport_send(struct client_transport *transport, struct slice bytes,
+                                            size_t *size_out);
+enum transfer_result tessera_transport_receive(struct client_transport *transport, uint8_t *to,
+                                               size_t capacity, size_t *size_out);
 /* Returns whether TLS holds received bytes, for which the socket will not become readable. */
 bool tessera_transport_has_buffered(const struct client_transport *transport);
 

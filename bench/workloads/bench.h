@@ -46,7 +46,7 @@ struct mix {
 };
 
 /* One unit of measured work, such as a transaction or a batch. */
-struct operation {
+struct bench_operation {
     uint32_t kind;
     uint32_t slot;    /* Tells the client's operations in flight apart. It is below `in_flight`. */
     bool is_in_doubt; /* An earlier attempt at this operation may have committed. */
@@ -76,9 +76,9 @@ struct workload {
     /* Runs once on the first client before the run and the checks. It may be NULL. */
     void (*prepare)(struct client *client);
     /* Sends an operation without waiting for its answer. It may be NULL. */
-    void (*send)(struct client *client, const struct operation *operation);
+    void (*send)(struct client *client, const struct bench_operation *operation);
     /* Runs an operation, or finishes the oldest one that was sent, and checks its results. */
-    void (*run)(struct client *client, const struct operation *operation);
+    void (*run)(struct client *client, const struct bench_operation *operation);
     /* Examines the data with the functions of check.h while no operation runs. */
     void (*check)(struct client *client);
 };

@@ -42,7 +42,7 @@ static const struct bench_table tables[2 * GROUP_COUNT + 1] = {
      "PARTITION BY KEY (id)"},
 };
 
-static const struct key_column columns[] = {
+static const struct keyed_column columns[] = {
     {"version", KEY_INTEGER, 0}, {"f1", KEY_REAL, 0},    {"f2", KEY_REAL, 0},
     {"f3", KEY_REAL, 0},         {"f4", KEY_REAL, 0},    {"f5", KEY_INTEGER, 0},
     {"f6", KEY_INTEGER, 0},      {"f7", KEY_INTEGER, 0}, {"f8", KEY_INTEGER, 0},
@@ -162,10 +162,10 @@ static void history_check(struct client *client) {
 
 static uint32_t features_open(struct bench *bench) {
     const uint32_t count = bench_uses_redis(bench) ? GROUP_COUNT : 2 * GROUP_COUNT;
-    struct key_table *groups = arena_array(bench->arena, struct key_table, count);
+    struct keyed_table *groups = arena_array(bench->arena, struct keyed_table, count);
     for (uint32_t i = 0; i < count; i++)
         groups[i] =
-            (struct key_table){tables[i].name, i >= GROUP_COUNT, columns, ARRAY_COUNT(columns)};
+            (struct keyed_table){tables[i].name, i >= GROUP_COUNT, columns, ARRAY_COUNT(columns)};
     const struct key_set set = {.tables = groups,
                                 .table_count = count,
                                 .key_count =
@@ -183,7 +183,7 @@ static void features_load(struct client *client, uint32_t job) {
         key_set_load(client, job - history_count);
 }
 
-static void features_send(struct client *client, const struct operation *operation) {
+static void features_send(struct client *client, const struct bench_operation *operation) {
     const enum operation_kind kind = (enum operation_kind)operation->kind;
     switch (kind) {
     case LOOKUP: key_batch_send_read(client, operation, 0, GROUP_COUNT); return;
@@ -198,7 +198,7 @@ static void features_send(struct client *client, const struct operation *operati
     UNREACHABLE();
 }
 
-static void features_finish(struct client *client, const struct operation *operation) {
+static void features_finish(struct client *client, const struct bench_operation *operation) {
     if (operation->kind == LATEST || operation->kind == WINDOW)
         history_finish(client, (enum operation_kind)operation->kind);
     else

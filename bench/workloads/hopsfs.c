@@ -252,7 +252,7 @@ static void rename_file(struct client *client) {
     if (bench_commit(client)) *hint_of(client, source.id) = (uint32_t)target.parent;
 }
 
-static void create(struct client *client, const struct operation *operation) {
+static void create(struct client *client, const struct bench_operation *operation) {
     struct created_files *created = client->state;
     struct entry entry;
     entry.parent = random_directory(client);
@@ -273,7 +273,7 @@ static void create(struct client *client, const struct operation *operation) {
     created->entries[created->count - 1] = entry;
 }
 
-static void delete_file(struct client *client, const struct operation *operation) {
+static void delete_file(struct client *client, const struct bench_operation *operation) {
     struct created_files *created = client->state;
     const struct entry entry = created->entries[created->count - 1];
     const struct hopsfs_file file = hopsfs_file_of(entry.id);
@@ -289,7 +289,7 @@ static void delete_file(struct client *client, const struct operation *operation
     if (bench_commit(client)) created->count--;
 }
 
-static void hopsfs_run(struct client *client, const struct operation *operation) {
+static void hopsfs_run(struct client *client, const struct bench_operation *operation) {
     const struct created_files *created = client->state;
     bench_begin(client);
     switch ((enum operation_kind)operation->kind) {

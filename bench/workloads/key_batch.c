@@ -41,12 +41,12 @@ static void text_fill(char *out, uint32_t size, uint64_t seed) {
 
 void key_row_make(const struct key_set *set, uint32_t table, uint32_t key, uint32_t version,
                   struct key_row *row_out) {
-    const struct key_table *definition = &set->tables[table];
+    const struct keyed_table *definition = &set->tables[table];
     const uint64_t seed = hash_pair((uint64_t)table << 32 | key, version);
     char *text = row_out->texts;
     row_out->cells[0].integer = version;
     for (uint32_t i = 1; i < definition->column_count; i++) {
-        const struct key_column *column = &definition->columns[i];
+        const struct keyed_column *column = &definition->columns[i];
         const uint64_t bits = hash_pair(seed, i);
         switch (column->type) {
         case KEY_INTEGER: row_out->cells[i].integer = (int64_t)(bits % 1000000); break;
@@ -73,7 +73,7 @@ static bool cell_equal(enum key_type type, const union key_cell *a, const union 
 void key_row_verify(struct client *client, const struct key_request *request, uint32_t table,
                     uint32_t place, const union key_cell *cells) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *definition = &set->tables[table];
+    const struct keyed_table *definition = &set->tables[table];
     const uint32_t key = request->keys[place];
     if (cells == NULL) {
         client_fail(client, CLIENT_WRONG, "key %u of %s is missing", key, definition->name);
@@ -147,7 +147,7 @@ static void request_send(struct client *client, const struct key_request *reques
     if (!client_is_ok(client)) client_doubt_writes(client);
 }
 
-void key_batch_send_read(struct client *client, const struct operation *operation,
+void key_batch_send_read(struct client *client, const struct bench_operation *operation,
                          uint32_t first_table, uint32_t table_count) {
     struct key_client *own = client->state;
     struct key_request *request = &own->requests[operation->slot];
@@ -159,7 +159,7 @@ void key_batch_send_read(struct client *client, const struct operation *operatio
     request_send(client, request);
 }
 
-void key_batch_send_write(struct client *client, const struct operation *operation,
+void key_batch_send_write(struct client *client, const struct bench_operation *operation,
                           uint32_t table) {
     struct key_client *own = client->state;
     struct key_request *request = &own->requests[operation->slot];
@@ -171,7 +171,7 @@ void key_batch_send_write(struct client *client, const struct operation *operati
     request_send(client, request);
 }
 
-void key_batch_finish(struct client *client, const struct operation *operation) {
+void key_batch_finish(struct client *client, const struct bench_operation *operation) {
     struct key_client *own = client->state;
     struct key_request *request = &own->requests[operation->slot];
     const uint64_t generation = client->generation;

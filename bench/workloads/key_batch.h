@@ -7,7 +7,7 @@
 
 enum { KEY_COLUMNS_MAX = 11, KEY_TEXT_BYTES_MAX = 100, KEY_TABLES_MAX = 10 };
 
-struct key_column {
+struct keyed_column {
     const char *name;
     enum key_type { KEY_INTEGER, KEY_REAL, KEY_TEXT } type;
     uint32_t text_size; /* Every value of a KEY_TEXT column has this many bytes. */
@@ -15,16 +15,16 @@ struct key_column {
 
 /* A table with the keys from 0 to key_count - 1, in the column `id`. A composite table splits each
  * key into the columns `tenant` and `id` (key_split). */
-struct key_table {
+struct keyed_table {
     const char *name;
     bool is_composite;
-    const struct key_column *columns; /* The columns outside the key. The first is `version`. */
+    const struct keyed_column *columns; /* The columns outside the key. The first is `version`. */
     uint32_t column_count;
 };
 
 /* The tables of a workload. This is the workload's state. */
 struct key_set {
-    const struct key_table *tables;
+    const struct keyed_table *tables;
     uint32_t table_count, key_count;
     bool uses_multi_key_commands; /* Redis strings go through MGET and MSET, not GET and SET. */
     /* For each table and key, the last version that this process knows to be committed. It is NULL
@@ -57,10 +57,11 @@ uint32_t key_set_open(struct bench *bench, const struct key_set *model);
 void key_set_load(struct client *client, uint32_t job);
 void key_set_check(struct client *client);
 /* These send a batch of random keys. key_batch_finish reads and checks its answer. */
-void key_batch_send_read(struct client *client, const struct operation *operation,
+void key_batch_send_read(struct client *client, const struct bench_operation *operation,
                          uint32_t first_table, uint32_t table_count);
-void key_batch_send_write(struct client *client, const struct operation *operation, uint32_t table);
-void key_batch_finish(struct client *client, const struct operation *operation);
+void key_batch_send_write(struct client *client, const struct bench_operation *operation,
+                          uint32_t table);
+void key_batch_finish(struct client *client, const struct bench_operation *operation);
 
 /* ---- for the transports ---- */
 
@@ -79,7 +80,7 @@ const struct key_transport *key_transport_of(const struct bench *bench);
 
 enum { KEY_TENANT_SIZE = 100 };
 /* Writes the values of a key's columns, and returns their number. */
-static inline uint32_t key_split(const struct key_table *table, uint32_t key,
+static inline uint32_t key_split(const struct keyed_table *table, uint32_t key,
                                  uint32_t parts_out[2]) {
     parts_out[0] = table->is_composite ? key / KEY_TENANT_SIZE : key;
     parts_out[1] = key % KEY_TENANT_SIZE;

@@ -97,7 +97,7 @@ static void batch_add(struct client *client, const struct key_request *request, 
                       uint32_t key) {
     const struct library_link *link = client->key_connection;
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     struct tessera_batch *batch = link->batches[request->slot];
     uint32_t parts[2];
     (void)key_split(table, key, parts);
@@ -149,7 +149,7 @@ static bool cell_of(enum key_type type, const struct tessera_value *value,
 static void result_verify(struct client *client, const struct key_request *request, uint32_t index,
                           uint32_t place, const struct tessera_result *result) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     union key_cell cells[KEY_COLUMNS_MAX];
     bool is_whole = result->row_count == 1 && result->column_count == table->column_count;
     for (uint32_t i = 0; is_whole && i < table->column_count; i++)

@@ -17,7 +17,7 @@ enum { NUMBER_BYTES = 8, FIELD_NAME_BYTES = 4 };
 
 /* ---- names and values ---- */
 
-static struct slice key_name(struct client *client, const struct key_table *table, uint32_t key) {
+static struct slice key_name(struct client *client, const struct keyed_table *table, uint32_t key) {
     struct buffer name = buffer_of(&client->arena);
     buffer_append(&name, slice_of_text(client->bench->database));
     buffer_append_byte(&name, ':');
@@ -35,16 +35,16 @@ static struct slice field_name(struct client *client, uint32_t table, uint32_t c
     return arena_copy(&client->arena, slice_of(&hash, FIELD_NAME_BYTES));
 }
 
-static size_t cell_size(const struct key_column *column) {
+static size_t cell_size(const struct keyed_column *column) {
     return column->type == KEY_TEXT ? column->text_size : NUMBER_BYTES;
 }
 
-static struct slice cell_bytes(const struct key_column *column, const union key_cell *cell) {
+static struct slice cell_bytes(const struct keyed_column *column, const union key_cell *cell) {
     return column->type == KEY_TEXT ? cell->text : slice_of(cell, NUMBER_BYTES);
 }
 
 /* Returns false if the bytes have the wrong size. */
-static bool cell_parse(const struct key_column *column, struct slice bytes,
+static bool cell_parse(const struct keyed_column *column, struct slice bytes,
                        union key_cell *cell_out) {
     if (bytes.size != cell_size(column)) return false;
     if (column->type == KEY_TEXT)
@@ -63,7 +63,7 @@ static struct slice bytes_of(const redisReply *reply) {
 static struct slice string_make(struct client *client, const struct key_request *request,
                                 uint32_t key) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[request->first_table];
+    const struct keyed_table *table = &set->tables[request->first_table];
     struct buffer value = buffer_of(&client->arena);
     struct key_row row;
     key_row_make(set, request->first_table, key, request->version, &row);
@@ -89,7 +89,7 @@ static void strings_send(struct client *client, const struct key_request *reques
 static void string_verify(struct client *client, const struct key_request *request, uint32_t index,
                           uint32_t place, const redisReply *reply) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     struct reader reader = reader_of(bytes_of(reply));
     union key_cell cells[KEY_COLUMNS_MAX];
     bool is_whole = true;
@@ -126,7 +126,7 @@ static void strings_receive(struct client *client, const struct key_request *req
 
 static void hashes_send(struct client *client, const struct key_request *request, uint32_t index) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     const uint32_t step = request->is_write ? 2 : 1;
     struct slice words[2 + 2 * KEY_COLUMNS_MAX];
     words[0] = slice_of_text(request->is_write ? "HSET" : "HMGET");
@@ -145,7 +145,7 @@ static void hashes_send(struct client *client, const struct key_request *request
 static void hashes_receive(struct client *client, const struct key_request *request,
                            uint32_t index) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     for (uint32_t i = 0; i < request->key_count; i++) {
         const redisReply *reply = array_receive(client, table->column_count);
         if (reply == NULL) return;

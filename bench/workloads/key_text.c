@@ -16,7 +16,7 @@ static void put_number(struct buffer *out, int64_t number) {
     out->size += text_format_i64((char *)out->data + out->size, number);
 }
 
-static void put_key(struct buffer *out, const struct key_table *table, uint32_t key) {
+static void put_key(struct buffer *out, const struct keyed_table *table, uint32_t key) {
     uint32_t parts[2];
     for (uint32_t i = 0, count = key_split(table, key, parts); i < count; i++) {
         if (i > 0) buffer_append_byte(out, ',');
@@ -24,7 +24,7 @@ static void put_key(struct buffer *out, const struct key_table *table, uint32_t 
     }
 }
 
-static void put_columns(struct buffer *out, const struct key_table *table) {
+static void put_columns(struct buffer *out, const struct keyed_table *table) {
     put_text(out, table->is_composite ? "tenant,id" : "id");
     for (uint32_t i = 0; i < table->column_count; i++) {
         buffer_append_byte(out, ',');
@@ -32,7 +32,7 @@ static void put_columns(struct buffer *out, const struct key_table *table) {
     }
 }
 
-static void put_select(struct buffer *out, const struct key_table *table,
+static void put_select(struct buffer *out, const struct keyed_table *table,
                        const struct key_request *request) {
     put_text(out, "SELECT ");
     put_columns(out, table);
@@ -65,7 +65,7 @@ static void put_cell(struct buffer *out, enum key_type type, const union key_cel
 
 static void put_upsert(struct buffer *out, const struct key_set *set,
                        const struct key_request *request) {
-    const struct key_table *table = &set->tables[request->first_table];
+    const struct keyed_table *table = &set->tables[request->first_table];
     buffer_printf(out, "INSERT INTO %s VALUES ", table->name);
     for (uint32_t i = 0; i < request->key_count; i++) {
         struct key_row row;
@@ -123,7 +123,7 @@ static union key_cell cell_of(const struct reply *reply, uint32_t row, uint32_t 
 static void rows_verify(struct client *client, const struct key_request *request, uint32_t index,
                         const struct reply *reply) {
     const struct key_set *set = client->bench->state;
-    const struct key_table *table = &set->tables[index];
+    const struct keyed_table *table = &set->tables[index];
     const uint32_t first_cell = table->is_composite ? 2 : 1;
     bool *is_seen = arena_array(&client->arena, bool, request->key_count);
     for (uint32_t row = 0; row < reply->row_count; row++) {

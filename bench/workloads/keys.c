@@ -8,8 +8,9 @@ enum operation_kind { READ, WRITE };
 
 static const struct bench_table tables[] = {
     {"pairs", "id BIGINT PRIMARY KEY, version BIGINT NOT NULL, value VARCHAR(100)", {NULL}, NULL}};
-static const struct key_column columns[] = {{"version", KEY_INTEGER, 0}, {"value", KEY_TEXT, 100}};
-static const struct key_table key_table = {"pairs", false, columns, ARRAY_COUNT(columns)};
+static const struct keyed_column columns[] = {{"version", KEY_INTEGER, 0},
+                                              {"value", KEY_TEXT, 100}};
+static const struct keyed_table key_table = {"pairs", false, columns, ARRAY_COUNT(columns)};
 
 static uint32_t keys_open(struct bench *bench) {
     return key_set_open(bench, &(struct key_set){.tables = &key_table,
@@ -18,7 +19,7 @@ static uint32_t keys_open(struct bench *bench) {
                                                                            PARALLEL_THREADS_MAX)});
 }
 
-static void keys_send(struct client *client, const struct operation *operation) {
+static void keys_send(struct client *client, const struct bench_operation *operation) {
     if (operation->kind == READ)
         key_batch_send_read(client, operation, 0, 1);
     else

@@ -31,13 +31,13 @@ static uint64_t servers_used_ns(const struct server_cpu *cpu) {
     return used_ns;
 }
 
-static double sample_rate(const struct run_result *run, uint32_t index) {
+static double sample_rate(const struct bench_result *run, uint32_t index) {
     const struct run_sample before = index == 0 ? (struct run_sample){0} : run->samples[index - 1];
     return per_second(run->samples[index].operation_count - before.operation_count,
                       run->samples[index].elapsed_us - before.elapsed_us);
 }
 
-static double minute_rate(const struct run_result *run) {
+static double minute_rate(const struct bench_result *run) {
     return 60 * per_second(run->kinds[0].count, run->duration_us);
 }
 
@@ -60,7 +60,7 @@ void bench_report_load(const struct bench_report *report) {
 }
 
 static void print_totals(const struct bench_report *report) {
-    const struct run_result *run = report->run;
+    const struct bench_result *run = report->run;
     const char *rate_name = report->bench->workload->minute_rate_name;
     printf("\n  Throughput   %.1f operations per second",
            per_second(run->total.count, run->duration_us));
@@ -73,7 +73,7 @@ static void print_totals(const struct bench_report *report) {
 
 static void print_cpu(const struct bench_report *report) {
     const struct server_cpu *cpu = report->cpu;
-    const struct run_result *run = report->run;
+    const struct bench_result *run = report->run;
     if (cpu->count > 0) {
         printf("  Server CPU   %.1f us per operation",
                us_for_each(servers_used_ns(cpu), run->total.count));
@@ -101,7 +101,7 @@ static void print_latency(const char *name, const struct fine_histogram *latency
 }
 
 static void print_latencies(const struct bench_report *report) {
-    const struct run_result *run = report->run;
+    const struct bench_result *run = report->run;
     uint32_t kind_count = 0;
     double longest_ms = 0;
     for (uint32_t kind = 0; kind < BENCH_KINDS_MAX; kind++) {
@@ -119,7 +119,7 @@ static void print_latencies(const struct bench_report *report) {
 }
 
 /* Each sample is a column. A dot stands for half of a row's height. */
-static void print_chart(const struct run_result *run) {
+static void print_chart(const struct bench_result *run) {
     double highest = 0;
     for (uint32_t i = 0; i < run->sample_count; i++) highest = fmax(highest, sample_rate(run, i));
     if (run->sample_count < CHART_SAMPLES_MIN || highest <= 0) return;
@@ -203,7 +203,7 @@ static void add_cpu(struct json_builder *parent, const struct bench_report *repo
     json_add(parent, "processes", &processes.value);
 }
 
-static void add_timeline(struct json_builder *parent, const struct run_result *run) {
+static void add_timeline(struct json_builder *parent, const struct bench_result *run) {
     struct json_builder timeline = json_build_array(parent->arena);
     for (uint32_t i = 0; i < run->sample_count; i++) {
         struct json_builder sample = json_build_object(parent->arena);
@@ -217,7 +217,7 @@ static void add_timeline(struct json_builder *parent, const struct run_result *r
 static void add_run(struct json_builder *parent, const struct bench_report *report) {
     const struct bench *bench = report->bench;
     const struct workload *workload = bench->workload;
-    const struct run_result *run = report->run;
+    const struct bench_result *run = report->run;
     struct json_builder object = json_build_object(parent->arena);
     json_add_text(&object, "mix", bench->mix->name);
     json_add_text(&object, "api", report->api_name);

@@ -8,7 +8,7 @@ struct bench_report {
     const struct bench *bench;
     const char *api_name;
     uint64_t loaded_row_count, load_us; /* These are 0 if nothing was loaded. */
-    const struct run_result *run;       /* NULL if nothing was run. */
+    const struct bench_result *run;     /* NULL if nothing was run. */
     const struct server_cpu *cpu;
 };
 

@@ -71,7 +71,7 @@ uint64_t run_jobs(struct bench *bench, uint32_t count,
 /* ---- the operations of one client ---- */
 
 struct flight {
-    struct operation operation;
+    struct bench_operation operation;
     uint64_t seed, started_us;
     uint64_t generation; /* The client's generation when the operation was sent. */
     bool is_sent;
@@ -95,7 +95,7 @@ struct run {
     atomic_bool is_interrupted;
     sigset_t stop_signals;
     struct server_cpu *cpu;
-    struct run_result *result;
+    struct bench_result *result;
     uint64_t tick_count, ticks_per_sample;
 };
 
@@ -194,7 +194,7 @@ static void lane_work(struct parallel *parallel, void *context, uint32_t index) 
 /* ---- the run ---- */
 
 static void run_add_sample(struct run *run) {
-    struct run_result *result = run->result;
+    struct bench_result *result = run->result;
     struct run_sample sample = {.elapsed_us = clock_monotonic_us() - run->started_us};
     for (uint32_t i = 0; i < run->bench->thread_count; i++)
         sample.operation_count += run->lanes[i]->finished_count;
@@ -249,7 +249,7 @@ static void client_connect_job(struct parallel *parallel, void *context, uint32_
 }
 
 static void run_sum_up(const struct run *run) {
-    struct run_result *result = run->result;
+    struct bench_result *result = run->result;
     for (uint32_t i = 0; i < run->bench->thread_count; i++) {
         const struct lane *lane = run->lanes[i];
         result->retry_count += lane->retry_count;
@@ -264,7 +264,7 @@ static void run_sum_up(const struct run *run) {
 }
 
 void run_operations(struct bench *bench, struct run_limits limits, struct server_cpu *cpu,
-                    struct run_result *result_out) {
+                    struct bench_result *result_out) {
     struct run run = {.bench = bench, .cpu = cpu, .result = result_out, .ticks_per_sample = 1};
     memset(result_out, 0, sizeof *result_out);
     while (run.kind_count < BENCH_KINDS_MAX && bench->workload->kinds[run.kind_count] != NULL)

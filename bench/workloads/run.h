@@ -17,7 +17,7 @@ struct run_sample {
     uint64_t elapsed_us, operation_count; /* Both count from the start of the run. */
 };
 
-struct run_result {
+struct bench_result {
     uint64_t duration_us, row_count;
     uint64_t retry_count;    /* The attempts that were repeated, including those in doubt. */
     uint64_t in_doubt_count; /* The attempts whose outcome is unknown. */
@@ -38,6 +38,6 @@ uint64_t run_jobs(struct bench *bench, uint32_t count,
                   void (*job)(struct client *client, uint32_t number));
 /* Runs operations of the mix until a limit is reached, or SIGINT or SIGTERM arrives. */
 void run_operations(struct bench *bench, struct run_limits limits, struct server_cpu *cpu,
-                    struct run_result *result_out);
+                    struct bench_result *result_out);
 
 #endif

@@ -80,7 +80,7 @@ static void stage_run(struct stages *stages) {
     struct bench *bench = stages->bench;
     struct bench_plan *plan = stages->plan;
     struct client *client = stages->client;
-    struct run_result *result = arena_new(bench->arena, struct run_result);
+    struct bench_result *result = arena_new(bench->arena, struct bench_result);
     if (plan->checks) check_open_ledgers(client);
     if (client_is_ok(client) && plan->warmup_us > 0)
         run_operations(bench, (struct run_limits){plan->warmup_us, 0}, &plan->cpu, result);

@@ -199,7 +199,7 @@ static void update_k(struct client *client) {
     bench_change_row(client, pattern, random_id(client));
 }
 
-static void update_c(struct client *client, const struct operation *operation) {
+static void update_c(struct client *client, const struct bench_operation *operation) {
     const char *pattern = pattern_of(client, random_table(client), UPDATE_C);
     const int id = random_id(client);
     const struct reply reply = bench_query(client, pattern, random_c(client, id), id);
@@ -228,7 +228,7 @@ static void delete_and_insert(struct client *client) {
     insert_row(client, table, id); /* BENCH-SYSBENCH-1 */
 }
 
-static void transaction(struct client *client, const struct operation *operation) {
+static void transaction(struct client *client, const struct bench_operation *operation) {
     bench_begin(client);
     if (operation->kind != WRITE_ONLY) {
         select_points(client, POINT_COUNT);
@@ -246,7 +246,7 @@ static void transaction(struct client *client, const struct operation *operation
     (void)bench_commit(client);
 }
 
-static void sysbench_run(struct client *client, const struct operation *operation) {
+static void sysbench_run(struct client *client, const struct bench_operation *operation) {
     client->deltas[LEDGER_INSERTS] = operation->kind == INSERT;
     client->deltas[LEDGER_INCREMENTS] = operation->kind == UPDATE_INDEX;
     switch ((enum operation_kind)operation->kind) {

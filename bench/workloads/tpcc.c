@@ -312,7 +312,7 @@ static void stock_level(struct client *client, struct district district) {
     (void)bench_commit(client);
 }
 
-static void tpcc_run(struct client *client, const struct operation *operation) {
+static void tpcc_run(struct client *client, const struct bench_operation *operation) {
     const struct tpcc *tpcc = client->bench->state;
     struct district district;
     district.warehouse = client_uniform(client, 1, tpcc->warehouse_count);

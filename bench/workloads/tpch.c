@@ -32,7 +32,7 @@ static bool values_agree(struct slice found, struct slice right) {
            ABSOLUTE_TOLERANCE + RELATIVE_TOLERANCE * fabs(right_number);
 }
 
-static void tpch_run(struct client *client, const struct operation *operation) {
+static void tpch_run(struct client *client, const struct bench_operation *operation) {
     const struct reply *answers = client->bench->state;
     const uint32_t number = operation->kind + 1;
     const struct reply found = bench_text_of(client, slice_of_text(tpch_queries[operation->kind]));
@@ -52,7 +52,7 @@ static void tpch_run(struct client *client, const struct operation *operation) {
 static void tpch_check(struct client *client) {
     for (uint32_t kind = 0; kind < TPCH_QUERY_COUNT; kind++) {
         arena_reset(&client->arena);
-        do tpch_run(client, &(struct operation){.kind = kind});
+        do tpch_run(client, &(struct bench_operation){.kind = kind});
         while (client_recover(client));
     }
     check_conclude(client, "all 22 queries give the same answers as SQLite");

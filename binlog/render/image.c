@@ -65,7 +65,8 @@ static const struct value *values_of(const struct render_table *table, struct sl
 
 /* ---- the kind of a change ---- */
 
-static enum change_kind kind_of_update(const struct render_change *change, struct arena *scratch) {
+static enum rendered_change_kind kind_of_update(const struct render_change *change,
+                                                struct arena *scratch) {
     const struct render_table *table = change->table;
     const struct value *before = values_of(table, change->before, scratch);
     const struct value *after = values_of(table, change->after, scratch);
@@ -84,7 +85,7 @@ static enum change_kind kind_of_update(const struct render_change *change, struc
 }
 
 enum status change_classify(const struct render_change *change, struct arena *scratch,
-                            enum change_kind *kind_out) {
+                            enum rendered_change_kind *kind_out) {
     const struct row_layout *layout = change->table->layout;
     const bool has_before = change->before.size > 0, has_after = change->after.size > 0;
     if (has_before && stub_verify_stored(layout, change->before) != STATUS_OK)

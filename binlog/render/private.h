@@ -14,7 +14,7 @@ struct render_table {
 };
 
 /* What a change means to a consumer. */
-enum change_kind {
+enum rendered_change_kind {
     CHANGE_NONE, /* No visible column changes. */
     CHANGE_DELETE,
     CHANGE_UPDATE,
@@ -24,7 +24,7 @@ enum change_kind {
 };
 /* Verifies the rows of a change, and returns CORRUPT or gives its kind, which is not REPLACE. */
 MUST_USE enum status change_classify(const struct render_change *change, struct arena *scratch,
-                                     enum change_kind *kind_out);
+                                     enum rendered_change_kind *kind_out);
 
 struct image {
     struct slice columns; /* the bitmap of the columns that it has */

@@ -41,7 +41,7 @@ struct renderer {
     struct arena txn_arena, row_arena, events_arena;
     enum render_state state;
     struct render_txn txn;
-    uint8_t *kinds; /* an enum change_kind for each change */
+    uint8_t *kinds; /* an enum rendered_change_kind for each change */
     bool is_visible;
     /* For each table, the kind of its first update that changes a unique key. */
     struct map unique_updates;
@@ -110,7 +110,7 @@ static enum status classify_some(struct renderer *renderer) {
     for (size_t work = 0; renderer->next < renderer->txn.change_count; renderer->next++) {
         if (work >= STEP_BYTES) return STATUS_BUSY;
         const struct render_change *change = &renderer->txn.changes[renderer->next];
-        enum change_kind kind;
+        enum rendered_change_kind kind;
         const enum status status = change_classify(change, &renderer->row_arena, &kind);
         arena_reset(&renderer->row_arena);
         if (status != STATUS_OK) return status;

@@ -50,7 +50,7 @@ static const struct machine_state states[] = {
 };
 
 static_assert(2 * (LOGIN_BUFFER_BYTES_MAX + LOGIN_BUFFER_BYTES_MAX / INPUT_SPARE_DIVISOR) +
-                      sizeof(struct exchange) + sizeof(struct protocol) + 8 * KIB <=
+                      sizeof(struct login_exchange) + sizeof(struct protocol) + 8 * KIB <=
                   PRELOGIN_BYTES_MAX,
               "PROTOCOL-CONNECTION-3, with 8 KB of output");
 
@@ -318,7 +318,7 @@ static void on_packet(struct protocol *protocol, struct slice payload) {
 /* ---- Effects ---- */
 
 static void effect_fill(struct protocol *protocol, struct protocol_effect *effect) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     switch (effect->kind) {
     /* All buffered bytes go to the TLS library, so that an attacker cannot inject a clear-text
      * command (PROTOCOL-CONNECTION-4). */

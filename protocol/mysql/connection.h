@@ -20,7 +20,7 @@ enum compression { COMPRESSION_NONE, COMPRESSION_ZLIB, COMPRESSION_ZSTD };
 
 /* The state of one authentication exchange. It is allocated for each login, and wiped and freed at
  * its end. */
-struct exchange {
+struct login_exchange {
     struct machine machine; /* login.c defines the states. */
     /* Its slices point into the login packet, which is kept in place in the input buffer. */
     struct login login;
@@ -65,7 +65,7 @@ struct protocol {
     uint32_t capabilities, packet_bytes_max;
     struct protocol_options options;
     uint8_t nonce[PROTOCOL_NONCE_BYTES]; /* The nonce that the greeting carried. */
-    struct exchange *exchange;           /* NULL unless a login is in progress. */
+    struct login_exchange *exchange;     /* NULL unless a login is in progress. */
     struct client_command command;       /* Valid when `due` is PROTOCOL_COMMAND. */
     struct slice infile;                 /* Valid when `due` is PROTOCOL_INFILE_DATA. */
     struct packet_input input;           /* Received packets, after decompression. */

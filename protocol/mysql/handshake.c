@@ -100,7 +100,7 @@ bool attributes_next(struct attributes *attributes, struct slice *name_out,
 /* Reads the plugin name and the attributes, with which both the login packet and COM_CHANGE_USER
  * end. */
 static void read_tail(const struct protocol *protocol, struct reader *reader) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     if (protocol_has(protocol, CAPABILITY_PLUGIN_AUTH)) exchange->plugin = reader_text(reader);
     if (!protocol_has(protocol, CAPABILITY_CONNECT_ATTRS) || reader_left(reader) == 0) return;
     struct slice attributes = reader_lenenc_slice(reader);
@@ -113,7 +113,7 @@ static void read_tail(const struct protocol *protocol, struct reader *reader) {
 
 enum status handshake_read(struct protocol *protocol, struct slice payload) {
     struct reader reader = reader_of(payload);
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     uint32_t wanted = reader_u32(&reader);
     if (reader.failed) return STATUS_CORRUPT;
     if ((wanted & CAPABILITY_PROTOCOL_41) == 0) return STATUS_UNSUPPORTED;
@@ -137,7 +137,7 @@ enum status handshake_read(struct protocol *protocol, struct slice payload) {
 
 enum status handshake_read_change(struct protocol *protocol, struct slice payload) {
     struct reader reader = reader_of(payload);
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     exchange->login.user = reader_text_nul(&reader);
     if (protocol_has(protocol, CAPABILITY_SECURE_CONNECTION)) {
         exchange->response = reader_take(&reader, reader_u8(&reader));

@@ -44,7 +44,7 @@ enum { FAST_PATH_DONE = 3, FULL_PATH_WANTED = 4, KEY_WANTED = 2 };
 
 void login_open(struct protocol *protocol, enum login_cause cause) {
     CHECK(protocol->exchange == NULL);
-    struct exchange *exchange =
+    struct login_exchange *exchange =
         protocol->source->take(protocol->source, sizeof *protocol->exchange);
     memset(exchange, 0, sizeof *exchange);
     machine_open(&exchange->machine, states, ASKING);
@@ -81,7 +81,7 @@ static void text_of(struct slice bytes, char *text, size_t size) {
 }
 
 static void login_deny(struct protocol *protocol) {
-    const struct exchange *exchange = protocol->exchange;
+    const struct login_exchange *exchange = protocol->exchange;
     char user[128], host[256], message[MYSQL_ERROR_TEXT_MAX];
     protocol->denial = (struct protocol_denial){
         exchange->denial != ER_NONE ? exchange->denial : ER_ACCESS_DENIED_ERROR,
@@ -102,7 +102,7 @@ static void login_deny(struct protocol *protocol) {
 }
 
 static void login_succeed(struct protocol *protocol) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     CHECK(exchange->found);
     login_move(protocol, PROVED);
     explicit_bzero(exchange->secret, sizeof exchange->secret);
@@ -121,7 +121,7 @@ static void send_more_byte(struct protocol *protocol, uint8_t byte) {
 }
 
 static void send_switch(struct protocol *protocol) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     struct output *output = &protocol->output;
     packet_begin(output);
     output_u8(output, 0xFE);
@@ -133,7 +133,7 @@ static void send_switch(struct protocol *protocol) {
 /* ---- The response to a nonce ---- */
 
 static void on_native_response(struct protocol *protocol, struct slice response) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     struct slice stored = slice_of(exchange->stored, exchange->stored_size);
     struct slice second = slice_of(exchange->second, exchange->second_size);
     bool is_right = response.size == 0
@@ -148,7 +148,7 @@ static void on_native_response(struct protocol *protocol, struct slice response)
 }
 
 static void on_sha2_response(struct protocol *protocol, struct slice response) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     if (response.size != SCRAMBLE_RESPONSE_BYTES) {
         bool is_empty = response.size == 0 && exchange->stored_size == 0 && exchange->found;
         if (is_empty) {
@@ -183,7 +183,8 @@ static void on_response(struct protocol *protocol, struct slice response) {
 
 /* ---- The credential ---- */
 
-static void credential_keep_rest(struct exchange *exchange, const struct credential *credential) {
+static void credential_keep_rest(struct login_exchange *exchange,
+                                 const struct credential *credential) {
     struct slice second = credential->found ? credential->second : SLICE_EMPTY;
     if (second.size > sizeof exchange->second) second = SLICE_EMPTY;
     if (second.size > 0) memcpy(exchange->second, second.data, second.size);
@@ -196,7 +197,7 @@ static void credential_keep_rest(struct exchange *exchange, const struct credent
 
 /* Copies the account's credential into the exchange. Returns false if no login can succeed, because
  * the plugin is unknown or the stored hash is too long. */
-static bool credential_keep(struct exchange *exchange, const struct credential *credential) {
+static bool credential_keep(struct login_exchange *exchange, const struct credential *credential) {
     exchange->found = credential->found;
     exchange->account_plugin = SCRAMBLE_CACHING_SHA2;
     /* An unknown user is checked against a decoy hash, so that timing does not reveal which
@@ -226,7 +227,7 @@ static void login_switch(struct protocol *protocol, const struct credential *cre
 }
 
 void protocol_give_credential(struct protocol *protocol, const struct credential *credential) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     if (exchange == NULL) return;
     CHECK(exchange->machine.state == ASKING);
     if (!credential_keep(exchange, credential)) {
@@ -250,7 +251,7 @@ void protocol_give_credential(struct protocol *protocol, const struct credential
 
 /* Requests the verification of the password in exchange->secret, which must end with a NUL. */
 static void login_verify(struct protocol *protocol) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     size_t size = exchange->secret_size;
     if (size < 2 || size - 1 > PROTOCOL_PASSWORD_BYTES_MAX || exchange->secret[size - 1] != 0) {
         login_deny(protocol);
@@ -269,7 +270,7 @@ static void login_verify(struct protocol *protocol) {
     protocol->due = PROTOCOL_NEED_VERIFICATION;
 }
 
-static bool secret_keep(struct exchange *exchange, struct slice bytes) {
+static bool secret_keep(struct login_exchange *exchange, struct slice bytes) {
     if (bytes.size == 0 || bytes.size > sizeof exchange->secret) return false;
     memcpy(exchange->secret, bytes.data, bytes.size);
     exchange->secret_size = (uint16_t)bytes.size;
@@ -328,7 +329,7 @@ static void on_secret(struct protocol *protocol, struct slice payload) {
 }
 
 void protocol_give_decrypted(struct protocol *protocol, enum status status, struct slice bytes) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     if (exchange == NULL) return;
     CHECK(exchange->machine.state == DECRYPTION);
     if (status != STATUS_OK || !secret_keep(exchange, bytes)) {
@@ -340,7 +341,7 @@ void protocol_give_decrypted(struct protocol *protocol, enum status status, stru
 }
 
 void protocol_give_verdict(struct protocol *protocol, enum status status) {
-    struct exchange *exchange = protocol->exchange;
+    struct login_exchange *exchange = protocol->exchange;
     if (exchange == NULL) return;
     CHECK(exchange->machine.state == VERIFICATION);
     if (status != STATUS_OK || !exchange->found) {

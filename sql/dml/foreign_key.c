@@ -170,7 +170,7 @@ static struct write_spec piece_at(const struct write_spec *spec, uint32_t at) {
 
 /* A lookup of the parents that one foreign key requires for a batch of writes. */
 struct parent_lookup {
-    struct lookup_keys keys;
+    struct foreign_lookups keys;
     struct txn *txn;
     struct arena *arena;
     enum lock_mode lock_mode;
@@ -206,7 +206,7 @@ static bool lacks_parent(const struct parent_lookup *lookup) {
 /* Opens the scan of `count` distinct positions from number `first` on. A non-unique key may have
  * any number of parents, so the scan is limited in order not to lock them all (FOREIGN-KEY-8). */
 static enum status parent_scan_open(struct parent_lookup *lookup, uint32_t first, uint32_t count) {
-    const struct lookup_keys *keys = &lookup->keys;
+    const struct foreign_lookups *keys = &lookup->keys;
     struct scan_spec spec = lookup_keys_scan(keys, first, count, lookup->arena);
     spec.lock_mode = lookup->lock_mode;
     spec.wait_policy = wait_policy_of(lookup->txn);
@@ -236,7 +236,7 @@ static enum status parent_lookup_start(struct txn *txn, struct parent_lookup *lo
 }
 
 static bool position_lacks_parent(const struct parent_lookup *lookup, uint32_t position) {
-    const struct lookup_keys *keys = &lookup->keys;
+    const struct foreign_lookups *keys = &lookup->keys;
     for (uint32_t i = keys->firsts[position]; i < keys->firsts[position + 1]; i++)
         if (lookup->is_refused[keys->items[i].write]) return true;
     return false;
@@ -245,7 +245,7 @@ static bool position_lacks_parent(const struct parent_lookup *lookup, uint32_t p
 /* Reads and closes the scan that begins at distinct position `first`. Returns OK if the scan may
  * have stopped at its limit before it had reached all positions, and otherwise END or an error. */
 static enum status parent_scan_read(struct parent_lookup *lookup, uint32_t first) {
-    const struct lookup_keys *keys = &lookup->keys;
+    const struct foreign_lookups *keys = &lookup->keys;
     struct scan_batch batch;
     enum status status;
     uint64_t row_count = 0;
@@ -371,13 +371,13 @@ void dml_drop_refused(struct dml_foreign_keys *foreign_keys,
  * not written yet. */
 static bool is_own_parent(const struct resolved_foreign_key *constraint, struct slice row,
                           struct arena *arena) {
-    struct lookup_keys wanted = {.constraint = constraint, .target = LOOKUP_PARENTS};
+    struct foreign_lookups wanted = {.constraint = constraint, .target = LOOKUP_PARENTS};
     /* A foreign key from the referenced columns to themselves yields the row's own key. */
     struct foreign_key_definition to_itself = *constraint->foreign_key;
     struct resolved_foreign_key reflexive = *constraint;
     to_itself.columns = constraint->parent_columns;
     reflexive.foreign_key = &to_itself;
-    struct lookup_keys own = {.constraint = &reflexive, .target = LOOKUP_PARENTS};
+    struct foreign_lookups own = {.constraint = &reflexive, .target = LOOKUP_PARENTS};
     return lookup_keys_add(&wanted, row, 0, arena) == STATUS_OK &&
            lookup_keys_add(&own, row, 0, arena) == STATUS_OK &&
            slice_equal(wanted.items->position, own.items->position) &&

@@ -37,8 +37,8 @@ static uint8_t action_of(const struct dml_foreign_keys *foreign_keys,
 /* Collects the parent keys that the writes delete or change, encoded for the child's index. */
 static void keys_of_children(struct dml_foreign_keys *foreign_keys,
                              const struct resolved_foreign_key *constraint,
-                             const struct write_spec *spec, struct lookup_keys *keys) {
-    *keys = (struct lookup_keys){.constraint = constraint, .target = LOOKUP_CHILDREN};
+                             const struct write_spec *spec, struct foreign_lookups *keys) {
+    *keys = (struct foreign_lookups){.constraint = constraint, .target = LOOKUP_CHILDREN};
     for (uint32_t i = 0; i < spec->count; i++) {
         const struct row_write *write = &spec->writes[i];
         if (write->kind == ROW_INSERT ||
@@ -54,7 +54,7 @@ static void keys_of_children(struct dml_foreign_keys *foreign_keys,
 
 static enum status children_open(struct dml_foreign_keys *foreign_keys,
                                  const struct resolved_foreign_key *constraint,
-                                 const struct lookup_keys *keys, enum lock_mode lock_mode,
+                                 const struct foreign_lookups *keys, enum lock_mode lock_mode,
                                  struct scan **scan_out) {
     /* An ALTER by copy is still filling the child table, so the statement waits until it is done.
      */
@@ -72,7 +72,7 @@ static enum status children_open(struct dml_foreign_keys *foreign_keys,
 }
 
 /* Returns OK if the scan has a child of one of the keys, and otherwise END or an error. */
-static enum status children_find(struct scan *scan, const struct lookup_keys *keys,
+static enum status children_find(struct scan *scan, const struct foreign_lookups *keys,
                                  struct arena *arena) {
     struct scan_batch batch;
     enum status status;
@@ -106,7 +106,7 @@ static enum status report_child(const struct dml_foreign_keys *foreign_keys,
 /* Fails if one of the keys has a child, for an action that refuses children. */
 static enum status children_refuse(struct dml_foreign_keys *foreign_keys,
                                    const struct resolved_foreign_key *constraint,
-                                   const struct lookup_keys *keys, uint8_t action) {
+                                   const struct foreign_lookups *keys, uint8_t action) {
     struct scan *scan;
     enum status status = children_open(foreign_keys, constraint, keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
@@ -193,7 +193,8 @@ static enum status child_add(struct dml_foreign_keys *foreign_keys, uint32_t pla
 
 /* Locks all children of the keys, and runs the action on each. */
 static enum status children_change(struct dml_foreign_keys *foreign_keys, uint32_t place,
-                                   const struct write_spec *spec, const struct lookup_keys *keys) {
+                                   const struct write_spec *spec,
+                                   const struct foreign_lookups *keys) {
     const struct resolved_foreign_key *constraint = &foreign_keys->children[place];
     struct scan *scan;
     struct scan_batch batch;
@@ -230,7 +231,8 @@ bool dml_children_follow_singly(const struct dml_foreign_keys *foreign_keys,
 
 /* Deletes the images in `batch` that reference one of the keys. */
 static enum status images_delete(struct dml_foreign_keys *foreign_keys,
-                                 const struct lookup_keys *keys, const struct scan_batch *batch) {
+                                 const struct foreign_lookups *keys,
+                                 const struct scan_batch *batch) {
     struct arena *arena = foreign_keys->arena;
     const struct arena_mark mark = arena_mark(arena);
     struct row_write *writes = arena_array(arena, struct row_write, batch->count);
@@ -251,7 +253,7 @@ static enum status shadow_follow(struct dml_foreign_keys *foreign_keys,
                                  const struct resolved_foreign_key *constraint,
                                  const struct write_spec *spec) {
     const struct exec_context *context = foreign_keys->execution->context;
-    struct lookup_keys keys;
+    struct foreign_lookups keys;
     struct scan *scan;
     struct scan_batch batch;
     keys_of_children(foreign_keys, constraint, spec, &keys);
@@ -275,7 +277,7 @@ static enum status shadow_follow(struct dml_foreign_keys *foreign_keys,
 enum status dml_children_enforce(struct dml_foreign_keys *foreign_keys,
                                  const struct write_spec *spec) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
-        struct lookup_keys keys;
+        struct foreign_lookups keys;
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count == 0) continue;
@@ -318,7 +320,7 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
         if (changes_children(action)) continue;
         /* In a self-referencing table, the same write may also change the child. */
         if (constraint->child == foreign_keys->table) continue;
-        struct lookup_keys keys;
+        struct foreign_lookups keys;
         keys_of_children(foreign_keys, constraint, spec, &keys);
         if (keys.position_count > 0)
             status = children_refuse(foreign_keys, constraint, &keys, action);
@@ -330,7 +332,7 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
 enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
                                 const struct resolved_foreign_key *constraint,
                                 struct write_spec *spec) {
-    struct lookup_keys keys;
+    struct foreign_lookups keys;
     struct scan *scan;
     struct scan_batch batch;
     keys_of_children(foreign_keys, constraint, spec, &keys);

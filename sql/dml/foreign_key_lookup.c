@@ -62,7 +62,7 @@ static const struct column_type *type_at(const struct key_end *end, uint16_t par
 }
 
 /* Encodes the columns that the searched index does not serve, from a row of the table `own`. */
-static enum status rest_encode(const struct lookup_keys *keys, const struct key_end *own,
+static enum status rest_encode(const struct foreign_lookups *keys, const struct key_end *own,
                                struct slice row, struct buffer *out) {
     const struct key_end parent = end_of(keys->constraint, LOOKUP_PARENTS);
     uint16_t first = end_of(keys->constraint, keys->target).indexed_count;
@@ -78,7 +78,7 @@ static enum status rest_encode(const struct lookup_keys *keys, const struct key_
 
 /* ---- the list of keys ---- */
 
-enum status lookup_keys_add(struct lookup_keys *keys, struct slice row, uint32_t write,
+enum status lookup_keys_add(struct foreign_lookups *keys, struct slice row, uint32_t write,
                             struct arena *arena) {
     const struct key_end other = end_of(keys->constraint, keys->target);
     const struct key_end own =
@@ -99,18 +99,18 @@ enum status lookup_keys_add(struct lookup_keys *keys, struct slice row, uint32_t
         return STATUS_INVALID;
     keys->items = array_grow(arena, keys->items, keys->count, &keys->capacity, sizeof *keys->items);
     keys->items[keys->count++] =
-        (struct lookup_key){buffer_slice(&position), buffer_slice(&rest), write};
+        (struct foreign_lookup){buffer_slice(&position), buffer_slice(&rest), write};
     return STATUS_OK;
 }
 
 static int lookup_key_compare(const void *a, const void *b) {
-    const struct lookup_key *left = a, *right = b;
+    const struct foreign_lookup *left = a, *right = b;
     int order = slice_compare(left->position, right->position);
     if (order == 0) order = slice_compare(left->rest, right->rest);
     return order != 0 ? order : (left->write > right->write) - (left->write < right->write);
 }
 
-void lookup_keys_finish(struct lookup_keys *keys, struct arena *arena) {
+void lookup_keys_finish(struct foreign_lookups *keys, struct arena *arena) {
     keys->firsts = arena_array(arena, uint32_t, keys->count + 1);
     if (keys->count > 1) qsort(keys->items, keys->count, sizeof *keys->items, lookup_key_compare);
     for (uint32_t i = 0; i < keys->count; i++)
@@ -121,13 +121,13 @@ void lookup_keys_finish(struct lookup_keys *keys, struct arena *arena) {
 
 /* ---- reading the other table ---- */
 
-bool lookup_keys_are_indexed(const struct lookup_keys *keys) {
+bool lookup_keys_are_indexed(const struct foreign_lookups *keys) {
     return end_of(keys->constraint, keys->target).indexed_count ==
            keys->constraint->foreign_key->part_count;
 }
 
-struct scan_spec lookup_keys_scan(const struct lookup_keys *keys, uint32_t first, uint32_t count,
-                                  struct arena *arena) {
+struct scan_spec lookup_keys_scan(const struct foreign_lookups *keys, uint32_t first,
+                                  uint32_t count, struct arena *arena) {
     const struct key_end other = end_of(keys->constraint, keys->target);
     bool is_point = keys->target == LOOKUP_PARENTS && keys->constraint->is_parent_unique;
     struct buffer positions = buffer_of(arena);
@@ -150,7 +150,7 @@ struct scan_spec lookup_keys_scan(const struct lookup_keys *keys, uint32_t first
 }
 
 /* Narrows the keys of one position, which are sorted by `rest`, to those with the given `rest`. */
-static struct lookup_match match_rest(const struct lookup_keys *keys, struct lookup_match all,
+static struct lookup_match match_rest(const struct foreign_lookups *keys, struct lookup_match all,
                                       struct slice rest) {
     uint32_t low = all.first, high = all.end;
     while (low < high) {
@@ -164,7 +164,7 @@ static struct lookup_match match_rest(const struct lookup_keys *keys, struct loo
     return (struct lookup_match){low, high};
 }
 
-struct lookup_match lookup_keys_match(const struct lookup_keys *keys, uint32_t position,
+struct lookup_match lookup_keys_match(const struct foreign_lookups *keys, uint32_t position,
                                       struct slice row, struct arena *arena) {
     const struct lookup_match all = {keys->firsts[position], keys->firsts[position + 1]};
     if (lookup_keys_are_indexed(keys)) return all;
@@ -178,7 +178,7 @@ struct lookup_match lookup_keys_match(const struct lookup_keys *keys, uint32_t p
     return match;
 }
 
-void lookup_keys_mark(const struct lookup_keys *keys, struct lookup_match match, uint8_t value,
+void lookup_keys_mark(const struct foreign_lookups *keys, struct lookup_match match, uint8_t value,
                       uint8_t *is_refused) {
     /* Equal keys are always marked together, so further rows with that key cost nothing. */
     if (match.first == match.end || is_refused[keys->items[match.first].write] == value) return;

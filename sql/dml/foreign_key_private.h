@@ -33,16 +33,16 @@ static inline enum wait_policy wait_policy_of(const struct txn *txn) {
 /* ---- foreign_key_lookup.c ---- */
 
 /* A key to look up in the other table, and the write that needs it. */
-struct lookup_key {
+struct foreign_lookup {
     struct slice position; /* The leading columns, encoded for the index that is searched. */
     struct slice rest;     /* The other columns, encoded in the parent's types. Usually empty. */
     uint32_t write;        /* The index of the write in its batch. */
 };
 enum lookup_target { LOOKUP_PARENTS, LOOKUP_CHILDREN };
-struct lookup_keys {
+struct foreign_lookups {
     const struct resolved_foreign_key *constraint;
     enum lookup_target target;
-    struct lookup_key *items;
+    struct foreign_lookup *items;
     uint32_t count, capacity;
     uint32_t position_count; /* The number of distinct positions. */
     /* For each distinct position, the index of its first entry in the sorted `items`. One extra
@@ -65,20 +65,20 @@ bool lookup_value_convert(const struct column_type *from, const struct column_ty
 /* Adds the key of a row. Returns without adding it
  *   NOT_FOUND  if a column is NULL
  *   INVALID    if the other table is missing or cannot hold the values */
-MUST_USE enum status lookup_keys_add(struct lookup_keys *keys, struct slice row, uint32_t write,
+MUST_USE enum status lookup_keys_add(struct foreign_lookups *keys, struct slice row, uint32_t write,
                                      struct arena *arena);
 /* Sorts the keys and counts their distinct positions. */
-void lookup_keys_finish(struct lookup_keys *keys, struct arena *arena);
+void lookup_keys_finish(struct foreign_lookups *keys, struct arena *arena);
 /* Returns whether the index decides alone which rows match, so that `rest` is empty. */
-bool lookup_keys_are_indexed(const struct lookup_keys *keys);
+bool lookup_keys_are_indexed(const struct foreign_lookups *keys);
 /* Returns a scan, as yet without locks, of `count` distinct positions from number `first` on. */
-struct scan_spec lookup_keys_scan(const struct lookup_keys *keys, uint32_t first, uint32_t count,
-                                  struct arena *arena);
+struct scan_spec lookup_keys_scan(const struct foreign_lookups *keys, uint32_t first,
+                                  uint32_t count, struct arena *arena);
 /* Returns the keys that a row matches, which the scan has found at the given distinct position. */
-struct lookup_match lookup_keys_match(const struct lookup_keys *keys, uint32_t position,
+struct lookup_match lookup_keys_match(const struct foreign_lookups *keys, uint32_t position,
                                       struct slice row, struct arena *arena);
 /* Sets is_refused to `value` for the writes of the matching keys. */
-void lookup_keys_mark(const struct lookup_keys *keys, struct lookup_match match, uint8_t value,
+void lookup_keys_mark(const struct foreign_lookups *keys, struct lookup_match match, uint8_t value,
                       uint8_t *is_refused);
 
 /* ---- foreign_key.c ---- */

@@ -1,6 +1,6 @@
 /* storage/replica/copy.h: the states of a full copy of a shard from its primary to a learner.
  *
- *     primary: enum replica_state                     learner: enum copy_stage
+ *     primary: enum replica_peer_state                     learner: enum copy_stage
  *
  *                                                     DISCARDING     discards its old data
  *                                    <-- JOIN --      EMPTY          is empty

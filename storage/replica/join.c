@@ -63,7 +63,7 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < replication->peer_count; i++) {
         struct replica_peer *peer = &replication->peers[i];
         bool is_in_sync = configuration_lists(shard, peer);
-        switch ((enum replica_state)peer->machine.state) {
+        switch ((enum replica_peer_state)peer->machine.state) {
         case REPLICA_REQUIRED:
         case REPLICA_CATCHING:
             if (is_in_sync) machine_move(&peer->machine, REPLICA_IN_SYNC);

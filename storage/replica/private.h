@@ -7,7 +7,7 @@
 struct replica_peer *replica_find(struct shard *shard, uint16_t node, uint32_t incarnation);
 /* Adds a peer in the given state. Returns NULL if there are too many peers. */
 struct replica_peer *replica_add(struct shard *shard, uint16_t node, uint32_t incarnation,
-                                 enum replica_state state);
+                                 enum replica_peer_state state);
 /* Removes the peers in REPLICA_GONE. This invalidates all pointers to peers. */
 void replica_forget_gone(struct shard *shard);
 /* Returns the position up to which the peer has the log, whether durably or not. */

@@ -58,7 +58,7 @@ struct replica_peer *replica_find(struct shard *shard, uint16_t node, uint32_t i
 }
 
 struct replica_peer *replica_add(struct shard *shard, uint16_t node, uint32_t incarnation,
-                                 enum replica_state state) {
+                                 enum replica_peer_state state) {
     struct replication *replication = shard->replication;
     CHECK(replica_find(shard, node, incarnation) == NULL);
     if (replication->peer_count == REPLICA_PEERS_MAX) return NULL;

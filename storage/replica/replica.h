@@ -48,7 +48,7 @@
  * for the in-sync set. */
 #define REPLICA_LAG_MAX 64
 
-enum replica_state {
+enum replica_peer_state {
     REPLICA_COPYING,  /* receives a full copy, while the primary retains the log that follows it */
     REPLICA_CATCHING, /* receives the log, but commits do not wait for it */
     REPLICA_REQUIRED, /* commits wait for it, and it is proposed for the in-sync set */
@@ -78,7 +78,7 @@ struct replica_peer {
     /* The request id of the JOIN that is being served, so that a duplicate is ignored (BACKUP-5).
      */
     uint64_t join_id;
-    struct machine machine; /* enum replica_state */
+    struct machine machine; /* enum replica_peer_state */
     uint16_t node;
     uint32_t incarnation;
     uint64_t sent;      /* the last position sent; the peer reports it if the logs differ there */

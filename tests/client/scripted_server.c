@@ -307,12 +307,12 @@ bool tessera_transport_has_untried(const struct client_transport *transport) {
     return transport->has_untried;
 }
 
-enum transfer tessera_transport_dial(struct client_transport *transport) {
+enum transfer_result tessera_transport_dial(struct client_transport *transport) {
     transport->has_untried = false;
     return TRANSFER_WAITS;
 }
 
-enum transfer tessera_transport_finish_dial(struct client_transport *transport) {
+enum transfer_result tessera_transport_finish_dial(struct client_transport *transport) {
     const uint8_t fault = choose();
     if (fault == FAULT_REFUSED_DIAL) return TRANSFER_FAILED;
     transport->is_connected = true;
@@ -336,7 +336,7 @@ bool tessera_transport_is_local(const struct client_transport *transport) {
     return false;
 }
 
-enum transfer tessera_transport_secure(struct client_transport *transport) {
+enum transfer_result tessera_transport_secure(struct client_transport *transport) {
     (void)transport;
     return TRANSFER_DONE;
 }
@@ -347,8 +347,8 @@ static size_t portion_of(size_t size) {
     return choice % 4 == 1 ? MIN(size, choice) : size;
 }
 
-enum transfer tessera_transport_send(struct client_transport *transport, struct slice bytes,
-                                     size_t *size_out) {
+enum transfer_result tessera_transport_send(struct client_transport *transport, struct slice bytes,
+                                            size_t *size_out) {
     struct session_model *session = &transport->session;
     CHECK(transport->is_connected);
     if (session->is_closed) return TRANSFER_FAILED;
@@ -364,8 +364,8 @@ static size_t undelivered_size(const struct session_model *session) {
     return (size_t)(session->output.at - output) - session->delivered_size;
 }
 
-enum transfer tessera_transport_receive(struct client_transport *transport, uint8_t *to,
-                                        size_t capacity, size_t *size_out) {
+enum transfer_result tessera_transport_receive(struct client_transport *transport, uint8_t *to,
+                                               size_t capacity, size_t *size_out) {
     struct session_model *session = &transport->session;
     CHECK(transport->is_connected);
     if (undelivered_size(session) == 0) {

@@ -45,7 +45,7 @@ struct archiver {
     const struct deployment *deployment;
     struct heap heap;
     struct arena archiver_arena, round_arena;
-    struct schedule schedule;
+    struct backup_schedule schedule;
     struct archive *archive;
     struct sql_servers servers;
     uint32_t server_index;
@@ -328,7 +328,7 @@ static char **option_add(char **at, const char *name, const char *value, struct 
 
 /* ARCHIVER-4 */
 static void backup_begin(struct archiver *archiver) {
-    const struct schedule *schedule = &archiver->schedule;
+    const struct backup_schedule *schedule = &archiver->schedule;
     struct arena *arena = &archiver->round_arena;
     char program[PATH_MAX], word[] = "backup", scheduled[] = "--scheduled", quiet[] = "--quiet";
     char *arguments[11] = {program, word, arena_printf(arena, "%s", schedule->location), scheduled,
@@ -367,7 +367,7 @@ static void backup_review(struct archiver *archiver) {
 }
 
 static bool backups_follow(struct archiver *archiver) {
-    const struct schedule *schedule = &archiver->schedule;
+    const struct backup_schedule *schedule = &archiver->schedule;
     uint64_t now_us = clock_monotonic_us();
     bool is_active = archiver->role == ARCHIVER_ACTIVE, has_expired = true;
     if (now_us >= archiver->list_at_us) {
@@ -436,7 +436,7 @@ static void archiver_open(struct archiver *archiver) {
     arena_open(&archiver->round_arena, &archiver->heap.source, 0);
     for (size_t i = 0; i < ARRAY_COUNT(archiver->backups_arenas); i++)
         arena_open(&archiver->backups_arenas[i], &archiver->heap.source, 0);
-    struct schedule *schedule = &archiver->schedule;
+    struct backup_schedule *schedule = &archiver->schedule;
     if (!schedule_read(archiver->deployment, &archiver->archiver_arena, schedule))
         die("this host has no backup schedule. `tessera backup schedule DEST` makes one.");
     /* The schedule is complete, so the environment of whoever has started the host must not

@@ -43,14 +43,14 @@ static bool begins_with(struct slice text, const char *prefix) {
 }
 
 /* Returns whether the item has one of the other statements that its kind allows. */
-static bool item_has_other_form(const struct item *item) {
+static bool item_has_other_form(const struct backup_item *item) {
     if (item->kind == ITEM_GRANT) return begins_with(item->text, "SET DEFAULT ROLE ");
     return item->kind == ITEM_TABLESPACE && (begins_with(item->text, "ALTER TABLESPACE ") ||
                                              begins_with(item->text, "CREATE LOGFILE GROUP ") ||
                                              begins_with(item->text, "ALTER LOGFILE GROUP "));
 }
 
-static bool item_is_legal(const struct item *item) {
+static bool item_is_legal(const struct backup_item *item) {
     const char *text = item_has_other_form(item) ? "" : kinds[item->kind].text;
     return begins_with(item->head, kinds[item->kind].head) && begins_with(item->text, text) &&
            (item->copy_text.size == 0 || begins_with(item->copy_text, text)) &&
@@ -58,7 +58,7 @@ static bool item_is_legal(const struct item *item) {
            item->name.size <= 8 * IDENTIFIER_BYTES_MAX;
 }
 
-static bool item_read(struct reader *reader, struct item *item_out) {
+static bool item_read(struct reader *reader, struct backup_item *item_out) {
     struct slice kind, number;
     struct slice *const fields[ITEM_FIELD_COUNT] = {&kind,
                                                     &item_out->database,
@@ -75,7 +75,7 @@ static bool item_read(struct reader *reader, struct item *item_out) {
         *fields[i] = reader_take(reader, reader_u32(reader));
     if (reader->failed || text_parse_u64(number, &item_out->number) != STATUS_OK) return false;
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
-        item_out->kind = (enum item_kind)i;
+        item_out->kind = (enum backup_item_kind)i;
         if (slice_equal(kind, slice_of_text(kinds[i].name))) return item_is_legal(item_out);
     }
     return false;
@@ -103,7 +103,7 @@ enum status definitions_decode(struct slice bytes, struct arena *arena,
     all.tables = arena_array(arena, uint32_t, all.item_count);
     all.buckets = arena_array(arena, struct slice, all.item_count);
     for (uint32_t i = 0; i < all.item_count; i++) {
-        const struct item *item = &all.items[i];
+        const struct backup_item *item = &all.items[i];
         if (item_is_table(item)) all.tables[all.table_count++] = i;
         if (item->kind == ITEM_BUCKETS) all.buckets[all.bucket_set_count++] = item->text;
     }
@@ -114,7 +114,7 @@ enum status definitions_decode(struct slice bytes, struct arena *arena,
 struct manifest definitions_manifest(const struct definitions *definitions) {
     struct manifest manifest = {.table_count = definitions->table_count};
     for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct item *item = &definitions->items[i];
+        const struct backup_item *item = &definitions->items[i];
         if (item->kind == ITEM_CLUSTER) manifest.cluster_id = item->number;
         if (item->kind == ITEM_SNAPSHOT) manifest.snapshot = item->number;
         if (item->kind == ITEM_TIME) manifest.snapshot_us = item->number;

@@ -10,7 +10,7 @@
 
 enum { ITEM_FIELD_COUNT = 11 };
 
-enum item_kind {
+enum backup_item_kind {
     ITEM_CLUSTER,
     ITEM_SNAPSHOT,
     ITEM_TIME,
@@ -37,8 +37,8 @@ enum item_kind {
     ITEM_VARIABLE, /* The value of a SET PERSIST. */
 };
 
-struct item {
-    enum item_kind kind;
+struct backup_item {
+    enum backup_item_kind kind;
     struct slice database, name;
     uint64_t number; /* For a table, its id in the cluster. */
     /* The statement of a database, table or view is `head`, the name and `text`. Any other
@@ -49,17 +49,17 @@ struct item {
 };
 
 struct definitions {
-    struct item *items;
+    struct backup_item *items;
     uint32_t *tables;      /* The places of the tables among the items. */
     struct slice *buckets; /* One set of buckets for each shard that the cluster had. */
     uint32_t item_count, table_count, bucket_set_count;
 };
 
-static inline bool item_is_table(const struct item *item) {
+static inline bool item_is_table(const struct backup_item *item) {
     return item->kind >= ITEM_TABLE && item->kind <= ITEM_UNFINISHED_TABLE;
 }
-static inline const struct item *definitions_table(const struct definitions *definitions,
-                                                   uint32_t table) {
+static inline const struct backup_item *definitions_table(const struct definitions *definitions,
+                                                          uint32_t table) {
     return &definitions->items[definitions->tables[table]];
 }
 

@@ -43,7 +43,7 @@ bool restore_renames(const struct restore *restore) {
            (options->new_table != NULL && strcmp(options->new_table, options->table) != 0);
 }
 
-bool restore_wants(const struct restore *restore, const struct item *item) {
+bool restore_wants(const struct restore *restore, const struct backup_item *item) {
     const struct restore_options *options = restore->options;
     if (item->kind < ITEM_DATABASE) return false;
     if (item->kind == ITEM_UNFINISHED_TABLE && options->progress_table_out == NULL) return false;
@@ -63,7 +63,7 @@ struct slice restore_database_of(const struct restore *restore, struct slice dat
     return is_renamed ? slice_of_text(options->new_database) : database;
 }
 
-struct target restore_target_of(const struct restore *restore, const struct item *item) {
+struct target restore_target_of(const struct restore *restore, const struct backup_item *item) {
     const char *new_table = restore->options->new_table;
     return (struct target){restore_database_of(restore, item->database),
                            new_table != NULL && item_is_table(item) ? slice_of_text(new_table)
@@ -88,7 +88,7 @@ static bool restore_check_choice(const struct restore *restore) {
     /* The binlog may create what the backup lacks. */
     if (options->database == NULL || options->progress_table_out != NULL) return true;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct item *item = &definitions->items[i];
+        const struct backup_item *item = &definitions->items[i];
         if (restore_wants(restore, item) &&
             (options->table == NULL ? item->kind == ITEM_DATABASE : item_is_table(item)))
             return true;
@@ -198,7 +198,7 @@ static bool table_forget(struct restore *restore, uint32_t item) {
 
 static bool name_check(struct restore *restore, uint32_t place) {
     struct job *job = &restore->main;
-    const struct item *item = &restore->backup.definitions.items[place];
+    const struct backup_item *item = &restore->backup.definitions.items[place];
     const struct target target = restore_target_of(restore, item);
     struct buffer probe = buffer_of(&job->arena);
     buffer_printf(&probe, "SHOW CREATE TABLE ");
@@ -218,7 +218,7 @@ static bool name_check(struct restore *restore, uint32_t place) {
 static bool names_check(struct restore *restore) {
     const struct definitions *definitions = &restore->backup.definitions;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct item *item = &definitions->items[i];
+        const struct backup_item *item = &definitions->items[i];
         bool has_name = item->kind >= ITEM_TABLE && item->kind <= ITEM_INVALID_VIEW;
         if (has_name && restore_wants(restore, item) && !name_check(restore, i)) return false;
         arena_reset(&restore->main.arena);

@@ -11,13 +11,13 @@
 
 struct definition {
     const struct restore *restore;
-    const struct item *item;
+    const struct backup_item *item;
     uint32_t attempt_count;
 };
 
 /* ---- one statement ---- */
 
-static struct slice statement_of(const struct restore *restore, const struct item *item,
+static struct slice statement_of(const struct restore *restore, const struct backup_item *item,
                                  struct arena *arena) {
     const struct restore_options *options = restore->options;
     const bool is_copy = item->kind == ITEM_EVENT
@@ -50,7 +50,7 @@ static enum status database_use(struct job *job, struct slice database) {
 
 /* A view or a stored program takes its settings from the session that creates it. */
 static enum status settings_enter(struct job *job, const struct restore *restore,
-                                  const struct item *item) {
+                                  const struct backup_item *item) {
     struct buffer set = buffer_of(&job->arena);
     buffer_append(&set, job->setup);
     if (item->kind >= ITEM_ROUTINE && item->kind <= ITEM_EVENT)
@@ -97,7 +97,7 @@ static enum status object_create(struct restore *restore, uint32_t place) {
     return restore_forget(restore, place) ? status : STATUS_INVALID;
 }
 
-static const char *action_of(struct restore *restore, const struct item *item) {
+static const char *action_of(struct restore *restore, const struct backup_item *item) {
     static const char *const verbs[] = {[ITEM_DATABASE] = "create the database",
                                         [ITEM_TABLE] = "create the table",
                                         [ITEM_UNSHARDED_TABLE] = "create the table",
@@ -136,7 +136,7 @@ static enum status tablespace_create(struct restore *restore, uint32_t place) {
 /* An account that the cluster has already, such as root, keeps its password and its grants. */
 static enum status account_create(struct restore *restore, uint32_t place) {
     struct job *job = &restore->main;
-    const struct item *item = &restore->backup.definitions.items[place];
+    const struct backup_item *item = &restore->backup.definitions.items[place];
     if (restore->is_claimed[place]) return object_create(restore, place);
     struct buffer probe = buffer_of(&job->arena);
     buffer_printf(&probe, "SHOW CREATE USER ");
@@ -158,7 +158,7 @@ static bool error_means_missing(uint32_t number) {
 }
 
 static enum status grant_run(struct restore *restore, uint32_t place) {
-    const struct item *items = restore->backup.definitions.items;
+    const struct backup_item *items = restore->backup.definitions.items;
     uint32_t account = place;
     while (account > 0 && items[account].kind == ITEM_GRANT) account--;
     if (items[account].kind != ITEM_ACCOUNT || !restore->is_claimed[account]) return STATUS_OK;
@@ -205,7 +205,7 @@ static enum status variable_probe_work(struct job *job, void *context) {
 /* A value that the cluster has persisted itself stays (RESTORE-1). A refusal is only a warning,
  * because another release may lack the variable, and the data does not depend on it. */
 static enum status variable_persist(struct restore *restore, uint32_t place) {
-    const struct item *item = &restore->backup.definitions.items[place];
+    const struct backup_item *item = &restore->backup.definitions.items[place];
     struct variable_probe probe = {.name = item->name};
     if (variable_forbids_writes(item->name)) return STATUS_OK;
     enum status status = job_run(&restore->main, variable_probe_work, &probe);
@@ -217,10 +217,10 @@ static enum status variable_persist(struct restore *restore, uint32_t place) {
 
 typedef enum status item_creator(struct restore *restore, uint32_t place);
 
-static bool kind_create(struct restore *restore, enum item_kind kind, item_creator *create) {
+static bool kind_create(struct restore *restore, enum backup_item_kind kind, item_creator *create) {
     const struct definitions *definitions = &restore->backup.definitions;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct item *item = &definitions->items[i];
+        const struct backup_item *item = &definitions->items[i];
         bool is_of_kind = kind == ITEM_TABLE ? item_is_table(item) : item->kind == kind;
         if (!is_of_kind || !restore_wants(restore, item)) continue;
         arena_reset(&restore->main.arena);
@@ -238,7 +238,7 @@ static bool views_pass(struct restore *restore, bool *is_done, enum view_pass pa
     const struct definitions *definitions = &restore->backup.definitions;
     *count_out = 0;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct item *item = &definitions->items[i];
+        const struct backup_item *item = &definitions->items[i];
         bool is_view = item->kind == ITEM_VIEW || item->kind == ITEM_INVALID_VIEW;
         if (!is_view || is_done[i] || !restore_wants(restore, item)) continue;
         arena_reset(&restore->main.arena);

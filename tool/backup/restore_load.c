@@ -136,7 +136,7 @@ static enum status load_work(struct job *job, void *context) {
 static bool file_load(struct batch *batch, struct job *job, uint32_t index) {
     const struct restore *restore = batch->restore;
     const struct stored_backup *backup = &restore->backup;
-    const struct item *table =
+    const struct backup_item *table =
         definitions_table(&backup->definitions, backup->manifest.files[index].table);
     if (restore->is_loaded[index] || !restore_wants(restore, table)) return true;
     struct load load = {

@@ -44,11 +44,11 @@ struct target {
 
 /* Opens a job whose sessions take every value as it is, and check no foreign key. */
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index);
-bool restore_wants(const struct restore *restore, const struct item *item);
+bool restore_wants(const struct restore *restore, const struct backup_item *item);
 /* Returns whether the restore makes a copy beside the original. */
 bool restore_renames(const struct restore *restore);
 struct slice restore_database_of(const struct restore *restore, struct slice database);
-struct target restore_target_of(const struct restore *restore, const struct item *item);
+struct target restore_target_of(const struct restore *restore, const struct backup_item *item);
 void target_put(struct buffer *out, struct target target);
 /* Appends the name that the chosen database or table gets. */
 void restore_put_choice(struct buffer *out, const struct restore_options *options);

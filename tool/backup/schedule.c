@@ -31,7 +31,7 @@ struct schedule_call {
     struct node_call call;
     char *every, *keep, *upload;
     bool is_off;
-    struct schedule schedule; /* Its files are the user's until they are copied. */
+    struct backup_schedule schedule; /* Its files are the user's until they are copied. */
     struct arena arena;
 };
 
@@ -72,9 +72,9 @@ static char *secret_find(const struct deployment *deployment, const struct json 
 }
 
 bool schedule_read(const struct deployment *deployment, struct arena *arena,
-                   struct schedule *schedule_out) {
+                   struct backup_schedule *schedule_out) {
     const struct json *document = schedule_file_read(deployment, DEPLOYMENT_SCHEDULE_FILE, arena);
-    *schedule_out = (struct schedule){
+    *schedule_out = (struct backup_schedule){
         .location = member_text(document, "location", arena),
         .every_s = json_as_number(json_get(document, "every_seconds")),
         .keep_s = json_as_number(json_get(document, "keep_seconds")),
@@ -155,7 +155,7 @@ static bool secret_copy(const struct deployment *deployment, const char *file, c
 /* The schedule is removed first and written last, so that it never meets another one's secrets. */
 static bool schedule_write(struct schedule_call *own, const struct archive_access *access) {
     const struct deployment *deployment = &own->call.deployment;
-    const struct schedule *schedule = &own->schedule;
+    const struct backup_schedule *schedule = &own->schedule;
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct json_builder json = json_build_object(&own->arena);
     json_add_text(&json, "location", access->location);
@@ -193,7 +193,7 @@ static bool archiver_end(const struct deployment *deployment) {
 
 static int schedule_set(struct schedule_call *own) {
     const struct deployment *deployment = &own->call.deployment;
-    struct schedule *schedule = &own->schedule;
+    struct backup_schedule *schedule = &own->schedule;
     struct archive_access access;
     struct start start = {.node = DEPLOYMENT_ARCHIVER};
     const struct start *failed;
@@ -235,7 +235,7 @@ static int schedule_remove(const struct deployment *deployment) {
 }
 
 static int schedule_run(struct schedule_call *own) {
-    const struct schedule *schedule = &own->schedule;
+    const struct backup_schedule *schedule = &own->schedule;
     bool has_options = own->every || own->keep || own->upload || schedule->key_file ||
                        schedule->credentials_file || schedule->user || schedule->password_file;
     if (schedule->location == NULL ? has_options : own->is_off) {
@@ -260,7 +260,7 @@ static struct setting text_option(const char *name, char **value, const char *wh
 
 int schedule_command(int argument_count, char **arguments) {
     struct schedule_call own = {0};
-    struct schedule *schedule = &own.schedule;
+    struct backup_schedule *schedule = &own.schedule;
     own.call = (struct node_call){
         .name = "tessera backup schedule",
         .usage = usage,

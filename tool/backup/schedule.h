@@ -15,7 +15,7 @@
 
 #define SCHEDULE_REPORT_FILE "report.json"
 
-struct schedule {
+struct backup_schedule {
     const char *location;
     uint64_t every_s, keep_s, upload_s;
     /* Each of these may be NULL. The first three are the paths of the copies. */
@@ -27,7 +27,7 @@ struct schedule {
 int schedule_command(int argument_count, char **arguments);
 /* Returns false if the host has no schedule, or if its file is damaged. */
 bool schedule_read(const struct deployment *deployment, struct arena *arena,
-                   struct schedule *schedule_out);
+                   struct backup_schedule *schedule_out);
 /* Returns the contents of one of the two JSON files, or NULL. */
 const struct json *schedule_file_read(const struct deployment *deployment, const char *file,
                                       struct arena *arena);

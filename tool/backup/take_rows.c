@@ -174,7 +174,7 @@ static enum status file_work(struct job *job, void *context) {
 static bool file_take(struct job *job, struct file_work *work) {
     enum status status = job_run(job, file_work, work);
     if (status == STATUS_OK) return true;
-    const struct item *table =
+    const struct backup_item *table =
         definitions_table(&work->take->backup.definitions, work->task->table);
     return job_report(job, status,
                       arena_printf(&job->arena, "read %s.%s",

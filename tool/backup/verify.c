@@ -60,7 +60,7 @@ static enum status file_verify(struct job *job, const struct stored_backup *back
         archive_reader_close(reader);
     }
     if (status == STATUS_END) return STATUS_OK;
-    const struct item *table = definitions_table(&backup->definitions, file->table);
+    const struct backup_item *table = definitions_table(&backup->definitions, file->table);
     log_error("rows of %s.%s cannot be read: %s", arena_text(&job->arena, table->database),
               arena_text(&job->arena, table->name),
               status == STATUS_INVALID

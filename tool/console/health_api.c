@@ -174,7 +174,7 @@ static void part_add(struct json_builder *json, const char *key, struct json par
     json_add(json, key, &part);
 }
 
-static struct json_builder health_of(const struct view *view, const struct survey *survey) {
+static struct json_builder health_of(const struct view *view, const struct console_survey *survey) {
     const struct verdict *verdict = view->has_details ? &survey->verdict : &survey->reduced_verdict;
     const uint64_t replicas = json_as_number(json_get(view->report->newest, "replicas"));
     struct json_builder json = json_build_object(view->arena);
@@ -201,7 +201,7 @@ static struct json_builder health_of(const struct view *view, const struct surve
 
 /* Returns false after replying if the client may not see the cluster's health (HEALTH-API-1). */
 static bool client_is_admitted(struct exchange *exchange) {
-    const struct survey *survey = exchange->console->monitor.cluster.survey;
+    const struct console_survey *survey = exchange->console->monitor.cluster.survey;
     if (survey == NULL)
         exchange_fail(exchange, HTTP_UNAVAILABLE, 0, NO_SURVEY_TEXT);
     else if (survey->can_log_in && login_api_find(exchange) == NULL)

@@ -54,7 +54,8 @@ static void point_add_node(struct history_point *point, const struct node_state 
     histogram_merge(times, &added);
 }
 
-void history_add(struct history *history, const struct status_report *report, uint64_t taken_us) {
+void history_add(struct chart_history *history, const struct status_report *report,
+                 uint64_t taken_us) {
     const uint64_t count = history->point_count;
     const uint64_t step_us = count < HISTORY_EARLY_COUNT ? HISTORY_EARLY_STEP_US : HISTORY_STEP_US;
     if (count > 0 &&
@@ -74,13 +75,13 @@ void history_add(struct history *history, const struct status_report *report, ui
     point->values[HISTORY_P99_US] = (double)histogram_quantile_us(&times, 0.99);
 }
 
-double history_cpu_percent(const struct history *history, const struct node_state *node) {
+double history_cpu_percent(const struct chart_history *history, const struct node_state *node) {
     if (node->reply == NULL || node->node.node >= NODE_NUMBER_END) return NAN;
     const struct history_node *last = &history->nodes[node->node.node];
     return last->taken_us == 0 ? NAN : last->cpu_percent;
 }
 
-struct json_builder history_describe(const struct history *history, uint64_t now_us,
+struct json_builder history_describe(const struct chart_history *history, uint64_t now_us,
                                      uint64_t wall_us, struct arena *arena) {
     struct json_builder json = json_build_object(arena), times = json_build_array(arena);
     struct json_builder series[HISTORY_SERIES_COUNT];

@@ -39,18 +39,19 @@ struct history_node {
 };
 
 /* It must start zeroed. */
-struct history {
+struct chart_history {
     uint64_t point_count; /* The number of points ever added. */
     struct history_point points[HISTORY_POINTS_MAX];
     struct history_node nodes[NODE_NUMBER_END];
 };
 
 /* Adds a point for a survey, unless the last one is too recent. */
-void history_add(struct history *history, const struct status_report *report, uint64_t taken_us);
+void history_add(struct chart_history *history, const struct status_report *report,
+                 uint64_t taken_us);
 /* Returns NAN if the daemon's use of the processor is not known yet. */
-double history_cpu_percent(const struct history *history, const struct node_state *node);
+double history_cpu_percent(const struct chart_history *history, const struct node_state *node);
 /* Returns an object with the array time_ms, and an array of the same length for each series. */
-struct json_builder history_describe(const struct history *history, uint64_t now_us,
+struct json_builder history_describe(const struct chart_history *history, uint64_t now_us,
                                      uint64_t wall_us, struct arena *arena);
 
 #endif

@@ -10,8 +10,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-static void PRINTF_LIKE(4, 5) journal_add(struct journal *journal, const struct survey *survey,
-                                          const char *level, const char *format, ...) {
+static void PRINTF_LIKE(4, 5)
+    journal_add(struct journal *journal, const struct console_survey *survey, const char *level,
+                const char *format, ...) {
     struct journal_entry *entry = &journal->entries[journal->entry_count++ % JOURNAL_ENTRIES_MAX];
     va_list list;
     entry->wall_us = survey->wall_us;
@@ -27,7 +28,7 @@ static const struct node_state *node_named(const struct status_report *report, c
     return NULL;
 }
 
-static void compare_node(struct journal *journal, const struct survey *survey,
+static void compare_node(struct journal *journal, const struct console_survey *survey,
                          const struct node_state *old, const struct node_state *node) {
     const uint64_t started_us = node_number(node, "started_wall_us");
     const uint64_t old_started_us = node_number(old, "started_wall_us");
@@ -43,7 +44,7 @@ static void compare_node(struct journal *journal, const struct survey *survey,
 }
 
 static void compare_primaries(struct journal *journal, const struct status_report *old,
-                              const struct survey *survey) {
+                              const struct console_survey *survey) {
     const struct json *shards = survey->report->shards;
     for (uint32_t i = 0; i < json_array_length(shards); i++) {
         const uint64_t id = json_as_number(json_get(&shards->items[i], "shard"));
@@ -59,8 +60,8 @@ static void compare_primaries(struct journal *journal, const struct status_repor
     }
 }
 
-void journal_compare(struct journal *journal, const struct survey *before,
-                     const struct survey *now) {
+void journal_compare(struct journal *journal, const struct console_survey *before,
+                     const struct console_survey *now) {
     static const char *const levels[] = {
         [HEALTH_HEALTHY] = "info", [HEALTH_DEGRADED] = "warning", [HEALTH_UNAVAILABLE] = "error"};
     const struct verdict *verdict = &now->reduced_verdict;

@@ -19,8 +19,8 @@ struct journal {
 };
 
 /* Notes how a survey of the cluster differs from the one before, which is NULL for the first. */
-void journal_compare(struct journal *journal, const struct survey *before,
-                     const struct survey *now);
+void journal_compare(struct journal *journal, const struct console_survey *before,
+                     const struct console_survey *now);
 /* Returns an array of the entries, the newest first. */
 struct json journal_describe(const struct journal *journal, struct arena *arena);
 

@@ -132,7 +132,7 @@ bool login_api_sees_details(const struct web_login *login) {
 
 static void session_reply(struct exchange *exchange, const struct web_login *login) {
     struct console *console = exchange->console;
-    const struct survey *survey = console->monitor.cluster.survey;
+    const struct console_survey *survey = console->monitor.cluster.survey;
     struct json_builder json = json_build_object(&exchange->arena);
     if (login != NULL) {
         json_add_text(&json, "user", login->credentials.user);

@@ -26,14 +26,14 @@
 /* ---- on the surveyor's thread ---- */
 
 static void survey_host(struct worker_job *job) {
-    struct survey *survey = CONTAINER_OF(job, struct survey, job);
+    struct console_survey *survey = CONTAINER_OF(job, struct console_survey, job);
     survey->report = report_survey_host(&survey->deployment);
     report_interpret(survey->report);
     survey->metrics = metrics_text(survey->report);
 }
 
 static void survey_cluster(struct worker_job *job) {
-    struct survey *survey = CONTAINER_OF(job, struct survey, job);
+    struct console_survey *survey = CONTAINER_OF(job, struct console_survey, job);
     struct status_report *report = survey->report = report_survey_directory(&survey->deployment);
     char data_option[TOOL_DATA_OPTION_BYTES_MAX];
     tool_data_option(survey->deployment.directory, data_option);
@@ -51,7 +51,7 @@ static void survey_cluster(struct worker_job *job) {
 /* ---- on the event loop ---- */
 
 static void survey_done(struct worker_job *job) {
-    struct survey *survey = CONTAINER_OF(job, struct survey, job);
+    struct console_survey *survey = CONTAINER_OF(job, struct console_survey, job);
     struct surveyor *surveyor = survey->surveyor;
     struct monitor *monitor = surveyor->monitor;
     survey->ended_us = clock_monotonic_us();
@@ -72,7 +72,7 @@ static void survey_done(struct worker_job *job) {
 static void surveyor_start(struct surveyor *surveyor) {
     struct monitor *monitor = surveyor->monitor;
     if (surveyor->is_running) return;
-    struct survey *survey = calloc(1, sizeof *survey);
+    struct console_survey *survey = calloc(1, sizeof *survey);
     if (survey == NULL) die_no_memory("a survey");
     survey->job.run = surveyor == &monitor->host ? survey_host : survey_cluster;
     survey->job.done = survey_done;
@@ -86,7 +86,7 @@ static void surveyor_start(struct surveyor *surveyor) {
 
 void surveyor_await(struct surveyor *surveyor, struct exchange *exchange,
                     void (*reply)(struct exchange *exchange)) {
-    const struct survey *last = surveyor->survey;
+    const struct console_survey *last = surveyor->survey;
     const uint64_t age_us = last == NULL ? UINT64_MAX : clock_monotonic_us() - last->ended_us;
     if (last != NULL && age_us < MAX(FRESH_US, last->report->count * FRESH_PER_NODE_US)) {
         reply(exchange); /* MONITOR-1 */
@@ -100,7 +100,7 @@ void surveyor_await(struct surveyor *surveyor, struct exchange *exchange,
 
 /* MONITOR-3 */
 void monitor_tick(struct monitor *monitor) {
-    const struct survey *last = monitor->cluster.survey;
+    const struct console_survey *last = monitor->cluster.survey;
     const uint64_t host_count =
         last == NULL ? 1 : json_array_length(json_get(last->report->newest, "hosts"));
     const uint64_t since_us = last == NULL ? monitor->opened_us : last->began_us;

@@ -10,7 +10,7 @@
 struct surveyor {
     struct monitor *monitor;
     struct worker *worker;
-    struct survey *survey; /* The last one that has ended, or NULL. */
+    struct console_survey *survey; /* The last one that has ended, or NULL. */
     bool is_running;
     struct list waiting; /* The exchanges that wait for the running survey. */
 };
@@ -19,7 +19,7 @@ struct monitor {
     const struct deployment *deployment;
     uint64_t opened_us;
     struct surveyor host, cluster;
-    struct history history;
+    struct chart_history history;
     struct journal journal;
 };
 

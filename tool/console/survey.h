@@ -5,7 +5,7 @@
 #include "tool/status/status_report.h"
 
 /* A thread fills it in. The event loop then only reads it. */
-struct survey {
+struct console_survey {
     struct worker_job job;
     struct surveyor *surveyor;
     struct deployment deployment;

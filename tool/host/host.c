@@ -210,11 +210,11 @@ bool host_announce(const struct deployment *deployment) {
 
 /* ---- tokens ---- */
 
-void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]) {
+void token_format(const struct invite_token *token, char text_out[TOKEN_TEXT_BYTES]) {
     hex_encode(slice_of(token, sizeof *token), HEX_LOWER, text_out);
     text_out[TOKEN_TEXT_BYTES - 1] = '\0';
 }
 
-bool token_parse(const char *text, struct token *token_out) {
+bool token_parse(const char *text, struct invite_token *token_out) {
     return hex_decode(slice_of_text(text), sizeof *token_out, token_out);
 }

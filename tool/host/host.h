@@ -45,12 +45,12 @@ bool host_label_zone(const struct deployment *deployment, const char *host, cons
 /* ---- tokens ---- */
 
 /* A token is written as the hexadecimal digits of both fields. */
-struct token {
+struct invite_token {
     uint8_t random[JOIN_TOKEN_BYTES]; /* Both the host and the cluster prove that they know it. */
     struct fingerprint authority;     /* The cluster's CA, which tells it from other clusters. */
 };
-enum { TOKEN_TEXT_BYTES = 2 * sizeof(struct token) + 1 };
-void token_format(const struct token *token, char text_out[TOKEN_TEXT_BYTES]);
-bool token_parse(const char *text, struct token *token_out);
+enum { TOKEN_TEXT_BYTES = 2 * sizeof(struct invite_token) + 1 };
+void token_format(const struct invite_token *token, char text_out[TOKEN_TEXT_BYTES]);
+bool token_parse(const char *text, struct invite_token *token_out);
 
 #endif

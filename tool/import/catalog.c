@@ -30,7 +30,7 @@ static const char *without_counter(struct arena *arena, const char *statement) {
                         rest + strspn(rest, "0123456789"));
 }
 
-static void catalog_add(struct import *import, struct import_object object) {
+static void catalog_add(struct importer *import, struct import_object object) {
     struct import_catalog *catalog = &import->catalog;
     if (object.settings == NULL) object.settings = PLAIN_SETTINGS;
     catalog->objects = array_grow(import->arena, catalog->objects, catalog->object_count,
@@ -85,7 +85,7 @@ static struct import_column column_of(struct arena *arena, const char *name, con
     return column;
 }
 
-static bool table_read_columns(struct import *import, struct import_table *table) {
+static bool table_read_columns(struct importer *import, struct import_table *table) {
     struct arena *arena = import->arena;
     const char *where =
         arena_printf(arena, "table_schema = %s AND table_name = %s",
@@ -119,7 +119,7 @@ static bool table_read_columns(struct import *import, struct import_table *table
     return true;
 }
 
-static bool read_tables(struct import *import, const char *database) {
+static bool read_tables(struct importer *import, const char *database) {
     struct import_catalog *catalog = &import->catalog;
     struct import_rows rows = {.column_count = 4};
     if (!import_query(
@@ -191,7 +191,7 @@ static void event_disable(struct arena *arena, struct import_object *event) {
                          event->statement, at + strlen(enabled));
 }
 
-static bool read_program(struct import *import, const struct program_kind *kind,
+static bool read_program(struct importer *import, const struct program_kind *kind,
                          const char *database, const char *name) {
     struct arena *arena = import->arena;
     struct import_object object = {
@@ -216,7 +216,7 @@ static bool read_program(struct import *import, const struct program_kind *kind,
     return true;
 }
 
-static bool read_database(struct import *import, const char *database) {
+static bool read_database(struct importer *import, const char *database) {
     const char *title = import_name(import->arena, database);
     struct import_rows shown = {.column_count = 2};
     if (!import_query(&import->source, &shown, "SHOW CREATE DATABASE %s", title)) return false;
@@ -239,7 +239,7 @@ static bool read_database(struct import *import, const char *database) {
 /* ---- accounts ---- */
 
 /* The target keeps its own root@localhost, through which the tool manages it. */
-static bool read_accounts(struct import *import) {
+static bool read_accounts(struct importer *import) {
     struct arena *arena = import->arena;
     struct import_rows accounts = {.column_count = 2};
     if (!import_query(&import->source, &accounts,
@@ -266,13 +266,13 @@ static bool read_accounts(struct import *import) {
     return true;
 }
 
-static bool is_chosen(const struct import *import, const char *database) {
+static bool is_chosen(const struct importer *import, const char *database) {
     for (uint32_t i = 0; i < import->database_count; i++)
         if (strcmp(import->databases[i], database) == 0) return true;
     return import->database_count == 0;
 }
 
-bool catalog_read(struct import *import) {
+bool catalog_read(struct importer *import) {
     struct import_catalog *catalog = &import->catalog;
     struct import_rows all = {.column_count = 1};
     if (!import_query(&import->source, &all,

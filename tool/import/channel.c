@@ -29,7 +29,7 @@ static const char *database_pattern(struct arena *arena, const char *database) {
     return import_string(arena, arena_text(arena, buffer_slice(&pattern)));
 }
 
-static bool channel_filter(struct import *import, enum channel_scope scope) {
+static bool channel_filter(struct importer *import, enum channel_scope scope) {
     struct arena *arena = import->arena;
     struct buffer chosen = buffer_of(arena), uncopied = buffer_of(arena);
     for (uint32_t i = 0; i < import->database_count; i++)
@@ -47,7 +47,7 @@ static bool channel_filter(struct import *import, enum channel_scope scope) {
         arena_text(arena, buffer_slice(&uncopied)));
 }
 
-bool channel_define(struct import *import, enum channel_scope scope) {
+bool channel_define(struct importer *import, enum channel_scope scope) {
     const struct sql_servers *source = &import->source_servers;
     struct arena *arena = import->arena;
     struct import_rows cipher = {.column_count = 2};
@@ -73,7 +73,7 @@ bool channel_define(struct import *import, enum channel_scope scope) {
            channel_filter(import, scope);
 }
 
-bool channel_add_gtids(struct import *import, const char *gtids) {
+bool channel_add_gtids(struct importer *import, const char *gtids) {
     const char *missing;
     if (!import_value(&import->target, &missing, "SELECT GTID_SUBTRACT(%s, @@GLOBAL.gtid_executed)",
                       import_string(import->arena, gtids)))
@@ -82,11 +82,11 @@ bool channel_add_gtids(struct import *import, const char *gtids) {
            import_run(&import->target, "SET GLOBAL gtid_purged = '+%s'", missing);
 }
 
-bool channel_start(struct import *import) {
+bool channel_start(struct importer *import) {
     return import_run(&import->target, "START REPLICA" FOR_CHANNEL);
 }
 
-bool channel_stop(struct import *import) {
+bool channel_stop(struct importer *import) {
     static const char stop[] = "STOP REPLICA" FOR_CHANNEL;
     struct sql_link *link = &import->target.link;
     return sql_link_run(link, SLICE_LITERAL(stop)) == STATUS_OK ||
@@ -95,7 +95,7 @@ bool channel_stop(struct import *import) {
 }
 
 /* Waits for up to a second. Sets *has_arrived_out if the target has the transactions then. */
-static bool channel_await(struct import *import, const char *gtids, bool *has_arrived_out) {
+static bool channel_await(struct importer *import, const char *gtids, bool *has_arrived_out) {
     const char *result;
     const bool is_read =
         import_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
@@ -105,7 +105,7 @@ static bool channel_await(struct import *import, const char *gtids, bool *has_ar
 }
 
 /* Waits until the target has the transactions, for as long as the channel works. */
-static bool channel_wait(struct import *import, const char *gtids) {
+static bool channel_wait(struct importer *import, const char *gtids) {
     for (uint32_t failing_s = 0;;) {
         const struct arena_mark mark = arena_mark(import->arena);
         struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
@@ -130,7 +130,7 @@ static bool channel_wait(struct import *import, const char *gtids) {
     }
 }
 
-bool channel_run_until(struct import *import, const char *gtids) {
+bool channel_run_until(struct importer *import, const char *gtids) {
     const char *literal = import_string(import->arena, gtids), *has_arrived;
     if (!import_value(&import->target, &has_arrived,
                       "SELECT GTID_SUBSET(%s, @@GLOBAL.gtid_executed)", literal))
@@ -141,7 +141,7 @@ bool channel_run_until(struct import *import, const char *gtids) {
            channel_wait(import, gtids) && channel_stop(import);
 }
 
-bool channel_catch_up(struct import *import, uint64_t *duration_us_out) {
+bool channel_catch_up(struct importer *import, uint64_t *duration_us_out) {
     const uint64_t start_us = clock_monotonic_us();
     const char *gtids;
     const bool has_arrived =

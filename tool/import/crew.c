@@ -38,7 +38,7 @@ struct worker {
 };
 
 struct crew {
-    struct import *import;
+    struct importer *import;
     struct worker *workers;
     struct chunk *chunks;
     uint32_t chunk_count, chunk_capacity;
@@ -53,7 +53,7 @@ struct crew {
     bool has_failed;
 };
 
-struct crew *crew_open(struct import *import) {
+struct crew *crew_open(struct importer *import) {
     struct crew *crew = arena_new(import->arena, struct crew);
     crew->import = import;
     crew->workers = arena_array(import->arena, struct worker, import->thread_count);
@@ -203,7 +203,7 @@ static void crew_on_tick(struct parallel *parallel, void *context) {
 
 /* Runs crew->work on the chunks of all tables that are not marked as copied. */
 static bool crew_run(struct crew *crew, const char *step) {
-    const struct import *import = crew->import;
+    const struct importer *import = crew->import;
     crew->chunks_left = arena_array(import->arena, uint32_t, import->catalog.table_count);
     crew->is_different = arena_array(import->arena, bool, import->catalog.table_count);
     for (uint32_t i = 0; i < import->catalog.table_count; i++)

@@ -17,7 +17,7 @@ static void obstacle(uint32_t *count_io, const char *subject, const char *reason
 
 /* MySQL hides the objects that an account may not see, so a missing privilege would lose them
  * without any error. */
-static bool check_privileges(struct import *import, uint32_t *count_io) {
+static bool check_privileges(struct importer *import, uint32_t *count_io) {
     static const char *const needed[] = {"SELECT",  "RELOAD", "SHOW VIEW",
                                          "TRIGGER", "EVENT",  "REPLICATION SLAVE"};
     const char *grant;
@@ -32,7 +32,7 @@ static bool check_privileges(struct import *import, uint32_t *count_io) {
     return true;
 }
 
-bool definitions_check_source(struct import *import, uint32_t *obstacle_count_io) {
+bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_io) {
     static const struct {
         const char *variable, *value;
     } needed[] = {{"log_bin", "ON"},
@@ -60,7 +60,7 @@ static bool has_known_plugin(const struct import_object *account) {
            strstr(account->statement, " WITH 'mysql_native_password'") != NULL;
 }
 
-bool definitions_check_catalog(struct import *import, uint32_t *obstacle_count_io,
+bool definitions_check_catalog(struct importer *import, uint32_t *obstacle_count_io,
                                bool *has_room_out) {
     *has_room_out = true;
     const struct import_catalog *catalog = &import->catalog;
@@ -98,7 +98,7 @@ static bool is_repetition(const struct import_object *object, uint32_t error) {
 
 /* Grants the privileges of a global GRANT one by one, because administrators have dozens for parts
  * of MySQL that Tessera lacks. Returns ABORTED if the statement is of another form. */
-static enum status grant_singly(struct import *import, const struct import_object *grant) {
+static enum status grant_singly(struct importer *import, const struct import_object *grant) {
     static const char verb[] = "GRANT ";
     const char *rest = strstr(grant->statement, " ON *.* TO ");
     struct buffer refused = buffer_of(import->arena);
@@ -116,7 +116,7 @@ static enum status grant_singly(struct import *import, const struct import_objec
     return STATUS_OK;
 }
 
-static enum status object_create(struct import *import, const struct import_object *object) {
+static enum status object_create(struct importer *import, const struct import_object *object) {
     static const char create_user[] = "CREATE USER ";
     struct arena *arena = import->arena;
     struct sql_link *link = &import->target.link;
@@ -138,7 +138,7 @@ static enum status object_create(struct import *import, const struct import_obje
 
 /* Creates the objects of one kind. A view may need another view, and an account its default roles,
  * so those that fail are tried again for as long as any succeeds. */
-static bool kind_create(struct import *import, enum object_kind kind, uint32_t *count_io) {
+static bool kind_create(struct importer *import, enum object_kind kind, uint32_t *count_io) {
     const struct import_catalog *catalog = &import->catalog;
     const bool has_dependencies = kind == OBJECT_VIEW || kind == OBJECT_ACCOUNT;
     bool *is_created = arena_array(import->arena, bool, catalog->object_count);
@@ -163,7 +163,7 @@ static bool kind_create(struct import *import, enum object_kind kind, uint32_t *
     }
 }
 
-bool definitions_create(struct import *import, enum object_kind first, enum object_kind last,
+bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last,
                         uint32_t *obstacle_count_io) {
     for (enum object_kind kind = first; kind <= last; kind++)
         if (!kind_create(import, kind, obstacle_count_io)) return false;
@@ -171,7 +171,7 @@ bool definitions_create(struct import *import, enum object_kind first, enum obje
     return import_run(&import->target, "SET sql_mode = '', NAMES utf8mb4");
 }
 
-bool definitions_enable_events(struct import *import) {
+bool definitions_enable_events(struct importer *import) {
     static const char create[] = "CREATE ";
     for (uint32_t i = 0; i < import->catalog.object_count; i++) {
         const struct import_object *event = &import->catalog.objects[i];

@@ -42,7 +42,7 @@ struct import_options {
 
 /* ---- the address ---- */
 
-static bool url_parse(struct import *import, const char *text) {
+static bool url_parse(struct importer *import, const char *text) {
     struct server_url url;
     if (!server_url_parse(import->arena, text, &url) || strcmp(url.scheme, "mysql") != 0 ||
         url.user == NULL || !server_url_apply(&url, "MYSQL_PWD", &import->source_servers))
@@ -58,7 +58,7 @@ static bool url_parse(struct import *import, const char *text) {
 }
 
 /* Returns the text by which a resumed import recognizes that it has the same task. */
-static bool source_describe(struct import *import, const char **source_out) {
+static bool source_describe(struct importer *import, const char **source_out) {
     struct buffer text = buffer_of(import->arena);
     const char *uuid;
     if (!import_value(&import->source, &uuid, "SELECT @@server_uuid")) return false;
@@ -80,14 +80,14 @@ static bool is_free_of_obstacles(uint32_t count) {
 }
 
 /* Creates all definitions but the accounts, and drops them again. No replica sees that. */
-static bool import_rehearse(struct import *import, const char *source, uint32_t *count_io) {
+static bool import_rehearse(struct importer *import, const char *source, uint32_t *count_io) {
     return progress_begin(import, source) && import_run(&import->target, "SET sql_log_bin = 0") &&
            definitions_create(import, OBJECT_DATABASE, OBJECT_VIEW, count_io) &&
            definitions_create(import, OBJECT_TRIGGER, OBJECT_EVENT, count_io) &&
            progress_drop_databases(import) && progress_remove(import);
 }
 
-static bool import_check(struct import *import, const char *source) {
+static bool import_check(struct importer *import, const char *source) {
     const struct import_catalog *catalog = &import->catalog;
     uint32_t count = 0;
     uint64_t bytes = 0;
@@ -106,7 +106,7 @@ static bool import_check(struct import *import, const char *source) {
 /* ---- copying ---- */
 
 /* Takes a snapshot of the source, and makes the catalog that of the snapshot (TOOL-IMPORT-3). */
-static bool import_snapshot(struct import *import, struct crew *crew, const char **gtids_out) {
+static bool import_snapshot(struct importer *import, struct crew *crew, const char **gtids_out) {
     if (!catalog_read(import)) return false;
     for (uint32_t attempt = 0; attempt < SNAPSHOT_ATTEMPTS_MAX; attempt++) {
         const uint64_t before = import->catalog.fingerprint;
@@ -118,7 +118,7 @@ static bool import_snapshot(struct import *import, struct crew *crew, const char
     return false;
 }
 
-static bool import_define(struct import *import, const char *source, const char *gtids) {
+static bool import_define(struct importer *import, const char *source, const char *gtids) {
     uint32_t count = 0;
     bool has_room;
     printf("Creating the definitions\n");
@@ -130,7 +130,7 @@ static bool import_define(struct import *import, const char *source, const char 
 }
 
 /* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
-static bool import_resume(struct import *import, const char *gtids) {
+static bool import_resume(struct importer *import, const char *gtids) {
     const struct import_catalog *catalog = &import->catalog;
     uint32_t copied_count = 0;
     if (!progress_mark_tables(import) || !channel_define(import, CHANNEL_COPIED_TABLES))
@@ -145,7 +145,7 @@ static bool import_resume(struct import *import, const char *gtids) {
     return copied_count == 0 ? channel_add_gtids(import, gtids) : channel_run_until(import, gtids);
 }
 
-static bool import_copy(struct import *import, struct crew *crew,
+static bool import_copy(struct importer *import, struct crew *crew,
                         const struct import_progress *progress) {
     const char *gtids;
     uint32_t count = 0;
@@ -170,7 +170,7 @@ static bool import_copy(struct import *import, struct crew *crew,
 
 /* Compares snapshots of both servers at the same position. The channel stops before the source's
  * snapshot is taken, so that it cannot pass it. */
-static bool import_compare(struct import *import, struct crew *crew) {
+static bool import_compare(struct importer *import, struct crew *crew) {
     const char *gtids;
     printf("Comparing checksums\n");
     const bool has_snapshots = channel_stop(import) && import_snapshot(import, crew, &gtids) &&
@@ -178,7 +178,7 @@ static bool import_compare(struct import *import, struct crew *crew) {
     return channel_stop(import) && channel_start(import) && has_snapshots && crew_compare(crew);
 }
 
-static bool import_follow(struct import *import) {
+static bool import_follow(struct importer *import) {
     uint64_t duration_us;
     printf("Replicating on the channel '" IMPORT_CHANNEL "'\n");
     if (!channel_define(import, CHANNEL_ALL_TABLES) || !channel_start(import) ||
@@ -193,7 +193,7 @@ static bool import_follow(struct import *import) {
     return is_equal;
 }
 
-static bool cut_over_approach(struct import *import) {
+static bool cut_over_approach(struct importer *import) {
     for (uint32_t round = 0; round < CATCH_UP_ROUNDS_MAX; round++) {
         uint64_t duration_us;
         if (!channel_catch_up(import, &duration_us)) return false;
@@ -213,7 +213,7 @@ static void cut_over_print(const char *own_gtids, const char *has_binlog) {
            "  START REPLICA;\n");
 }
 
-static bool import_cut_over(struct import *import) {
+static bool import_cut_over(struct importer *import) {
     const char *gtids, *own_gtids, *has_binlog;
     uint64_t duration_us;
     printf("Cutting over\n");
@@ -240,7 +240,7 @@ static bool import_cut_over(struct import *import) {
 /* ---- the command ---- */
 
 /* Does the stages before STAGE_FOLLOWING that `progress` has not done. */
-static bool import_prepare(struct import *import, const struct import_progress *progress) {
+static bool import_prepare(struct importer *import, const struct import_progress *progress) {
     struct crew *crew = crew_open(import);
     if (crew == NULL) return false;
     const bool is_copied = import_copy(import, crew, progress);
@@ -249,7 +249,7 @@ static bool import_prepare(struct import *import, const struct import_progress *
     return is_copied;
 }
 
-static bool import_run_stages(struct import *import, const struct import_options *options) {
+static bool import_run_stages(struct importer *import, const struct import_options *options) {
     struct import_progress progress;
     const char *source;
     if (!source_describe(import, &source) || !progress_open(import, &progress)) return false;
@@ -274,7 +274,7 @@ static bool import_run_stages(struct import *import, const struct import_options
     return import_follow(import) && (!options->cuts_over || import_cut_over(import));
 }
 
-static bool import_begin(struct import *import, const struct import_options *options,
+static bool import_begin(struct importer *import, const struct import_options *options,
                          const char *url) {
     if (url == NULL || !url_parse(import, url)) {
         log_error(
@@ -298,7 +298,7 @@ static bool import_main(const struct import_options *options, const char *url) {
     struct arena arena;
     heap_open(&heap);
     arena_open(&arena, &heap.source, 0);
-    struct import *import = arena_new(&arena, struct import);
+    struct importer *import = arena_new(&arena, struct importer);
     import->arena = &arena;
     setvbuf(stdout, NULL, _IOLBF, 0);
     const bool is_done = import_begin(import, options, url) && import_run_stages(import, options);

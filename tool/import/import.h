@@ -97,7 +97,7 @@ struct import_catalog {
     uint64_t fingerprint; /* A hash of all definitions. */
 };
 
-struct import {
+struct importer {
     struct arena *arena;
     struct sql_servers source_servers, target_servers;
     struct import_link source, target;
@@ -109,7 +109,7 @@ struct import {
 };
 
 /* Replaces import->catalog by the source's present definitions. */
-bool catalog_read(struct import *import);
+bool catalog_read(struct importer *import);
 /* Returns the table with this name, or NULL. */
 struct import_table *catalog_table_named(const struct import_catalog *catalog, const char *database,
                                          const char *name);
@@ -120,20 +120,20 @@ const char *object_kind_name(enum object_kind kind);
 /* These print a line for each obstacle to the move, and count it. The first examines the source's
  * settings and the account. The second examines the catalog, and sets *has_room_out if the target
  * has none of its databases yet. */
-bool definitions_check_source(struct import *import, uint32_t *obstacle_count_io);
-bool definitions_check_catalog(struct import *import, uint32_t *obstacle_count_io,
+bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_io);
+bool definitions_check_catalog(struct importer *import, uint32_t *obstacle_count_io,
                                bool *has_room_out);
 /* Creates the objects of the kinds from `first` to `last`. It prints and counts those that the
  * target refuses, and goes on. */
-bool definitions_create(struct import *import, enum object_kind first, enum object_kind last,
+bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last,
                         uint32_t *obstacle_count_io);
-bool definitions_enable_events(struct import *import);
+bool definitions_enable_events(struct importer *import);
 
 /* ---- crew.c: the threads that copy and compare ---- */
 
 struct crew;
 /* Connects import->thread_count threads to both servers. Returns NULL after printing a message. */
-struct crew *crew_open(struct import *import);
+struct crew *crew_open(struct importer *import);
 void crew_close(struct crew *crew);
 /* Gives all threads one snapshot of the source, and returns its GTID set. */
 bool crew_snapshot_source(struct crew *crew, const char **gtids_out);
@@ -148,15 +148,15 @@ bool crew_compare(struct crew *crew);
 
 enum channel_scope { CHANNEL_ALL_TABLES, CHANNEL_COPIED_TABLES };
 /* Defines the channel, or redefines it, and leaves it stopped. */
-bool channel_define(struct import *import, enum channel_scope scope);
+bool channel_define(struct importer *import, enum channel_scope scope);
 /* Tells the target that it has the transactions of the set. */
-bool channel_add_gtids(struct import *import, const char *gtids);
-bool channel_start(struct import *import);
-bool channel_stop(struct import *import);
+bool channel_add_gtids(struct importer *import, const char *gtids);
+bool channel_start(struct importer *import);
+bool channel_stop(struct importer *import);
 /* Runs the stopped channel until the target has exactly the set, and stops it again. */
-bool channel_run_until(struct import *import, const char *gtids);
+bool channel_run_until(struct importer *import, const char *gtids);
 /* Waits until the target has what the source has now, and returns how long that took. */
-bool channel_catch_up(struct import *import, uint64_t *duration_us_out);
+bool channel_catch_up(struct importer *import, uint64_t *duration_us_out);
 
 /* ---- progress.c: the record from which an interrupted import resumes ---- */
 
@@ -167,16 +167,16 @@ struct import_progress {
     uint64_t fingerprint; /* of the definitions that were created */
 };
 /* Reads the progress, and keeps other imports away until the command ends. */
-bool progress_open(struct import *import, struct import_progress *progress_out);
+bool progress_open(struct importer *import, struct import_progress *progress_out);
 /* Records STAGE_DEFINING, and the catalog's databases as belonging to the import. */
-bool progress_begin(struct import *import, const char *source);
-bool progress_set_stage(struct import *import, enum import_stage stage);
+bool progress_begin(struct importer *import, const char *source);
+bool progress_set_stage(struct importer *import, enum import_stage stage);
 /* Records a table as copied, through any link to the target. */
 bool progress_add_table(struct import_link *link, const struct import_table *table);
 /* Sets is_copied in the catalog's tables. */
-bool progress_mark_tables(struct import *import);
+bool progress_mark_tables(struct importer *import);
 /* Drops the databases that belong to the import. */
-bool progress_drop_databases(struct import *import);
-bool progress_remove(struct import *import);
+bool progress_drop_databases(struct importer *import);
+bool progress_remove(struct importer *import);
 
 #endif

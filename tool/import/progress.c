@@ -27,12 +27,12 @@ static bool progress_put(struct import_link *link, const char *kind, const char 
                            import_string(arena, value)));
 }
 
-static bool progress_get(struct import *import, const char *kind, const char **value_out) {
+static bool progress_get(struct importer *import, const char *kind, const char **value_out) {
     return import_value(&import->target, value_out,
                         "SELECT value FROM " PROGRESS_TABLE " WHERE kind = '%s'", kind);
 }
 
-bool progress_open(struct import *import, struct import_progress *progress_out) {
+bool progress_open(struct importer *import, struct import_progress *progress_out) {
     const char *is_locked, *exists, *stage, *fingerprint;
     *progress_out = (struct import_progress){.stage = STAGE_NOT_BEGUN};
     if (!import_value(&import->target, &is_locked, "SELECT GET_LOCK('" IMPORT_DATABASE "', 5)"))
@@ -57,12 +57,12 @@ bool progress_open(struct import *import, struct import_progress *progress_out) 
     return true;
 }
 
-bool progress_set_stage(struct import *import, enum import_stage stage) {
+bool progress_set_stage(struct importer *import, enum import_stage stage) {
     return progress_put(&import->target, "stage", "", "",
                         arena_printf(import->arena, "%d", (int)stage));
 }
 
-bool progress_begin(struct import *import, const char *source) {
+bool progress_begin(struct importer *import, const char *source) {
     struct import_link *link = &import->target;
     const struct import_catalog *catalog = &import->catalog;
     if (!progress_remove(import) || !run_unlogged(link, "CREATE DATABASE " IMPORT_DATABASE) ||
@@ -95,7 +95,7 @@ static bool has_uncopied_parent(const struct import_catalog *catalog,
 
 /* Replication can keep a table up to date only together with the tables that it references, because
  * MySQL does not log the rows that a cascade changes. The others are copied again. */
-static bool progress_forget_children(struct import *import) {
+static bool progress_forget_children(struct importer *import) {
     const struct import_catalog *catalog = &import->catalog;
     for (bool has_changed = true; has_changed;) {
         has_changed = false;
@@ -116,7 +116,7 @@ static bool progress_forget_children(struct import *import) {
     return true;
 }
 
-bool progress_mark_tables(struct import *import) {
+bool progress_mark_tables(struct importer *import) {
     struct import_rows rows = {.column_count = 2};
     if (!import_query(&import->target, &rows,
                       "SELECT db, name FROM " PROGRESS_TABLE " WHERE kind = 'table'"))
@@ -129,7 +129,7 @@ bool progress_mark_tables(struct import *import) {
     return progress_forget_children(import);
 }
 
-bool progress_drop_databases(struct import *import) {
+bool progress_drop_databases(struct importer *import) {
     struct import_rows rows = {.column_count = 1};
     if (!import_query(&import->target, &rows,
                       "SELECT db FROM " PROGRESS_TABLE " WHERE kind = 'database'"))
@@ -141,6 +141,6 @@ bool progress_drop_databases(struct import *import) {
     return true;
 }
 
-bool progress_remove(struct import *import) {
+bool progress_remove(struct importer *import) {
     return run_unlogged(&import->target, "DROP DATABASE IF EXISTS " IMPORT_DATABASE);
 }

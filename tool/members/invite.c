@@ -19,7 +19,7 @@ static const char usage[] =
     "admits\n"
     "any number of hosts until it expires. A host can read all data, so keep the token secret.";
 
-static void invitation_print(const struct host_record *host, const struct token *token,
+static void invitation_print(const struct host_record *host, const struct invite_token *token,
                              time_t expires_at) {
     char endpoint[HOST_ENDPOINT_BYTES], text[TOKEN_TEXT_BYTES], when[64] = "";
     struct tm local;
@@ -48,7 +48,7 @@ static int invite(const struct deployment *deployment, uint64_t lifetime_s, stru
         return 1;
     }
     if (!host_announce(deployment)) return 1;
-    struct token token = {.authority = authority.key};
+    struct invite_token token = {.authority = authority.key};
     const struct slice random = slice_of(token.random, sizeof token.random);
     entropy_fill(token.random, sizeof token.random);
     digest_sha256(&random, 1, hash);

@@ -46,7 +46,7 @@ struct join_call {
     struct deployment_host given;
     const char *contact; /* The argument HOST[:PORT]. */
     char *token_text;
-    struct token token;
+    struct invite_token token;
     uint64_t storage, sql, memory_bytes;
     bool is_witness, is_not_started;
     struct heap heap;

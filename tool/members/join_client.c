@@ -18,7 +18,7 @@
 enum { REPLY_BYTES_MAX = 128 * 1024 };
 
 struct client {
-    const struct token *token;
+    const struct invite_token *token;
     struct arena *arena;
     struct join_request request;
     uint8_t proof[JOIN_PROOF_BYTES]; /* The proof that a grant in the latest session must have. */
@@ -94,7 +94,7 @@ static void client_persist(struct client *client, const char *endpoint) {
     }
 }
 
-enum join_outcome join_client_ask(const char *endpoint, const struct token *token,
+enum join_outcome join_client_ask(const char *endpoint, const struct invite_token *token,
                                   const struct join_request *request, struct arena *arena,
                                   struct join_grant *grant_out) {
     struct client client = {.token = token, .arena = arena, .request = *request};

@@ -13,7 +13,7 @@ enum join_outcome {
 /* Sends the request to the controller at `endpoint`, or to the leader that it names. It fills in
  * the masked token, and talks only to a server whose CA the token names. Any other outcome than
  * JOIN_ADMITTED is explained by a message. The grant is allocated in `arena`. */
-enum join_outcome join_client_ask(const char *endpoint, const struct token *token,
+enum join_outcome join_client_ask(const char *endpoint, const struct invite_token *token,
                                   const struct join_request *request, struct arena *arena,
                                   struct join_grant *grant_out);
 

@@ -32,8 +32,9 @@ static uint64_t age_s(uint64_t wall_us) {
     return wall_us >= now_us ? 0 : (now_us - wall_us) / 1000000;
 }
 
-static struct json warnings_of(const struct deployment *deployment, const struct schedule *schedule,
-                               const struct json *report, struct arena *arena) {
+static struct json warnings_of(const struct deployment *deployment,
+                               const struct backup_schedule *schedule, const struct json *report,
+                               struct arena *arena) {
     const struct deployment_node node = DEPLOYMENT_ARCHIVER;
     struct json_builder list = json_build_array(arena);
     uint64_t latest_us = number_of(report, "latest_us"), backup_us = number_of(report, "backup_us");
@@ -57,7 +58,7 @@ static void moment_add(struct json_builder *json, const char *key, uint64_t wall
 }
 
 const struct json *backups_describe(const struct deployment *deployment, struct arena *arena) {
-    struct schedule schedule;
+    struct backup_schedule schedule;
     if (!schedule_read(deployment, arena, &schedule)) return NULL;
     const struct json *report = schedule_file_read(deployment, SCHEDULE_REPORT_FILE, arena);
     const struct json warnings = warnings_of(deployment, &schedule, report, arena);

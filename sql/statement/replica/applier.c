@@ -103,7 +103,7 @@ static bool has_own_uuid(const struct applier_options *options, const struct gti
 static enum status on_gtid(struct applier *applier, const struct binlog_event *event) {
     const struct applier_options *options = applier->options;
     const struct gtid *gtid = &event->gtid.gtid;
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     if (applier->machine.state != BETWEEN) return refuse(applier, "a transaction has no end");
     if (gtid->number == 0 && options->progress.size > 0)
         return refuse(applier, "a transaction has no GTID; set gtid_mode = ON on the source");
@@ -128,7 +128,7 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
 
 static enum status end_transaction(struct applier *applier) {
     const struct gtid *gtid = &applier->report.current;
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     bool has_intent = batch->has_intent;
     enum status status = has_intent ? ddl_forget(applier) : STATUS_OK;
     if (status != STATUS_OK) return status;

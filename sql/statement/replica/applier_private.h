@@ -26,7 +26,7 @@ struct pending_rows {
 };
 
 /* The local transaction. */
-struct batch {
+struct applier_batch {
     struct txn *txn; /* NULL between batches. */
     struct transaction_span span;
     struct arena arena;
@@ -53,7 +53,7 @@ struct applier {
     struct machine machine;
     struct applier_report report;
     uint32_t single_count; /* The transactions that are still to be committed one by one. */
-    struct batch batch;
+    struct applier_batch batch;
     struct pending_rows rows;
     struct stored_xa xa;
 };

@@ -23,7 +23,7 @@ enum status batch_report(const struct applier *applier, enum status status) {
 
 enum status batch_begin(struct applier *applier) {
     struct session *session = applier->session;
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     if (batch->txn != NULL) return STATUS_OK;
     if (transaction_reads_only(session))
         return diagnostics_error(session->frame->diagnostics,
@@ -47,7 +47,7 @@ enum status batch_begin(struct applier *applier) {
 
 /* The planted fault of the simulator: the rows commit first, and the progress afterwards. */
 static enum status commit_apart(struct applier *applier) {
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     enum status status = transaction_span_end(applier->session, &batch->span, STATUS_OK);
     batch->txn = NULL;
     if (status != STATUS_OK) return status;
@@ -59,7 +59,7 @@ static enum status commit_apart(struct applier *applier) {
 }
 
 enum status batch_commit(struct applier *applier) {
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     if (batch->txn == NULL) return STATUS_OK;
     enum status status = rows_apply(applier);
     if (status == STATUS_OK && has_progress(applier) && batch->added_count > 0) {
@@ -77,7 +77,7 @@ enum status batch_commit(struct applier *applier) {
 }
 
 void batch_roll_back(struct applier *applier) {
-    struct batch *batch = &applier->batch;
+    struct applier_batch *batch = &applier->batch;
     /* A failed statement or a client may have ended the transaction already. */
     if (batch->txn != NULL && batch->txn == applier->session->transaction->txn)
         (void)!transaction_span_end(applier->session, &batch->span, STATUS_INVALID);

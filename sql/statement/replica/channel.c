@@ -28,7 +28,7 @@ struct slice channel_lock_name(struct slice name, struct arena *arena) {
 
 /* ---- the definition ---- */
 
-struct slice channel_encode(const struct channel *channel, struct arena *arena) {
+struct slice channel_encode(const struct replica_channel *channel, struct arena *arena) {
     struct buffer out = buffer_of(arena);
     buffer_append_byte(&out, FORMAT_LEVEL);
     for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) buffer_append_sized(&out, channel->texts[i]);
@@ -43,9 +43,9 @@ struct slice channel_encode(const struct channel *channel, struct arena *arena) 
 }
 
 static bool decode(struct slice name, struct slice bytes, struct arena *arena,
-                   struct channel *channel) {
+                   struct replica_channel *channel) {
     struct reader reader = reader_of(arena_copy(arena, bytes));
-    *channel = (struct channel){.name = arena_copy(arena, name)};
+    *channel = (struct replica_channel){.name = arena_copy(arena, name)};
     if (reader_u8(&reader) != FORMAT_LEVEL) return false;
     for (size_t i = 0; i < CHANNEL_TEXT_COUNT; i++) channel->texts[i] = reader_slice(&reader);
     for (size_t i = 0; i < CHANNEL_NUMBER_COUNT; i++) channel->numbers[i] = reader_varint(&reader);
@@ -61,14 +61,14 @@ static bool decode(struct slice name, struct slice bytes, struct arena *arena,
 }
 
 bool channel_find(const struct schema *schema, struct slice name, struct arena *arena,
-                  struct channel *channel_out) {
+                  struct replica_channel *channel_out) {
     struct slice bytes;
     return schema_object(schema, SYSTEM_DATABASE, channel_object_name(name, arena), &bytes) &&
            decode(name, bytes, arena, channel_out);
 }
 
 bool channel_next(const struct schema *schema, struct schema_cursor *cursor, struct arena *arena,
-                  struct channel *channel_out) {
+                  struct replica_channel *channel_out) {
     const struct slice prefix = OBJECT_PREFIX;
     struct slice name, bytes;
     if (!cursor->is_begun) *cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);

@@ -43,7 +43,7 @@ enum channel_number {
     CHANNEL_NUMBER_COUNT
 };
 
-struct channel {
+struct replica_channel {
     struct slice name;
     struct slice texts[CHANNEL_TEXT_COUNT];
     uint64_t numbers[CHANNEL_NUMBER_COUNT];
@@ -52,12 +52,12 @@ struct channel {
 
 /* These two copy the channel into `arena`. They skip an object that they cannot decode. */
 bool channel_find(const struct schema *schema, struct slice name, struct arena *arena,
-                  struct channel *channel_out);
+                  struct replica_channel *channel_out);
 /* Iterates in the order of the names, without CHANNEL_DEFAULTS. Start with a zeroed cursor. */
 bool channel_next(const struct schema *schema, struct schema_cursor *cursor, struct arena *arena,
-                  struct channel *channel_out);
+                  struct replica_channel *channel_out);
 struct slice channel_object_name(struct slice name, struct arena *arena);
-struct slice channel_encode(const struct channel *channel, struct arena *arena);
+struct slice channel_encode(const struct replica_channel *channel, struct arena *arena);
 /* The daemon that runs the channel holds this named lock. GET_LOCK cannot name it, because it folds
  * its names to lower case. */
 struct slice channel_lock_name(struct slice name, struct arena *arena);
@@ -95,7 +95,7 @@ MUST_USE enum status channel_status_read(const struct replica_state *state, stru
 /* Stores a status, or deletes it if `status` is NULL. */
 MUST_USE enum status channel_status_write(const struct replica_state *state, struct slice name,
                                           const struct channel_status *status);
-static inline bool channel_is_running(const struct channel *channel,
+static inline bool channel_is_running(const struct replica_channel *channel,
                                       const struct channel_status *status) {
     uint64_t run = channel->numbers[CHANNEL_RUN];
     return run != 0 && (status->run != run || status->phase != CHANNEL_ENDED);

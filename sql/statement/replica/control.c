@@ -18,7 +18,7 @@
 struct selection {
     struct session *session;
     const struct ast_replica *ast;
-    struct channel channels[SQL_CHANNELS_MAX + 1];
+    struct replica_channel channels[SQL_CHANNELS_MAX + 1];
     bool is_running[SQL_CHANNELS_MAX + 1];
     uint32_t count;
     bool drops; /* The definitions are removed instead. */
@@ -100,7 +100,7 @@ static enum status store(const struct selection *selection) {
     struct arena *arena = session->frame->arena;
     struct dictionary_list list = dictionary_list_of(session);
     for (uint32_t i = 0; i < selection->count; i++) {
-        const struct channel *channel = &selection->channels[i];
+        const struct replica_channel *channel = &selection->channels[i];
         struct pack_change part = {DDL_DROP_OBJECT, list.version, SYSTEM_DATABASE,
                                    channel_object_name(channel->name, arena), SLICE_EMPTY};
         struct slice old;
@@ -191,7 +191,7 @@ static const struct source_option {
 };
 
 static bool put_option(const struct source_option *known, const struct ast_replica_option *option,
-                       struct channel *channel) {
+                       struct replica_channel *channel) {
     const struct slice text = option->text;
     uint64_t number;
     double seconds;
@@ -217,7 +217,7 @@ static bool put_option(const struct source_option *known, const struct ast_repli
     UNREACHABLE();
 }
 
-static enum status put_options(struct selection *selection, struct channel *channel) {
+static enum status put_options(struct selection *selection, struct replica_channel *channel) {
     const struct ast_replica_options *options = &selection->ast->options;
     for (uint32_t i = 0; i < options->count; i++) {
         const struct ast_replica_option *option = &options->items[i];
@@ -236,7 +236,7 @@ static enum status put_options(struct selection *selection, struct channel *chan
 
 static enum status new_channel(struct selection *selection, struct slice name) {
     struct session *session = selection->session;
-    struct channel defaults = {0};
+    struct replica_channel defaults = {0};
     if (name.size > CHANNEL_NAME_BYTES_MAX)
         return diagnostics_error(session->frame->diagnostics,
                                  ER_REPLICA_CHANNEL_NAME_INVALID_OR_TOO_LONG);
@@ -245,19 +245,19 @@ static enum status new_channel(struct selection *selection, struct slice name) {
         return diagnostics_unsupported_count(session->frame->diagnostics, SQL_CHANNELS_MAX,
                                              "replication channels");
     (void)channel_find(session->schema, CHANNEL_DEFAULTS, session->frame->arena, &defaults);
-    selection->channels[0] = (struct channel){.name = name,
-                                              .numbers = {[CHANNEL_PORT] = 3306,
-                                                          [CHANNEL_CONNECT_RETRY_S] = 60,
-                                                          [CHANNEL_RETRY_COUNT] = 10,
-                                                          [CHANNEL_HEARTBEAT_MS] = 30000},
-                                              .filter = defaults.filter};
+    selection->channels[0] = (struct replica_channel){.name = name,
+                                                      .numbers = {[CHANNEL_PORT] = 3306,
+                                                                  [CHANNEL_CONNECT_RETRY_S] = 60,
+                                                                  [CHANNEL_RETRY_COUNT] = 10,
+                                                                  [CHANNEL_HEARTBEAT_MS] = 30000},
+                                                      .filter = defaults.filter};
     return STATUS_OK;
 }
 
 static enum status edit_source(struct selection *selection) {
     struct session *session = selection->session;
     const struct slice name = replica_channel_name(session, selection->ast->channel);
-    struct channel *channel = &selection->channels[0];
+    struct replica_channel *channel = &selection->channels[0];
     enum status status = channel_find(session->schema, name, session->frame->arena, channel)
                              ? STATUS_OK
                              : new_channel(selection, name);
@@ -300,9 +300,9 @@ static enum status edit_filter(struct selection *selection) {
     if (selection->ast->has_channel && selection->count == 0)
         return diagnostics_error(session->frame->diagnostics, ER_BAD_SLAVE);
     if (!selection->ast->has_channel) {
-        struct channel *defaults = &selection->channels[selection->count++];
+        struct replica_channel *defaults = &selection->channels[selection->count++];
         if (!channel_find(session->schema, CHANNEL_DEFAULTS, session->frame->arena, defaults))
-            *defaults = (struct channel){.name = CHANNEL_DEFAULTS};
+            *defaults = (struct replica_channel){.name = CHANNEL_DEFAULTS};
     }
     for (uint32_t i = 0; i < selection->count; i++)
         for (uint32_t k = 0; k < options->count; k++)
@@ -349,7 +349,7 @@ static enum status edit_start(struct selection *selection) {
     enum status status = read_until(selection, &until, &gtids);
     if (status == STATUS_OK) status = select_channels(selection);
     for (uint32_t i = 0; i < selection->count && status == STATUS_OK; i++) {
-        struct channel channel = selection->channels[i];
+        struct replica_channel channel = selection->channels[i];
         configured_count += channel.texts[CHANNEL_HOST].size > 0;
         if (selection->is_running[i])
             diagnostics_warn(diagnostics, CONDITION_NOTE, ER_REPLICA_CHANNEL_WAS_RUNNING,
@@ -376,7 +376,7 @@ enum status start_replica_run(struct session *session, const struct ast_statemen
 static enum status edit_stop(struct selection *selection) {
     enum status status = select_channels(selection);
     for (uint32_t i = 0; i < selection->count && status == STATUS_OK; i++) {
-        struct channel *channel = &selection->channels[i];
+        struct replica_channel *channel = &selection->channels[i];
         if (!selection->is_running[i])
             diagnostics_warn(selection->session->frame->diagnostics, CONDITION_NOTE,
                              ER_REPLICA_CHANNEL_WAS_NOT_RUNNING, text_of(selection, channel->name));
@@ -392,7 +392,7 @@ static enum status wait_until_stopped(struct session *session, struct slice name
     struct cluster *cluster = session_cluster(session);
     const struct slice lock = channel_lock_name(name, session->frame->arena);
     for (uint64_t waited_ms = 0;; waited_ms += SLICE_MS) {
-        struct channel channel;
+        struct replica_channel channel;
         enum status status = cluster_named_lock_get(cluster, &session->lock_owner, lock, SLICE_MS);
         if (status == STATUS_OK)
             return cluster_named_lock_release(cluster, &session->lock_owner, lock);

@@ -151,7 +151,7 @@ static enum status publish(struct follower *follower) {
 
 /* Takes over the status of the previous holder of the lock, or of an earlier run. */
 static enum status adopt_status(struct follower *follower) {
-    const struct channel *channel = &follower->run->channel;
+    const struct replica_channel *channel = &follower->run->channel;
     struct channel_status *stored = &follower->status;
     arena_reset(&follower->status_arena);
     const struct replica_state state =
@@ -489,7 +489,7 @@ static void follow(struct follower *follower) {
 
 void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct source_link *link,
                      uint64_t connection_id) {
-    const struct channel *channel = &run->channel;
+    const struct replica_channel *channel = &run->channel;
     struct follower *follower = arena_new(&run->arena, struct follower);
     *follower = (struct follower){
         .run = run,

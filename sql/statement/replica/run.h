@@ -8,7 +8,7 @@ struct sql_channel {
     struct arena arena;
     struct list_link link; /* The link in server->channel_runs. */
     struct sql_server *server;
-    struct channel channel;
+    struct replica_channel channel;
     /* The run has been closed. It stays in the list while its channel has the same CHANNEL_RUN, so
      * that a channel which has ended by an error is not tried again. */
     bool is_closed;

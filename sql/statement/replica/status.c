@@ -16,7 +16,7 @@
 
 struct shown_channel {
     struct session *session;
-    struct channel channel;
+    struct replica_channel channel;
     struct channel_status status;
     bool is_running, is_connected;
     struct value executed;
@@ -220,7 +220,7 @@ enum status show_replica_status(struct session *session, const struct ast_show *
     struct shown_channel *shown = arena_new(arena, struct shown_channel);
     const struct slice name = replica_channel_name(session, show->channel);
     struct schema_cursor cursor = {0};
-    struct channel channel;
+    struct replica_channel channel;
     enum status status = STATUS_OK;
     if (name.size > 0 && !channel_find(session->schema, name, arena, &channel))
         return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CHANNEL_DOES_NOT_EXIST,

@@ -12,7 +12,7 @@
 
 static bool is_wanted(const struct sql_channel *run, const struct schema *schema,
                       struct arena *arena) {
-    struct channel channel;
+    struct replica_channel channel;
     return channel_find(schema, run->channel.name, arena, &channel) &&
            channel.numbers[CHANNEL_RUN] == run->channel.numbers[CHANNEL_RUN];
 }
@@ -52,7 +52,7 @@ static uint64_t end_unwanted(struct sql_server *server, const struct schema *sch
     return next_us;
 }
 
-static bool has_run(const struct sql_server *server, const struct channel *channel) {
+static bool has_run(const struct sql_server *server, const struct replica_channel *channel) {
     LIST_EACH(link, &server->channel_runs) {
         const struct sql_channel *run = CONTAINER_OF(link, struct sql_channel, link);
         if (run->channel.numbers[CHANNEL_RUN] == channel->numbers[CHANNEL_RUN]) return true;
@@ -63,7 +63,7 @@ static bool has_run(const struct sql_server *server, const struct channel *chann
 static struct sql_channel *start_wanted(struct sql_server *server, const struct schema *schema,
                                         struct arena *scratch) {
     struct schema_cursor cursor = {0};
-    struct channel channel;
+    struct replica_channel channel;
     while (channel_next(schema, &cursor, scratch, &channel)) {
         if (channel.numbers[CHANNEL_RUN] == 0 || has_run(server, &channel)) continue;
         struct arena arena;

@@ -8,7 +8,7 @@ static int name_compare(struct disk_file a, struct disk_file b) {
     return (a.number > b.number) - (a.number < b.number);
 }
 
-struct fake_file *files_world_file(struct files_node *node, struct disk_file name) {
+struct fake_binlog_file *files_world_file(struct files_node *node, struct disk_file name) {
     for (uint32_t i = 0; i < node->file_count; i++)
         if (name_compare(node->disk[i].name, name) == 0) return &node->disk[i];
     return NULL;
@@ -16,14 +16,14 @@ struct fake_file *files_world_file(struct files_node *node, struct disk_file nam
 
 static void file_write(struct files_world *world, struct files_node *node,
                        const struct disk_op *op) {
-    struct fake_file *file = files_world_file(node, op->file);
+    struct fake_binlog_file *file = files_world_file(node, op->file);
     if (file == NULL) {
         CHECK(node->file_count < FAKE_FILES_MAX);
         file = &node->disk[node->file_count++];
         for (; file > node->disk && name_compare(file[-1].name, op->file) > 0; file--)
             *file = file[-1];
-        *file = (struct fake_file){op->file, buffer_of(&world->arena), 0,
-                                   op->file.kind != DISK_CHECKPOINT};
+        *file = (struct fake_binlog_file){op->file, buffer_of(&world->arena), 0,
+                                          op->file.kind != DISK_CHECKPOINT};
     }
     while (file->bytes.size < op->offset + op->bytes.size) buffer_append_byte(&file->bytes, 0);
     memcpy(file->bytes.data + op->offset, op->bytes.data, op->bytes.size);
@@ -34,7 +34,8 @@ static void file_write(struct files_world *world, struct files_node *node,
 static void disk_list(struct files_world *world, const struct files_node *node,
                       struct disk_done *done) {
     struct disk_listed *listed = arena_array(&world->arena, struct disk_listed, node->file_count);
-    for (const struct fake_file *file = node->disk; file < node->disk + node->file_count; file++)
+    for (const struct fake_binlog_file *file = node->disk; file < node->disk + node->file_count;
+         file++)
         if (file->is_published)
             listed[done->listed_count++] = (struct disk_listed){file->name, file->bytes.size};
     done->listed = listed;
@@ -43,7 +44,7 @@ static void disk_list(struct files_world *world, const struct files_node *node,
 static struct disk_done disk_perform(struct files_world *world, struct files_node *node,
                                      const struct disk_op *op) {
     struct disk_done done = {.tag = op->tag, .kind = op->kind};
-    struct fake_file *file = files_world_file(node, op->file);
+    struct fake_binlog_file *file = files_world_file(node, op->file);
     if (op->kind == DISK_LIST) {
         disk_list(world, node, &done);
     } else if (op->kind == DISK_RESERVE) {
@@ -190,7 +191,7 @@ static void node_stop(struct files_node *node) {
 
 void files_world_crash(struct files_world *world, struct files_node *node) {
     node_stop(node);
-    for (struct fake_file *file = node->disk; file < node->disk + node->file_count; file++)
+    for (struct fake_binlog_file *file = node->disk; file < node->disk + node->file_count; file++)
         memset(file->bytes.data + file->synced_size, 0xee, file->bytes.size - file->synced_size);
     node_start(world, node);
     files_world_configure(world);

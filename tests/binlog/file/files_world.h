@@ -9,7 +9,7 @@
 
 enum { FAKE_FILES_MAX = 512, FAKE_OPS_MAX = 64, FAKE_MAIL_MAX = 64 };
 
-struct fake_file {
+struct fake_binlog_file {
     struct disk_file name;
     struct buffer bytes;
     size_t synced_size;
@@ -21,7 +21,7 @@ struct files_node {
     struct binlog_files *files;
     struct chunks chunks;
     uint64_t deadline_us;
-    struct fake_file disk[FAKE_FILES_MAX];
+    struct fake_binlog_file disk[FAKE_FILES_MAX];
     uint32_t file_count;
     struct disk_op ops[FAKE_OPS_MAX]; /* They complete in a random order. */
     uint32_t op_count;
@@ -56,6 +56,6 @@ void files_world_pass(struct files_world *world, uint64_t us);
 /* Sends a request of the SQL daemon. Returns the reply, or NULL if the node holds the request. */
 const struct message *files_world_ask(struct files_world *world, struct files_node *node,
                                       struct message request);
-struct fake_file *files_world_file(struct files_node *node, struct disk_file name);
+struct fake_binlog_file *files_world_file(struct files_node *node, struct disk_file name);
 
 #endif

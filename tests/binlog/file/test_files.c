@@ -273,7 +273,7 @@ Test(files, a_damaged_index_is_replaced_from_the_other_node) {
 }
 
 static void file_truncate(struct files_node *node, uint32_t number) {
-    struct fake_file *file =
+    struct fake_binlog_file *file =
         files_world_file(node, (struct disk_file){DISK_BINLOG, (uint64_t)1 << 32 | number});
     file->bytes.size = file->synced_size = 0;
 }

@@ -58,7 +58,7 @@ static inline void put_command(struct bytes *to, uint8_t command, const char *te
     free(payload.data);
 }
 
-struct peer {
+struct test_peer {
     struct chunks chunks; /* Must be the first member. */
     struct protocol *protocol;
     struct compressor *compressor;
@@ -78,7 +78,7 @@ struct peer {
 static const uint8_t greeting_random[PROTOCOL_NONCE_BYTES] = "abcdefghijklmnopqrst";
 static const uint8_t switch_random[PROTOCOL_NONCE_BYTES] = "ABCDEFGHIJKLMNOPQRST";
 
-static inline void peer_log_part(struct peer *peer, const char *before, struct slice part) {
+static inline void peer_log_part(struct test_peer *peer, const char *before, struct slice part) {
     size_t room = sizeof peer->log - 1 - peer->log_size;
     size_t before_size = strlen(before), size = MIN(part.size, (size_t)200);
     if (before_size + size > room) return;
@@ -87,14 +87,15 @@ static inline void peer_log_part(struct peer *peer, const char *before, struct s
     peer->log_size += before_size + size;
     peer->log[peer->log_size] = '\0';
 }
-static inline void peer_log(struct peer *peer, const char *word, struct slice a, struct slice b) {
+static inline void peer_log(struct test_peer *peer, const char *word, struct slice a,
+                            struct slice b) {
     peer_log_part(peer, word, SLICE_EMPTY);
     peer_log_part(peer, a.size > 0 ? " " : "", a);
     peer_log_part(peer, b.size > 0 ? " " : "", b);
     peer_log_part(peer, "; ", SLICE_EMPTY);
 }
 
-static inline void peer_drain(struct peer *peer) {
+static inline void peer_drain(struct test_peer *peer) {
     for (;;) {
         struct slice unsent = protocol_unsent(peer->protocol);
         if (unsent.size == 0) return;
@@ -104,9 +105,9 @@ static inline void peer_drain(struct peer *peer) {
     }
 }
 
-static inline struct peer *peer_open_as(uint32_t offered, uint32_t packet_bytes_max,
-                                        enum transport transport) {
-    struct peer *peer = calloc(1, sizeof *peer);
+static inline struct test_peer *peer_open_as(uint32_t offered, uint32_t packet_bytes_max,
+                                             enum transport transport) {
+    struct test_peer *peer = calloc(1, sizeof *peer);
     peer->chunks = chunks_open();
     peer->compressor = compressor_open(&peer->chunks.source);
     struct protocol_options options = {
@@ -129,15 +130,15 @@ static inline struct peer *peer_open_as(uint32_t offered, uint32_t packet_bytes_
     return peer;
 }
 
-static inline struct peer *peer_open_with(uint32_t offered, uint32_t packet_bytes_max) {
+static inline struct test_peer *peer_open_with(uint32_t offered, uint32_t packet_bytes_max) {
     return peer_open_as(offered, packet_bytes_max, TRANSPORT_PLAIN);
 }
-static inline struct peer *peer_open_on(enum transport transport) {
+static inline struct test_peer *peer_open_on(enum transport transport) {
     return peer_open_as(CAPABILITY_SSL | CAPABILITY_LOCAL_FILES, 64 * MIB, transport);
 }
-static inline struct peer *peer_open(void) { return peer_open_on(TRANSPORT_PLAIN); }
+static inline struct test_peer *peer_open(void) { return peer_open_on(TRANSPORT_PLAIN); }
 
-static inline void peer_close(struct peer *peer) {
+static inline void peer_close(struct test_peer *peer) {
     protocol_close(peer->protocol);
     compressor_close(peer->compressor);
     cr_assert_eq(peer->chunks.out_bytes, 0);
@@ -147,7 +148,7 @@ static inline void peer_close(struct peer *peer) {
 }
 
 /* Sets the account's password and authentication plugin. */
-static inline void peer_password(struct peer *peer, enum scramble_plugin plugin,
+static inline void peer_password(struct test_peer *peer, enum scramble_plugin plugin,
                                  const char *password) {
     /* Static, so only one account can exist at a time. */
     static uint8_t memory[SCRAMBLE_STORED_BYTES_MAX];
@@ -157,12 +158,12 @@ static inline void peer_password(struct peer *peer, enum scramble_plugin plugin,
                                ? scramble_make_native(text, memory)
                                : scramble_make_stored(text, greeting_random, memory);
 }
-static inline void peer_cache(struct peer *peer, const char *password) {
+static inline void peer_cache(struct test_peer *peer, const char *password) {
     scramble_cache_digest(slice_of_text(password), peer->cache);
     peer->account.cache_digest = slice_of(peer->cache, sizeof peer->cache);
 }
 
-static inline void peer_command(struct peer *peer, const struct client_command *command) {
+static inline void peer_command(struct test_peer *peer, const struct client_command *command) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     char word[32];
     snprintf(word, sizeof word, "command %d", (int)command->kind);
@@ -183,7 +184,7 @@ static inline void peer_command(struct peer *peer, const struct client_command *
 
 /* Completes one effect of the protocol. RSA decryption is replaced by the identity function, so the
  * client sends its masked password unencrypted. */
-static inline void peer_effect(struct peer *peer, const struct protocol_effect *effect) {
+static inline void peer_effect(struct test_peer *peer, const struct protocol_effect *effect) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     struct protocol *protocol = peer->protocol;
     struct slice user = effect->login.user;
@@ -230,7 +231,7 @@ static inline void peer_effect(struct peer *peer, const struct protocol_effect *
     }
 }
 
-static inline void peer_run(struct peer *peer) {
+static inline void peer_run(struct test_peer *peer) {
     struct protocol_effect effect;
     do {
         protocol_next(peer->protocol, &effect);
@@ -240,7 +241,7 @@ static inline void peer_run(struct peer *peer) {
     } while (effect.kind != PROTOCOL_NOTHING);
 }
 
-static inline void peer_send(struct peer *peer, const void *data, size_t size) {
+static inline void peer_send(struct test_peer *peer, const void *data, size_t size) {
     /* A tight copy lets AddressSanitizer detect a read past its end. */
     uint8_t *copy = malloc(size + 1);
     memcpy(copy, data, size);
@@ -248,14 +249,14 @@ static inline void peer_send(struct peer *peer, const void *data, size_t size) {
     free(copy);
     peer_run(peer);
 }
-static inline void peer_send_all(struct peer *peer, struct bytes *bytes) {
+static inline void peer_send_all(struct test_peer *peer, struct bytes *bytes) {
     peer_send(peer, bytes->data, bytes->size);
     bytes->size = 0;
 }
 
 /* Returns the payload of the next packet from the server, and advances *at. The test fails if there
  * is none. */
-static inline struct slice got_packet(struct peer *peer, size_t *at) {
+static inline struct slice got_packet(struct test_peer *peer, size_t *at) {
     cr_assert_leq(*at + 4, peer->got.size);
     size_t size = load_le24(peer->got.data + *at);
     cr_assert_leq(*at + 4 + size, peer->got.size);
@@ -263,7 +264,7 @@ static inline struct slice got_packet(struct peer *peer, size_t *at) {
     *at += 4 + size;
     return payload;
 }
-static inline uint16_t got_error(struct peer *peer, size_t *at) {
+static inline uint16_t got_error(struct test_peer *peer, size_t *at) {
     struct slice payload = got_packet(peer, at);
     cr_assert_eq(payload.data[0], 0xFF);
     return load_le16(payload.data + 1);
@@ -331,7 +332,7 @@ static inline void put_login(struct bytes *to, uint8_t sequence, const struct lo
 }
 
 /* Logs in as root without a password; `got` is empty afterwards. */
-static inline void peer_login(struct peer *peer, uint32_t capabilities) {
+static inline void peer_login(struct test_peer *peer, uint32_t capabilities) {
     struct bytes stream = {0};
     struct login_packet login = {.capabilities = CAPABILITIES_ALL_CLIENTS | capabilities,
                                  .collation_id = 255,

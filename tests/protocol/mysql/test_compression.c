@@ -1,13 +1,13 @@
 #include "tests/protocol/mysql/peer.h"
 
 struct compressed {
-    struct peer *peer;
+    struct test_peer *peer;
     enum compress_method method;
 };
 
 static struct compressed compressed_open(enum compress_method method) {
     uint32_t capability = method == COMPRESS_ZLIB ? CAPABILITY_COMPRESS : CAPABILITY_ZSTD;
-    struct peer *peer = peer_open_with(CAPABILITY_COMPRESS | CAPABILITY_ZSTD, 64 * MIB);
+    struct test_peer *peer = peer_open_with(CAPABILITY_COMPRESS | CAPABILITY_ZSTD, 64 * MIB);
     peer_login(peer, capability);
     cr_assert_str_eq(protocol_compression_name(peer->protocol),
                      method == COMPRESS_ZLIB ? "zlib" : "zstd");
@@ -54,7 +54,7 @@ static struct bytes unpack_got(struct compressed *from, uint8_t sequence) {
 
 static void round_trip(enum compress_method method) {
     struct compressed compressed = compressed_open(method);
-    struct peer *peer = compressed.peer;
+    struct test_peer *peer = compressed.peer;
     struct bytes command = {0}, stream = {0};
     char text[5000];
     memset(text, 's', sizeof text);

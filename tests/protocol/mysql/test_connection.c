@@ -2,7 +2,7 @@
  * connection. */
 #include "tests/protocol/mysql/peer.h"
 
-static void send_command(struct peer *peer, uint8_t command, const char *text) {
+static void send_command(struct test_peer *peer, uint8_t command, const char *text) {
     struct bytes stream = {0};
     put_command(&stream, command, text);
     peer_send_all(peer, &stream);
@@ -37,7 +37,7 @@ Test(connection, the_greeting_is_mysqls) {
 }
 
 Test(connection, commands_sent_ahead_wait_their_turn) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     struct bytes stream = {0};
     peer_login(peer, 0);
     peer->keeps_command = 1;
@@ -57,7 +57,7 @@ Test(connection, commands_sent_ahead_wait_their_turn) {
 }
 
 Test(connection, a_running_command_stops_reading_ahead) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t *ahead = calloc(1, 70000);
     peer_login(peer, 0);
     peer->keeps_command = 1;
@@ -73,7 +73,7 @@ Test(connection, packets_above_16_mib_are_joined) {
     static const size_t sizes[] = {PACKET_PIECE_BYTES_MAX - 2, PACKET_PIECE_BYTES_MAX - 1,
                                    PACKET_PIECE_BYTES_MAX, 2 * PACKET_PIECE_BYTES_MAX - 1,
                                    40 * MIB};
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     peer->keeps_command = 1;
     for (size_t i = 0; i < ARRAY_COUNT(sizes); i++) {
@@ -101,7 +101,7 @@ Test(connection, packets_above_16_mib_are_joined) {
 }
 
 Test(connection, a_packet_above_max_allowed_packet_is_refused) {
-    struct peer *peer = peer_open_with(0, 1000);
+    struct test_peer *peer = peer_open_with(0, 1000);
     peer_login(peer, 0);
     peer_send(peer, "\xE9\3\0\0", 4); /* The header announces 1,001 bytes. */
     size_t at = 0;
@@ -111,7 +111,7 @@ Test(connection, a_packet_above_max_allowed_packet_is_refused) {
 }
 
 Test(connection, packets_out_of_order_are_refused) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     peer_send(peer, "\1\0\0\1\16", 5);
     size_t at = 0;
@@ -126,7 +126,7 @@ Test(connection, unknown_and_malformed_commands_leave_the_connection_open) {
         uint16_t error;
     } cases[] = {{0, 1047},  {5, 1047},  {15, 1047}, {18, 1835}, {200, 1047}, {23, 1835},
                  {24, 1835}, {25, 1835}, {26, 1835}, {28, 1835}, {27, 1835},  {12, 1835}};
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         size_t at = 0;
@@ -141,7 +141,7 @@ Test(connection, unknown_and_malformed_commands_leave_the_connection_open) {
 }
 
 Test(connection, a_local_file_comes_in_pieces_and_ends_with_an_empty_one) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     struct bytes stream = {0}, payload = {0};
     const struct reply_ok ok = {.affected_rows = 3};
     peer_login(peer, CAPABILITY_LOCAL_FILES);
@@ -170,7 +170,7 @@ Test(connection, a_local_file_comes_in_pieces_and_ends_with_an_empty_one) {
 }
 
 Test(connection, an_idle_connection_keeps_little) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     size_t before = peer->chunks.out_bytes;
     char *text = malloc(1 << 20);
@@ -183,7 +183,7 @@ Test(connection, an_idle_connection_keeps_little) {
 }
 
 Test(connection, a_closed_connection_reports_its_reason) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     protocol_end(peer->protocol, ER_SERVER_SHUTDOWN, SLICE_EMPTY);
     peer_run(peer);

@@ -116,17 +116,17 @@ static struct bytes stream_of(const struct conversation *conversation) {
     return stream;
 }
 
-static struct peer *peer_for(const struct conversation *conversation) {
-    struct peer *peer = peer_open();
+static struct test_peer *peer_for(const struct conversation *conversation) {
+    struct test_peer *peer = peer_open();
     peer_password(peer, conversation->account_plugin, password);
     if (conversation->path == PATH_CACHED) peer_cache(peer, password);
     return peer;
 }
 
 /* Sends the stream in two parts, or byte by byte when `cut` is SIZE_MAX. */
-static struct peer *converse(const struct conversation *conversation, struct bytes *stream,
-                             size_t cut) {
-    struct peer *peer = peer_for(conversation);
+static struct test_peer *converse(const struct conversation *conversation, struct bytes *stream,
+                                  size_t cut) {
+    struct test_peer *peer = peer_for(conversation);
     if (cut == SIZE_MAX) {
         for (size_t i = 0; i < stream->size; i++) peer_send(peer, stream->data + i, 1);
     } else {
@@ -139,7 +139,7 @@ static struct peer *converse(const struct conversation *conversation, struct byt
 Test(conversation, every_client_gets_in_and_is_answered) {
     for (size_t i = 0; i < ARRAY_COUNT(conversations); i++) {
         struct bytes stream = stream_of(&conversations[i]);
-        struct peer *peer = converse(&conversations[i], &stream, 0);
+        struct test_peer *peer = converse(&conversations[i], &stream, 0);
         cr_assert_str_eq(peer->log, conversations[i].did, "%s: %s", conversations[i].client,
                          peer->log);
         peer_close(peer);
@@ -153,9 +153,9 @@ Test(conversation, the_way_the_stream_is_split_makes_no_difference) {
          * test below. */
         if (conversations[i].path == PATH_RSA) continue;
         struct bytes stream = stream_of(&conversations[i]);
-        struct peer *whole = converse(&conversations[i], &stream, 0);
+        struct test_peer *whole = converse(&conversations[i], &stream, 0);
         for (size_t cut = 1; cut < stream.size; cut++) {
-            struct peer *peer = converse(&conversations[i], &stream, cut);
+            struct test_peer *peer = converse(&conversations[i], &stream, cut);
             cr_assert_str_eq(peer->log, whole->log, "%s, cut at %zu", conversations[i].client, cut);
             cr_assert(slice_equal(slice_of(peer->got.data, peer->got.size),
                                   slice_of(whole->got.data, whole->got.size)));
@@ -169,7 +169,7 @@ Test(conversation, the_way_the_stream_is_split_makes_no_difference) {
 Test(conversation, bytes_may_come_one_by_one) {
     for (size_t i = 0; i < ARRAY_COUNT(conversations); i++) {
         struct bytes stream = stream_of(&conversations[i]);
-        struct peer *peer = converse(&conversations[i], &stream, SIZE_MAX);
+        struct test_peer *peer = converse(&conversations[i], &stream, SIZE_MAX);
         cr_assert_str_eq(peer->log, conversations[i].did, "%s: %s", conversations[i].client,
                          peer->log);
         peer_close(peer);
@@ -182,7 +182,7 @@ Test(conversation, a_stream_that_ends_anywhere_does_no_harm) {
         if (conversations[i].path == PATH_RSA) continue;
         struct bytes stream = stream_of(&conversations[i]);
         for (size_t cut = 0; cut < stream.size; cut++) {
-            struct peer *peer = peer_for(&conversations[i]);
+            struct test_peer *peer = peer_for(&conversations[i]);
             peer_send(peer, stream.data, cut);
             peer_close(peer);
         }
@@ -194,7 +194,7 @@ Test(conversation, any_changed_byte_is_tolerated) {
     struct bytes stream = stream_of(&conversations[0]);
     for (size_t at = 0; at < stream.size; at++) {
         for (unsigned bit = 0; bit < 8; bit++) {
-            struct peer *peer = peer_for(&conversations[0]);
+            struct test_peer *peer = peer_for(&conversations[0]);
             stream.data[at] ^= (uint8_t)(1 << bit);
             peer_send(peer, stream.data, stream.size);
             stream.data[at] ^= (uint8_t)(1 << bit);

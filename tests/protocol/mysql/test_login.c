@@ -5,7 +5,7 @@
 static const char password[] = "secret";
 #define FLAGS (CAPABILITY_LONG_PASSWORD | CAPABILITY_LENENC_AUTH)
 
-static void send_login(struct peer *peer, const char *user, struct slice response) {
+static void send_login(struct test_peer *peer, const char *user, struct slice response) {
     struct bytes stream = {0};
     struct login_packet login = {.capabilities = CAPABILITIES_ALL_CLIENTS | FLAGS,
                                  .user = user,
@@ -16,7 +16,7 @@ static void send_login(struct peer *peer, const char *user, struct slice respons
     free(stream.data);
 }
 
-static void send_payload(struct peer *peer, uint8_t sequence, const void *data, size_t size) {
+static void send_payload(struct test_peer *peer, uint8_t sequence, const void *data, size_t size) {
     struct bytes stream = {0}, payload = {0};
     put(&payload, data, size);
     put_packet(&stream, sequence, &payload);
@@ -27,8 +27,8 @@ static void send_payload(struct peer *peer, uint8_t sequence, const void *data, 
 
 /* Runs the full authentication of caching_sha2_password over plain TCP, with `guess` as the
  * password. */
-static struct peer *walk_full(const char *user, const char *guess) {
-    struct peer *peer = peer_open();
+static struct test_peer *walk_full(const char *user, const char *guess) {
+    struct test_peer *peer = peer_open();
     uint8_t proof[32], secret[64], nonce[PROTOCOL_NONCE_BYTES];
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
     prove_sha2(guess, greeting_random, proof);
@@ -42,7 +42,7 @@ static struct peer *walk_full(const char *user, const char *guess) {
 }
 
 Test(login, an_unknown_user_gets_the_same_exchange) {
-    struct peer *known = walk_full("root", "wrong!"), *unknown = walk_full("nobody", "wrong!");
+    struct test_peer *known = walk_full("root", "wrong!"), *unknown = walk_full("nobody", "wrong!");
     cr_assert_str_eq(known->log, "ask root; key; decrypt; verify; close; ");
     cr_assert_str_eq(unknown->log, "ask nobody; key; decrypt; verify; close; ");
     size_t at_known = 0, at_unknown = 0;
@@ -56,13 +56,13 @@ Test(login, an_unknown_user_gets_the_same_exchange) {
 }
 
 Test(login, the_right_password_of_an_unknown_user_is_wrong) {
-    struct peer *peer = walk_full("nobody", password);
+    struct test_peer *peer = walk_full("nobody", password);
     cr_assert_str_eq(peer->log, "ask nobody; key; decrypt; verify; close; ");
     peer_close(peer);
 }
 
 Test(login, the_full_path_yields_the_cached_digest) {
-    struct peer *peer = walk_full("root", password);
+    struct test_peer *peer = walk_full("root", password);
     cr_assert_str_eq(peer->log, "ask root; key; decrypt; verify; login root; ");
     size_t at = 0;
     cr_assert(slice_equal(got_packet(peer, &at), SLICE_LITERAL("\1\4")));
@@ -72,7 +72,7 @@ Test(login, the_full_path_yields_the_cached_digest) {
 }
 
 Test(login, the_fast_path_takes_one_packet) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t proof[32];
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
     peer_cache(peer, password);
@@ -85,7 +85,7 @@ Test(login, the_fast_path_takes_one_packet) {
 }
 
 Test(login, a_wrong_scramble_leads_to_the_full_path) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t proof[32] = {0};
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
     peer_cache(peer, password);
@@ -99,7 +99,7 @@ Test(login, a_wrong_scramble_leads_to_the_full_path) {
  * effects with `did`. */
 static void expect_full(enum transport transport, const void *payload, size_t size,
                         const char *did) {
-    struct peer *peer = peer_open_on(transport);
+    struct test_peer *peer = peer_open_on(transport);
     uint8_t proof[32];
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
     prove_sha2(password, greeting_random, proof);
@@ -134,7 +134,7 @@ Test(login, a_ciphertext_that_ends_with_its_only_nul_is_decrypted) {
 }
 
 Test(login, over_tls_the_password_comes_in_clear) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t proof[32];
     struct bytes stream = {0}, payload = {0};
     peer_password(peer, SCRAMBLE_CACHING_SHA2, password);
@@ -160,7 +160,7 @@ Test(login, over_tls_the_password_comes_in_clear) {
 }
 
 Test(login, an_empty_password_opens_only_an_account_without_one) {
-    struct peer *open = peer_open(), *locked = peer_open(), *nobody = peer_open();
+    struct test_peer *open = peer_open(), *locked = peer_open(), *nobody = peer_open();
     peer_password(locked, SCRAMBLE_CACHING_SHA2, password);
     send_login(open, "root", SLICE_EMPTY);
     send_login(locked, "root", SLICE_EMPTY);
@@ -179,7 +179,7 @@ Test(login, an_empty_password_opens_only_an_account_without_one) {
 }
 
 Test(login, a_password_for_an_account_without_one_is_refused_after_the_same_work) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t proof[32], secret[8], nonce[PROTOCOL_NONCE_BYTES];
     prove_sha2(password, greeting_random, proof);
     send_login(peer, "root", slice_of(proof, 32));
@@ -193,7 +193,7 @@ Test(login, a_password_for_an_account_without_one_is_refused_after_the_same_work
 }
 
 Test(login, change_user_switches_and_starts_anew) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t proof[32];
     struct bytes payload = {0};
     peer_login(peer, FLAGS);
@@ -222,7 +222,7 @@ Test(login, change_user_switches_and_starts_anew) {
 }
 
 Test(login, a_failed_change_user_closes) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, FLAGS);
     static const char packet[] = "\21nobody\0\0\0\0\0caching_sha2_password";
     send_payload(peer, 0, packet, sizeof packet);
@@ -235,7 +235,7 @@ Test(login, a_failed_change_user_closes) {
 }
 
 Test(login, a_header_of_16_mib_before_login_closes) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_send(peer, "\xFF\xFF\xFF\1", 4);
     cr_assert_str_eq(peer->log, "close; ");
     size_t at = 0;
@@ -244,7 +244,7 @@ Test(login, a_header_of_16_mib_before_login_closes) {
 }
 
 Test(login, an_unauthenticated_client_costs_at_most_64_kb) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     /* The compressor and the connection are already allocated. */
     size_t before = peer->chunks.out_bytes;
     uint8_t chunk[1000] = {0};
@@ -258,7 +258,7 @@ Test(login, an_unauthenticated_client_costs_at_most_64_kb) {
 }
 
 Test(login, an_unauthenticated_client_that_sends_ahead_is_disconnected) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     uint8_t *chunk = calloc(1, 30000);
     peer_send(peer, chunk, 30000);
     cr_assert(peer->is_closed);
@@ -269,7 +269,7 @@ Test(login, an_unauthenticated_client_that_sends_ahead_is_disconnected) {
 Test(login, malformed_login_packets_are_a_bad_handshake) {
     static const char *const packets[] = {"", "x", "\1\2\3\4\5"};
     for (size_t i = 0; i < ARRAY_COUNT(packets); i++) {
-        struct peer *peer = peer_open();
+        struct test_peer *peer = peer_open();
         send_payload(peer, 1, packets[i], strlen(packets[i]));
         size_t at = 0;
         uint16_t error = got_error(peer, &at);
@@ -280,7 +280,7 @@ Test(login, malformed_login_packets_are_a_bad_handshake) {
 }
 
 Test(login, answers_that_come_after_the_end_do_nothing) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     struct protocol_effect effect;
     struct bytes stream = {0};
     struct login_packet login = {.capabilities = CAPABILITIES_ALL_CLIENTS | FLAGS,
@@ -309,7 +309,7 @@ Test(login, a_client_without_plugins_can_only_use_a_native_password) {
     struct login_packet login = {
         .capabilities = CAPABILITY_PROTOCOL_41 | CAPABILITY_SECURE_CONNECTION, .user = "root"};
     for (int i = 0; i < 2; i++) {
-        struct peer *peer = peer_open();
+        struct test_peer *peer = peer_open();
         peer_password(peer, i == 0 ? SCRAMBLE_NATIVE : SCRAMBLE_CACHING_SHA2, password);
         prove_native(password, greeting_random, proof);
         login.response = slice_of(proof, 20);

@@ -5,7 +5,7 @@
 #include "tests/protocol/mysql/peer.h"
 
 struct bench {
-    struct peer *peer;
+    struct test_peer *peer;
     struct arena arena;
     struct parameter_binding binding;
     uint16_t types[16];
@@ -196,7 +196,7 @@ Test(parameter, a_count_below_the_placeholders_or_absurd_is_refused) {
 Test(parameter, a_query_carries_attributes) {
     struct bench *bench = bench_open(CAPABILITY_QUERY_ATTRIBUTES, 0);
     static const char packet[] = "\x1D\0\0\0\3\2\1\2\1\xFE\0\1a\3\0\1n\1x select @a, 'b'";
-    struct peer *peer = bench->peer;
+    struct test_peer *peer = bench->peer;
     struct bytes stream = {0};
     put(&stream, packet, sizeof packet - 1);
     stream.data[0] = (uint8_t)(sizeof packet - 5);

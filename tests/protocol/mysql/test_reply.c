@@ -1,8 +1,8 @@
 /* test_reply.c: tests of the exact bytes of replies, with and without CLIENT_DEPRECATE_EOF. */
 #include "tests/protocol/mysql/peer.h"
 
-static struct peer *peer_in(uint32_t capabilities) {
-    struct peer *peer = peer_open();
+static struct test_peer *peer_in(uint32_t capabilities) {
+    struct test_peer *peer = peer_open();
     peer_login(peer, capabilities);
     peer->keeps_command = 1;
     struct bytes stream = {0};
@@ -14,7 +14,7 @@ static struct peer *peer_in(uint32_t capabilities) {
 }
 
 /* Checks the exact bytes that the server has sent, and then empties `got`. */
-static void expect(struct peer *peer, const char *bytes, size_t size) {
+static void expect(struct test_peer *peer, const char *bytes, size_t size) {
     peer_drain(peer);
     cr_assert_eq(peer->got.size, size, "%zu bytes", peer->got.size);
     cr_assert_eq(memcmp(peer->got.data, bytes, size), 0);
@@ -23,7 +23,7 @@ static void expect(struct peer *peer, const char *bytes, size_t size) {
 #define EXPECT(peer, literal) expect((peer), (literal), sizeof(literal) - 1)
 
 Test(reply, ok_counts_in_length_encoded_integers) {
-    struct peer *peer = peer_in(0);
+    struct test_peer *peer = peer_in(0);
     const struct reply_ok ok = {.affected_rows = 70000,
                                 .last_insert_id = 251,
                                 .status = SERVER_AUTOCOMMIT | SERVER_MORE_RESULTS,
@@ -43,7 +43,7 @@ Test(reply, session_changes_are_sent_only_if_requested) {
     };
     const struct reply_ok ok = {
         .status = SERVER_AUTOCOMMIT, .changes = changes, .change_count = ARRAY_COUNT(changes)};
-    struct peer *plain = peer_in(0), *tracking = peer_in(CAPABILITY_SESSION_TRACK);
+    struct test_peer *plain = peer_in(0), *tracking = peer_in(CAPABILITY_SESSION_TRACK);
     reply_ok(plain->protocol, &ok);
     reply_ok(tracking->protocol, &ok);
     EXPECT(plain, "\7\0\0\1\0\0\0\2\0\0\0");
@@ -59,7 +59,7 @@ Test(reply, session_changes_are_sent_only_if_requested) {
 }
 
 Test(reply, errors_carry_their_sqlstate_and_take_back_a_row) {
-    struct peer *peer = peer_in(0);
+    struct test_peer *peer = peer_in(0);
     reply_text_begin(peer->protocol);
     reply_text_int(peer->protocol, 1);
     reply_error(peer->protocol, ER_LOCK_DEADLOCK, SLICE_LITERAL("Deadlock"));
@@ -82,7 +82,7 @@ static const struct reply_column column = {
 };
 #define COLUMN "\3def\1d\1t\1T\1c\1C\x0C\x3F\0\x0B\0\0\0\3\1\x80\0\0\0"
 
-static void send_result(struct peer *peer) {
+static void send_result(struct test_peer *peer) {
     reply_columns_begin(peer->protocol, 1);
     reply_column(peer->protocol, &column);
     reply_columns_end(peer->protocol, SERVER_AUTOCOMMIT, 0);
@@ -93,7 +93,7 @@ static void send_result(struct peer *peer) {
 }
 
 Test(reply, a_result_set_ends_with_eof_or_with_ok) {
-    struct peer *old = peer_in(0), *new = peer_in(CAPABILITY_DEPRECATE_EOF);
+    struct test_peer *old = peer_in(0), *new = peer_in(CAPABILITY_DEPRECATE_EOF);
     send_result(old);
     send_result(new);
     EXPECT(old, "\1\0\0\1\1"
@@ -108,8 +108,8 @@ Test(reply, a_result_set_ends_with_eof_or_with_ok) {
 }
 
 Test(reply, a_cursor_reply_ends_after_the_column_definitions) {
-    struct peer *old = peer_in(0), *new = peer_in(CAPABILITY_DEPRECATE_EOF);
-    struct peer *peers[] = {old, new};
+    struct test_peer *old = peer_in(0), *new = peer_in(CAPABILITY_DEPRECATE_EOF);
+    struct test_peer *peers[] = {old, new};
     for (size_t i = 0; i < 2; i++) {
         reply_columns_begin(peers[i]->protocol, 1);
         reply_column(peers[i]->protocol, &column);
@@ -124,7 +124,7 @@ Test(reply, a_cursor_reply_ends_after_the_column_definitions) {
 }
 
 Test(reply, a_prepared_statement_lists_parameters_and_columns) {
-    struct peer *peer = peer_in(0);
+    struct test_peer *peer = peer_in(0);
     const struct reply_prepared prepared = {
         .statement_id = 9, .column_count = 1, .parameter_count = 1};
     reply_prepared(peer->protocol, &prepared);
@@ -136,7 +136,7 @@ Test(reply, a_prepared_statement_lists_parameters_and_columns) {
 }
 
 Test(reply, a_field_list_shows_defaults) {
-    struct peer *peer = peer_in(0);
+    struct test_peer *peer = peer_in(0);
     reply_field(peer->protocol, &column, SLICE_EMPTY);
     reply_field(peer->protocol, &column, SLICE_LITERAL("7"));
     EXPECT(peer, "\x1C\0\0\1" COLUMN "\xFB"
@@ -146,7 +146,7 @@ Test(reply, a_field_list_shows_defaults) {
 }
 
 Test(reply, statistics_are_mysqls_text) {
-    struct peer *peer = peer_in(0);
+    struct test_peer *peer = peer_in(0);
     const struct server_statistics statistics = {.uptime_seconds = 8,
                                                  .threads = 2,
                                                  .questions = 6,

@@ -5,7 +5,7 @@
 
 static void expect_row(enum row_format format, const struct column_type *types,
                        const struct value *values, uint32_t count, struct slice wanted) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     cr_assert_eq(reply_row(peer->protocol, format, types, values, count), STATUS_OK);
     peer_drain(peer);
@@ -144,7 +144,7 @@ Test(reply_row, null_maps_grow_with_the_columns) {
 }
 
 Test(reply_row, a_row_above_16_mib_is_split) {
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     size_t size = 17 * MIB;
     uint8_t *text = malloc(size);
@@ -169,7 +169,7 @@ Test(reply_row, value_by_value_gives_the_same_row) {
                                         type_of(COLUMN_BIGINT)};
     const struct value values[] = {
         value_of_int(5), value_of_string(SLICE_LITERAL("a"), COLLATION_DEFAULT), value_null()};
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     reply_text_begin(peer->protocol);
     reply_text_int(peer->protocol, 5);
@@ -201,7 +201,7 @@ static void expect_in_parts(enum row_format format, uint32_t parts) {
         values[i] = i % 3 == 2 ? value_null()
                                : value_of_string(slice_of(text, sizeof text), COLLATION_DEFAULT);
     }
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     uint32_t busy = 0;
     while (reply_row(peer->protocol, format, types, values, COLUMNS) == STATUS_BUSY) {
@@ -236,7 +236,7 @@ static void expect_long_value(enum row_format format, size_t size) {
     const struct value values[] = {value_of_string(slice_of(bytes, size), COLLATION_BINARY),
                                    value_null(),
                                    value_of_string(SLICE_LITERAL("a"), COLLATION_DEFAULT)};
-    struct peer *peer = peer_open();
+    struct test_peer *peer = peer_open();
     peer_login(peer, 0);
     while (reply_row(peer->protocol, format, types, values, 3) == STATUS_BUSY) {
         cr_assert_leq(protocol_unsent_size(peer->protocol), PACKET_PIECE_BYTES_MAX + 4);

@@ -5,7 +5,7 @@
 
 #define SECOND_US UINT64_C(1000000)
 
-static struct history history;
+static struct chart_history history;
 static struct status_report report;
 
 /* These replace the functions of the survey. A daemon's reply is only its sample. */

@@ -133,7 +133,7 @@ static void secret_learn(struct diagnosis *diagnosis, const char *path) {
 static void secrets_learn(struct diagnosis *diagnosis) {
     static const char *const files[] = {"secret", ROOT_PASSWORD_FILE};
     const struct deployment *deployment = diagnosis->inputs.deployment;
-    struct schedule schedule;
+    struct backup_schedule schedule;
     diagnosis->redactor.arena = &diagnosis->arena;
     for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
         char path[DEPLOYMENT_PATH_BYTES_MAX];
