@@ -49,6 +49,7 @@ RULES = {
     "sleep": "a test that sleeps outside tests/live",
     "if": "#if in a function body",
     "typedef": "a typedef that defines a struct, union or enum",
+    "tag": "a struct, union or enum tag that several headers define; give distinct things distinct names",
     "later": "a marker of postponed work; finish the work or file an issue",
     "label": "an invariant such as (REDO-1) must be defined once, at the top of the file that it is named after",
     "writes": "a write to a field that only the file which defines it may write",
@@ -103,6 +104,7 @@ THREADS = re.compile(r"\b(atomic_\w+|_Atomic|_Thread_local|__thread|__atomic_\w+
 THREAD_HEADER = re.compile(r"#\s*include\s*<(stdatomic|pthread|threads)\.h>")
 LATER = re.compile(r"\b(TODO|FIXME|XXX|HACK|(?i:for now|not implemented yet))\b")
 TYPEDEF = re.compile(r"\btypedef\s+(struct|union|enum)\b(\s+\w+)?\s*(\{|\2\s*;)")
+TAG_DEFINED = re.compile(r"\b(?:struct|union|enum)\s+(\w+)\s*\{|\bMESSAGE_STRUCT\((\w+),")
 ERRNO = re.compile(r"\berrno\b")
 
 # In the folders that evaluate expressions, only CONVERTERS may call the conversions of row/type/ (OPERAND-1).
@@ -451,6 +453,16 @@ def check_labels(texts):
             yield Finding(path, line, "label", f"{label} is defined nowhere")
 
 
+def check_tags(sources):
+    """Checks that no two headers define the same tag. A tag in a .c file is local to that file."""
+    defined = {}
+    for source in sources:
+        for match in TAG_DEFINED.finditer(source.bare if source.is_header else ""):
+            tag = match.group(1) or match.group(2)
+            if defined.setdefault(tag, source.path) != source.path:
+                yield Finding(source.path, source.line(match.start()), "tag", f"{tag} is defined in {defined[tag]}, too")
+
+
 def check_folders(paths):
     """Checks the number of files in each folder that has C files."""
     counts = Counter(map(os.path.dirname, paths))
@@ -546,6 +558,7 @@ def check_tree(directories):
     first = {match[2] for s in sources if not s.is_header and (match := INCLUDE.search(s.text))}
     headers = [s.path for s in sources if s.is_header and s.path not in first]
     findings += check_headers(headers)
+    findings += check_tags(sources)
     checker = prose.Checker()
     for path in checker.paths:
         if path.startswith(inside) and prose.has_prose(path):
@@ -585,6 +598,9 @@ def self_test():
         findings += [Finding(path, *finding) for finding in checker.check(path, text.replace(f"as {path}:", "as", 1))]
         if "label" in expected:
             findings += check_labels({path: text})
+        if "tag" in expected:
+            included = [Source(header, load(header)) for _, header in INCLUDE.findall(text)]
+            findings += check_tags([*included, Source(path, text)])
         if "cited" in expected:
             findings += check_cited({path: text})
         if "header-alone" in expected:
