@@ -12,11 +12,13 @@
  *       that wait in cluster_wait_change.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/monitor/tables.h"
 #include "cluster/rpc/rpc_time.h"
+#include "cluster/topology.h"
+#include "cluster/transaction.h"
 #include "row/format/stub.h"
 
 #include "cluster/txn/committer.h"
-#include "cluster/txn/txn.h"
 #include "row/json/json_histogram.h"
 
 #define REGISTER_US 1000000

@@ -5,6 +5,7 @@
 #include "base/histogram.h"
 #include "base/random.h"
 #include "cluster/cluster.h"
+#include "cluster/dictionary/ddl.h"
 #include "cluster/dictionary/schema.h"
 #include "cluster/expiry/private.h"
 #include "cluster/kept/lease.h"
@@ -15,12 +16,15 @@
 #include "cluster/rpc/recall.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
+#include "cluster/txn/lock_report.h"
 #include "cluster/txn/low_watermark.h"
 #include "cluster/txn/named_lock.h"
 #include "cluster/txn/nearest.h"
 #include "cluster/txn/sequence.h"
 #include "cluster/txn/snapshot.h"
 #include "wire/leader.h"
+
+struct index_io;
 
 /* A request that finds no primary for this long fails with UNAVAILABLE. */
 #define REQUEST_TIMEOUT_US 10000000

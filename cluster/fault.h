@@ -1,5 +1,5 @@
-/* cluster/fault.h: the part of cluster.h that tells whether a SQL daemon can reach the data, and
- * that puts faults of the cluster into words (N5). */
+/* cluster/fault.h: the functions that tell whether a SQL daemon can reach the data, and
+ * that put faults of the cluster into words (N5). */
 #ifndef CLUSTER_FAULT_H
 #define CLUSTER_FAULT_H
 

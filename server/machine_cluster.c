@@ -1,5 +1,7 @@
 /* machine_cluster.c: runs a SQL daemon's cluster client (cluster/cluster.h) under the driver, with
  * a random seed from the operating system. */
+#include "cluster/cluster.h"
+#include "io/entropy.h"
 #include "server/machines.h"
 
 static void step_cluster(void *machine, const struct event *event, struct effects *out) {

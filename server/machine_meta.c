@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/certificate.h"
+#include "io/entropy.h"
+#include "io/file.h"
 #include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/machines.h"

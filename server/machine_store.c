@@ -1,5 +1,7 @@
 /* machine_store.c: runs a storage node under the driver, with its directory, its row memory and a
  * random seed from the operating system. */
+#include "io/entropy.h"
+#include "io/file.h"
 #include "server/machines.h"
 
 #define COMPARE_PAUSE_US ((uint64_t)600 * 1000000)

@@ -1,6 +1,7 @@
 /* machine_stream.c: runs a stream node under the driver, with its directory and the wall clock. */
 #include "server/machine_stream.h"
 
+#include "io/entropy.h"
 #include "server/machines.h"
 
 static void step_stream(void *machine, const struct event *event, struct effects *out) {

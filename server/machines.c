@@ -1,6 +1,8 @@
 /* machines.c: helpers for opening any state machine in a daemon. */
 #include "server/machines.h"
 
+#include "io/file.h"
+
 void machines_make_directory(const char *directory) {
     enum status status = directory_make(directory);
     if (status != STATUS_OK)

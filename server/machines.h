@@ -3,11 +3,12 @@
 #ifndef SERVER_MACHINES_H
 #define SERVER_MACHINES_H
 
-#include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "server/process/daemon.h"
 #include "server/process/etcd_options.h"
 #include "storage/storage.h"
+
+struct cluster;
 
 struct meta_options {
     uint64_t storage_count, replicas, shards_per_group, durability;

@@ -1,4 +1,5 @@
 /* metad.c: the main program of tessera-metad, the cluster controller. */
+#include "io/log.h"
 #include "server/machines.h"
 
 static const char usage[] =

@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/ownership.h"
+#include "io/topology.h"
 #include "server/front/front.h"
 #include "server/front/shared_listener.h"
 #include "server/machine_stream.h"

@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "io/log.h"
 #include "server/driver/discard.h"
 #include "server/machines.h"
 #include "server/process/program.h"

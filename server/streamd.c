@@ -5,6 +5,8 @@
  *   (STREAMD-2) The controller reserves the daemon's TCP port when it chooses the host, so the
  *       daemon learns that port from the configuration.
  */
+#include "io/log.h"
+#include "io/loop.h"
 #include "server/machine_stream.h"
 
 #define LISTEN_RETRY_US 5000000

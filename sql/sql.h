@@ -15,7 +15,6 @@
 #define SQL_SQL_H
 
 #include "base/wait.h"
-#include "cluster/cluster.h"
 #include "row/mysql_error.h"
 #include "row/type/value.h"
 #include "sql/common/key_batch.h"
@@ -24,9 +23,10 @@
 #include "sql/common/source_link.h"
 #include "sql/common/spill.h"
 
+struct cluster;
 struct meter;
-struct sql_server;
 struct session;
+struct sql_server;
 
 /* ---- the server ---- */
 

@@ -2,6 +2,7 @@
  * of its own. */
 #include <stdlib.h>
 
+#include "io/log.h"
 #include "tool/tool.h"
 
 struct setting tool_size_setting(enum tool_size size, uint64_t *value, const char *help) {

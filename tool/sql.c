@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/ownership.h"
 #include "tool/link/root_password.h"
 #include "tool/tool.h"
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "io/log.h"
 #include "server/process/program.h"
 #include "server/process/suggestion.h"
 #include "tool/console/console.h"

@@ -218,7 +218,7 @@ enum dictionary_entry {
 #define STATUS_REQUEST_FIELDS(F) F(u64, nonce)
 #define STATUS_REPLY_FIELDS(F)   F(u64, nonce) F(bytes, json)
 
-/* These define a struct for each message. That of SCHEMA is called put_schema, because cluster.h
+/* These define a struct for each message. That of SCHEMA is called put_schema, because cluster/
  * already has a struct schema. */
 MESSAGE_STRUCT(ddl, DDL_FIELDS)
 MESSAGE_STRUCT(ddl_done, DDL_DONE_FIELDS)

@@ -33,13 +33,8 @@
 #ifndef WIRE_REQUEST_H
 #define WIRE_REQUEST_H
 
+#include "row/table/access_mode.h"
 #include "wire/message_field.h"
-
-enum lock_mode { LOCK_NONE = 0, LOCK_SHARED = 1, LOCK_EXCLUSIVE = 2 };
-enum wait_policy { WAIT_TIMEOUT = 0, WAIT_NOWAIT = 1, WAIT_SKIP_LOCKED = 2 };
-
-/* Tells whether the `positions` field of READ and CHANGE lists single keys or key ranges. */
-enum position_kind { POSITION_POINTS = 0, POSITION_RANGES = 1 };
 
 enum range_flags {
     RANGE_LOWER_OPEN = 1,    /* The lower bound is exclusive. */

@@ -10,8 +10,12 @@
  */
 #include <stdlib.h>
 
+#include "base/limits.h"
 #include "bench/micro/bench_options.h"
-#include "io/io.h"
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/socket.h"
 
 enum { COM_STMT_EXECUTE = 0x17, STATEMENTS_MAX = 256 };
 

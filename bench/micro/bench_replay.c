@@ -10,8 +10,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/limits.h"
 #include "bench/micro/bench_options.h"
-#include "io/io.h"
+#include "io/file.h"
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/socket.h"
 
 enum { HEAD_BYTES = 4, COM_QUERY = 3, PACKET_OK = 0, PACKET_END = 0xfe, PACKET_ERROR = 0xff };
 

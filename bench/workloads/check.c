@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "bench/workloads/statement.h"
+#include "io/log.h"
 
 void check_conclude(struct client *client, const char *name) {
     struct bench *bench = client->bench;

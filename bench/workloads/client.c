@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/statement.h"
+#include "io/loop.h"
 
 enum { BACKOFF_US_MIN = 250, BACKOFF_US_MAX = 128000 };
 

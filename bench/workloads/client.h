@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "bench/workloads/bench.h"
+#include "io/memory.h"
 
 enum client_failure {
     CLIENT_OK,

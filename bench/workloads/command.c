@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "io/log.h"
+#include "io/parallel.h"
 #include "tool/link/server_url.h"
 #include "tool/tool.h"
 

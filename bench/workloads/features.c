@@ -13,6 +13,7 @@
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/loader.h"
 #include "bench/workloads/statement.h"
+#include "io/parallel.h"
 
 enum { ENTITY_COUNT = 10000, GROUP_COUNT = 5, JOB_ENTITIES = 500 };
 enum { EVENT_COUNT = 20, LATEST_COUNT = 5, WINDOW_EVENTS = 10 };

@@ -13,6 +13,7 @@
 #include "bench/workloads/hopsfs.h"
 
 #include "bench/workloads/statement.h"
+#include "io/loop.h"
 
 enum operation_kind { READ_FILE, STAT, LIST, CREATE, RENAME, DELETE, SET_OWNER, MAKE_DIRECTORY };
 enum inode_lock { INODE_SHARED, INODE_EXCLUSIVE };

@@ -8,6 +8,7 @@
 
 #include "bench/workloads/key_batch.h"
 #include "client/tessera.h"
+#include "io/log.h"
 
 struct library_link {
     struct tessera_connection *connection;

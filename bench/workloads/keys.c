@@ -2,6 +2,7 @@
  * Cluster and RonDB. Each client keeps several batches of uniformly random keys in flight. With
  * Redis, a batch is a pipeline of GET or SET commands. */
 #include "bench/workloads/key_batch.h"
+#include "io/parallel.h"
 
 enum { KEY_COUNT = 100000 };
 enum operation_kind { READ, WRITE };

@@ -9,6 +9,8 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "io/log.h"
+
 struct redis_link {
     redisContext *context;
     redisReply *reply; /* The last reply, or NULL. */

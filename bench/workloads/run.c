@@ -13,6 +13,8 @@
 
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/statement.h"
+#include "io/entropy.h"
+#include "io/parallel.h"
 
 enum { TICK_MS = 20 };
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "io/log.h"
 
 enum { TCP_LISTEN = 0x0a, LISTENERS_MAX = 8 };
 

@@ -12,6 +12,7 @@
 #include "bench/workloads/command.h"
 #include "bench/workloads/data_set.h"
 #include "bench/workloads/report.h"
+#include "io/log.h"
 
 struct stages {
     struct bench *bench;

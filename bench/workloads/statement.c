@@ -18,6 +18,7 @@
 
 #include "base/grow.h"
 #include "base/text.h"
+#include "io/log.h"
 
 enum { PREPARED_MAX = 96, FIELDS_MAX = 16, FIELD_BYTES_MAX = 1100, QUOTED_BYTES_MAX = 160 };
 

@@ -12,6 +12,7 @@
 #include "bench/workloads/check.h"
 #include "bench/workloads/loader.h"
 #include "bench/workloads/statement.h"
+#include "io/parallel.h"
 
 enum { TABLE_COUNT = 4, ROW_COUNT = 10000, RANGE_SIZE = 100, POINT_COUNT = 10, JOB_ROWS = 2000 };
 enum { GROUP_DIGITS = 11, GROUP_BYTES = 12, C_GROUP_COUNT = 10, PAD_GROUP_COUNT = 5 };

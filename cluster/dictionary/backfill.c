@@ -22,6 +22,10 @@
 #include "base/backoff.h"
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
+#include "cluster/write.h"
+#include "row/table/partition.h"
 
 #define SEGMENT_KEYS_MAX  32768u
 #define SEGMENT_BYTES_MAX (2 * MIB)

@@ -1,14 +1,14 @@
 /* cluster/dictionary/ddl.h: the part of the public interface that requests schema changes.
  *
- * Other folders get it through cluster/cluster.h, which also explains the common statuses.
+ * cluster/cluster.h explains the common statuses.
  */
 #ifndef CLUSTER_DICTIONARY_DDL_H
 #define CLUSTER_DICTIONARY_DDL_H
 
 #include "base/wait.h"
 #include "row/table/table.h"
+#include "wire/meta.h"
 #include "wire/pack.h"
-#include "wire/step.h"
 
 struct cluster;
 struct schema;

@@ -2,6 +2,7 @@
 #include "cluster/dictionary/reader.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"

@@ -2,7 +2,13 @@
 #ifndef CLUSTER_DICTIONARY_READER_H
 #define CLUSTER_DICTIONARY_READER_H
 
-#include "cluster/cluster.h"
+#include "base/bytes.h"
+#include "base/status.h"
+
+struct arena;
+struct cluster;
+struct txn;
+struct waiter;
 
 /* Opens a read-only transaction that does not depend on this daemon's dictionary version. */
 struct txn *dictionary_reader_open(struct cluster *cluster, struct waiter *waiter);

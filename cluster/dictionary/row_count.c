@@ -8,6 +8,7 @@
  * and its refusal corrects the map for the caller's next try.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/statistics.h"
 
 #define REQUESTS_AT_ONCE 256u
 #define ANSWER_MS        1000

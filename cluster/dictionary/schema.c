@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "row/table/dictionary_table.h"
+#include "row/table/partition.h"
 #include "wire/meta.h"
 
 #define TABLES_OPENED_MAX 4096 /* The limit of the cache of decoded tables (DICTIONARY-SCHEMA-3). */

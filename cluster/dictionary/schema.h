@@ -19,8 +19,12 @@
 #define CLUSTER_DICTIONARY_SCHEMA_H
 
 #include "base/list.h"
-#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
 #include "cluster/dictionary/cow_map.h"
+#include "cluster/pins.h"
+#include "cluster/table.h"
+
+struct dictionary;
 
 /* The internal table of a UNIQUE or GLOBAL index. It is sharded by the index's key, and each row
  * holds such a key and the primary key of the base row. It is derived from the base table's

@@ -17,6 +17,7 @@
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/fault.h"
 #include "cluster/scan/scan.h"
 
 #define TIME_POLL_US 2000

@@ -2,9 +2,12 @@
 #ifndef CLUSTER_EXPIRY_PRIVATE_H
 #define CLUSTER_EXPIRY_PRIVATE_H
 
-#include "cluster/cluster.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/read.h"
 #include "row/table/expiry.h"
 #include "wire/node_clock.h"
+
+struct write_spec;
 
 /* The most tables whose writers are delayed at the same time. */
 #define INSERT_LIMITS_MAX 64

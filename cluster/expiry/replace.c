@@ -20,6 +20,7 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 #include "row/format/key_list.h"
 

@@ -8,6 +8,7 @@
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "cluster/rpc/sql_peer.h"
 #include "cluster/scan/scan.h"
 
 void write_list_add(struct write_list *list, const struct row_write *write, struct arena *arena) {

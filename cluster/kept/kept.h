@@ -5,7 +5,7 @@
  * that the table had at the snapshot, even if the table has been altered or dropped since. It holds
  * no lock, and delays no schema change.
  *
- * Other folders get this header through cluster/cluster.h, which also explains the common statuses.
+ * cluster/cluster.h explains the common statuses.
  */
 #ifndef CLUSTER_KEPT_KEPT_H
 #define CLUSTER_KEPT_KEPT_H

@@ -7,7 +7,7 @@
  *       dropped tables, and each new index's entry frees those of the table's dropped indexes.
  */
 #include "cluster/cluster_private.h"
-#include "cluster/temp_table/temp_table.h"
+#include "cluster/monitor/tables.h"
 
 #define EXAMINED_AT_ONCE 4
 

@@ -5,6 +5,7 @@
  */
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/monitor/tables.h"
 
 #define ANSWER_MS 1000
 

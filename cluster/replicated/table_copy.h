@@ -24,9 +24,13 @@
 
 #include "base/list.h"
 #include "base/map.h"
-#include "cluster/cluster.h"
+#include "base/status.h"
 
+struct cluster;
 struct copy_rows;
+struct scan_spec;
+struct snapshot_reply;
+struct txn;
 
 struct table_copies {
     struct list used; /* The copies, most recently used first. */

@@ -8,6 +8,8 @@
 
 #include "cluster/rpc/route.h"
 
+struct cluster;
+
 struct read_balancer {
     /* Maps a shard to its struct read_split, which says what fraction of its reads go to backups.
      * Only shards whose primary has been overloaded at some time have an entry. */

@@ -13,6 +13,7 @@
 #include "cluster/rpc/interrupted.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/lock_waits.h"
 #include "cluster/rpc/rpc_time.h"
 
 /* The waits of further requests count as WAIT_CLUSTER. An entry usually lives for a round trip. */

@@ -6,6 +6,8 @@
  * with NOT_FOUND, whereas any other replica refuses the request or delays it.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
 
 #define NO_TABLE_ID 0
 #define RETRY_US    50000

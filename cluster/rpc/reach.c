@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/fault.h"
 
 #define TICK_US 200000
 

@@ -3,6 +3,7 @@
 #include "cluster/rpc/recall.h"
 
 #include "cluster/cluster_private.h"
+#include "cluster/topology.h"
 #include "cluster/txn/txn.h"
 
 #define RECALL_US 1000000

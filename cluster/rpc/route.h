@@ -11,8 +11,8 @@
 #define CLUSTER_RPC_ROUTE_H
 
 #include "base/map.h"
-#include "cluster/cluster.h"
 #include "cluster/rpc/route_map.h"
+#include "cluster/table.h"
 
 struct route_shard {
     uint16_t shard;

@@ -7,6 +7,7 @@
  *       overloaded is left out after the caller's timeout. A daemon may therefore drop a query when
  *       its queue is full.
  */
+#include "cluster/rpc/sql_peer.h"
 #include "cluster/cluster_private.h"
 
 enum { QUESTIONS_MAX = 256 };

@@ -14,6 +14,7 @@
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
+#include "row/program/program.h"
 
 static bool cache_has_scan(struct txn *txn, const struct scan_spec *spec, enum lock_mode mode,
                            struct arena *arena) {

@@ -36,6 +36,7 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "row/table/partition.h"
 
 /* With fewer shards, asking all of them costs at most two more requests. It saves a round trip
  * whenever the statement needs a snapshot anyway. */

@@ -4,7 +4,8 @@
  * longer than any index entry, so the truncated value still equals no entry and compares with each
  * in the same way.
  */
-#include "cluster/cluster.h"
+#include "base/limits.h"
+#include "cluster/read.h"
 
 #define POSITION_BYTES_MAX (128 * KIB)
 static_assert(POSITION_BYTES_MAX > UINT16_MAX, "sizes of entries are 16 bits");

@@ -46,12 +46,14 @@
 
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
+#include "cluster/monitor/tables.h"
 #include "cluster/replicated/copy_rows.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/scan/index_lookup.h"
 #include "cluster/scan/overflow.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
+#include "row/program/program.h"
 
 #define ANSWER_BYTES_MAX 65536
 /* The assumed size of a row, which converts a batch size in rows to the size of a reply. */

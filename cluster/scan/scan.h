@@ -7,8 +7,11 @@
 #ifndef CLUSTER_SCAN_SCAN_H
 #define CLUSTER_SCAN_SCAN_H
 
+#include "cluster/transaction.h"
 #include "cluster/txn/reroute.h"
 #include "row/table/expiry.h"
+
+struct program;
 
 enum scan_part_state {
     PART_IDLE,      /* A READ request to this shard is due, and the scan's next call sends it. */

@@ -16,7 +16,7 @@
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
-#include "cluster/temp_table/temp_table.h"
+#include "row/table/partition.h"
 
 /* A range with more values or runs than this for each shard would reach nearly all shards anyway.
  */

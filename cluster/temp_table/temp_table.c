@@ -9,6 +9,8 @@
 
 #include "base/meter.h"
 #include "cluster/cluster_private.h"
+#include "cluster/counters.h"
+#include "cluster/temp_tables.h"
 
 /* The ids of temporary tables start above those of all dictionary tables. */
 #define TEMP_ID_FIRST  ((uint64_t)1 << 40)

@@ -21,8 +21,10 @@
 #include "base/list.h"
 #include "base/random.h"
 #include "base/slice_map.h"
-#include "cluster/cluster.h"
 #include "cluster/scan/scan.h"
+#include "cluster/statistics.h"
+
+struct sequence_draw;
 
 /* ---- an allocator with segregated free lists, for a table's rows and index entries ---- */
 
@@ -118,9 +120,6 @@ struct temp_table {
     uint64_t next_value, next_row_id;
     struct table_statistics statistics;
 };
-static inline bool table_is_temporary(const struct table *table) {
-    return (table->definition->options & TABLE_TEMPORARY) != 0;
-}
 static inline struct temp_table *temp_table_of(const struct table *table) {
     return CONTAINER_OF((struct table *)(uintptr_t)table, struct temp_table, table);
 }

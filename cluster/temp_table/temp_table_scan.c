@@ -7,8 +7,8 @@
  */
 #include "base/grow.h"
 #include "base/work_budget.h"
-#include "cluster/cluster_private.h"
 #include "cluster/temp_table/temp_table.h"
+#include "row/program/program.h"
 
 #define BATCH_ENTRIES  4096
 #define BATCH_ROWS_MAX 512

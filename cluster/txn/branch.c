@@ -14,8 +14,10 @@
  */
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/committer.h"
 #include "cluster/txn/reroute.h"
+#include "cluster/xa.h"
 
 #define RETRY_US        20000
 #define TABLES_WAIT_MS  1000

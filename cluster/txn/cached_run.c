@@ -4,6 +4,7 @@
 #include "base/work_budget.h"
 #include "cluster/cluster_private.h"
 #include "cluster/txn/txn.h"
+#include "row/program/program.h"
 
 enum status cached_run_open(struct cached_run *run, struct txn *txn,
                             const struct cached_program *program, struct arena *arena) {

@@ -3,8 +3,12 @@
 #ifndef CLUSTER_TXN_CACHED_RUN_H
 #define CLUSTER_TXN_CACHED_RUN_H
 
-#include "cluster/cluster.h"
 #include "row/table/expiry.h"
+
+struct program;
+struct program_run;
+struct table;
+struct txn;
 
 struct cached_program {
     const struct table *table;

@@ -19,9 +19,9 @@
 #include "cluster/cluster_private.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/scan/index_lookup.h"
-#include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
 #include "cluster/txn/deferred_write.h"
+#include "row/program/program.h"
 
 /* The most requests in flight. One request is needed for each shard of each partition, which can be
  * more than this. */

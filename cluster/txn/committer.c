@@ -20,6 +20,7 @@
 
 #include "base/backoff.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 
 #define RETRY_US      20000
 #define HELD_US       500000

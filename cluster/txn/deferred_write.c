@@ -7,6 +7,8 @@
 #include "cluster/scan/scan.h"
 #include "cluster/txn/cached_run.h"
 #include "cluster/txn/txn.h"
+#include "row/program/program.h"
+#include "row/table/partition.h"
 
 /* What an operation costs beside its key and row. It covers the request's header, and the version
  * and the write set entry in the shard. */

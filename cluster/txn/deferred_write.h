@@ -18,7 +18,13 @@
 #ifndef CLUSTER_TXN_DEFERRED_WRITE_H
 #define CLUSTER_TXN_DEFERRED_WRITE_H
 
-#include "cluster/cluster.h"
+#include "base/check.h"
+
+struct arena;
+struct change_result;
+struct change_spec;
+struct txn;
+struct write_spec;
 
 /* Defers all of the writes, or none and returns false. The table must not be temporary. */
 bool deferred_write_try(struct txn *txn, const struct write_spec *spec, struct arena *arena);

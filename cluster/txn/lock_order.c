@@ -24,7 +24,7 @@
  *       large statement therefore pays a bounded number of round trips for a conflict.
  */
 #include "base/planted.h"
-#include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
 /* After this many locked rows and nested statements, a statement stops imitating InnoDB's lock

@@ -7,6 +7,7 @@
 
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
 #define PAGE_TIMEOUT_MS  1000

@@ -1,12 +1,14 @@
-/* cluster/txn/lock_report.h: the part of cluster.h that shows transactions and locks to
+/* cluster/txn/lock_report.h: the reports that show transactions and locks to
  * administrators. wire/lock_report.h describes the items of a report. */
 #ifndef CLUSTER_TXN_LOCK_REPORT_H
 #define CLUSTER_TXN_LOCK_REPORT_H
 
+#include "base/status.h"
 #include "base/wait.h"
-#include "wire/message.h"
+#include "wire/lock_report.h"
 
 struct cluster;
+struct message;
 struct txn;
 
 struct lock_report_page;

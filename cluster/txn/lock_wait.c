@@ -10,6 +10,7 @@
 #include "base/grow.h"
 #include "base/map.h"
 #include "cluster/cluster_private.h"
+#include "cluster/lock_waits.h"
 #include "cluster/rpc/rpc_time.h"
 #include "cluster/txn/txn.h"
 #include "wire/pack.h"

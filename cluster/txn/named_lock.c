@@ -17,6 +17,7 @@
 #include "base/grow.h"
 #include "base/hash.h"
 #include "cluster/cluster_private.h"
+#include "cluster/named_locks.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/txn/committer.h"
 

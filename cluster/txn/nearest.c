@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 
 #define RENEW_US  10000

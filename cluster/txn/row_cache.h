@@ -21,7 +21,14 @@
 #ifndef CLUSTER_TXN_ROW_CACHE_H
 #define CLUSTER_TXN_ROW_CACHE_H
 
-#include "cluster/cluster.h"
+#include "base/bytes.h"
+#include "row/table/access_mode.h"
+
+struct arena;
+struct call_arena;
+struct cluster;
+struct table;
+struct txn;
 
 struct cached_row {
     struct slice key;

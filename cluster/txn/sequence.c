@@ -28,7 +28,10 @@
 
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/counters.h"
+#include "cluster/monitor/tables.h"
 #include "cluster/rpc/refusal.h"
+#include "cluster/rpc/sql_peer.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/txn.h"
 

@@ -1,6 +1,6 @@
 /* cluster/txn/sequence.h: a SQL daemon's state for AUTO_INCREMENT counters and hidden row ids.
  *
- * The functions that statements call are in cluster/cluster.h. The rules are in sequence.c.
+ * The functions that statements call are in cluster/counters.h. The rules are in sequence.c.
  */
 #ifndef CLUSTER_TXN_SEQUENCE_H
 #define CLUSTER_TXN_SEQUENCE_H

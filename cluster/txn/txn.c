@@ -14,11 +14,13 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "cluster/cluster_private.h"
+#include "cluster/fault.h"
 #include "cluster/rpc/interrupted.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/committer.h"
 #include "cluster/txn/reroute.h"
+#include "cluster/xa.h"
 
 #define REPEAT_US 20000
 /* The client's connection is closed when a commit has been in doubt for this long (X7). */

@@ -12,13 +12,17 @@
 #ifndef CLUSTER_TXN_TXN_H
 #define CLUSTER_TXN_TXN_H
 
-#include "cluster/cluster.h"
 #include "cluster/expiry/private.h"
 #include "cluster/rpc/route.h"
 #include "cluster/rpc/rpc.h"
 #include "cluster/txn/low_watermark.h"
 #include "cluster/txn/row_cache.h"
 #include "cluster/txn/snapshot.h"
+#include "cluster/txn/work.h"
+#include "cluster/txn_options.h"
+#include "cluster/write.h"
+
+struct temp_tables;
 
 /* Statements and requests have 32-bit numbers. A transaction that reaches this number, for instance
  * in a stored procedure's endless loop, is rolled back. The numbers above it have special meanings.

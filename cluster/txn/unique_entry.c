@@ -5,8 +5,8 @@
  * therefore asks one shard for each key, and reads no row.
  */
 #include "cluster/cluster_private.h"
-#include "cluster/temp_table/temp_table.h"
 #include "row/format/stub.h"
+#include "row/table/partition.h"
 
 bool table_has_entries(const struct table *table, uint32_t index) {
     const struct index_definition *definition = &table->definition->indexes[index];

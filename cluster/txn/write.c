@@ -44,12 +44,14 @@
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
+#include "cluster/counters.h"
 #include "cluster/rpc/refusal.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/deferred_write.h"
 #include "cluster/txn/reroute.h"
 #include "row/format/key_list.h"
 #include "row/format/stub.h"
+#include "row/table/partition.h"
 #include "row/text/collation.h"
 
 #define GROUP_BYTES_MAX MIB

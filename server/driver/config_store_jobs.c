@@ -11,6 +11,9 @@
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "io/certificate.h"
+#include "io/config_store.h"
+#include "io/file.h"
 #include "server/etcd/etcd_members.h"
 
 #define SHARED_PREFIX "/tessera/"

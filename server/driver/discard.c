@@ -23,7 +23,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
 #include "server/driver/redo_directory.h"
 
 #define REQUEST           "discard"

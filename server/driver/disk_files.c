@@ -27,6 +27,8 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "io/distrust.h"
+#include "io/log.h"
 #include "server/driver/discard.h"
 #include "server/driver/file_statistics.h"
 #include "server/driver/redo_directory.h"

@@ -3,7 +3,7 @@
 #ifndef SERVER_DRIVER_DISK_FILES_H
 #define SERVER_DRIVER_DISK_FILES_H
 
-#include "io/io.h"
+#include "io/disk.h"
 #include "wire/step.h"
 
 struct disk_files;

@@ -34,7 +34,7 @@
 #include <time.h>
 
 #include "base/deadline.h"
-#include "base/list.h"
+#include "io/log.h"
 #include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/driver/disk_files.h"

@@ -8,12 +8,13 @@
 #ifndef SERVER_DRIVER_DRIVER_H
 #define SERVER_DRIVER_DRIVER_H
 
-#include "io/io.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
 
 struct etcd_store_options;
 struct json_builder;
+struct liveness_page;
+struct loop;
 
 struct driver;
 /* The driver's record of one state machine, with its deadline and its pending effects (the messages

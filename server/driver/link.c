@@ -2,6 +2,7 @@
  * states and the invariants. */
 #include <stdlib.h>
 
+#include "io/log.h"
 #include "server/driver/peers_private.h"
 #include "wire/admin_command.h"
 

@@ -24,7 +24,7 @@
 #define SERVER_DRIVER_LINK_HEALTH_H
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/socket.h"
 
 #define LINK_TICK_US 100000
 /* This leaves time for two retransmissions, which Linux sends after 200 and 600 ms. */

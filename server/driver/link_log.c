@@ -1,6 +1,9 @@
 /* link_log.c: the texts and the rate limit of the log lines about failed connections. */
 #include "server/driver/link_log.h"
 
+#include "io/log.h"
+#include "io/loop.h"
+
 #define QUIET_US 60000000
 /* Daemons start in any order, so an address may be without a listener for this long. */
 #define ABSENCE_US 3000000

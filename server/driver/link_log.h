@@ -6,7 +6,7 @@
 #ifndef SERVER_DRIVER_LINK_LOG_H
 #define SERVER_DRIVER_LINK_LOG_H
 
-#include "io/io.h"
+#include "base/check.h"
 
 enum link_failure {
     LINK_FAILURE_NONE,           /* The connection has ended for a reason that needs no line. */

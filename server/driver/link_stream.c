@@ -3,6 +3,11 @@
 
 #include <stdlib.h>
 
+#include "base/limits.h"
+#include "io/log.h"
+#include "io/socket.h"
+#include "io/tls.h"
+
 #define KEPT_BYTES_MAX (1 * MIB)
 #define PIECE_BYTES    (128 * KIB)
 

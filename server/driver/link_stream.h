@@ -11,7 +11,10 @@
 #ifndef SERVER_DRIVER_LINK_STREAM_H
 #define SERVER_DRIVER_LINK_STREAM_H
 
-#include "io/io.h"
+#include "base/bytes.h"
+#include "base/status.h"
+
+struct tls;
 
 /* A buffer from malloc whose valid bytes are [start, end). */
 struct stream_bytes {

@@ -12,6 +12,10 @@
 
 #include <stdlib.h>
 
+#include "io/liveness.h"
+#include "io/log.h"
+#include "io/socket.h"
+
 static_assert(SHARDS_TOTAL_MAX < LIVENESS_NOTICES_MAX, "shards are numbered from 1");
 
 enum { PATH_BYTES_MAX = SOCKET_ADDRESS_BYTES_MAX + sizeof LIVENESS_SUFFIX };

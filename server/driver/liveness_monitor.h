@@ -7,9 +7,10 @@
 #ifndef SERVER_DRIVER_LIVENESS_MONITOR_H
 #define SERVER_DRIVER_LIVENESS_MONITOR_H
 
-#include "io/io.h"
 #include "wire/configuration.h"
 #include "wire/published_term.h"
+
+struct loop;
 
 /* The path of a node's liveness page, which is the mapped file that shows whether the node is
  * alive, is that of its Unix socket plus this suffix. */

@@ -1,7 +1,7 @@
 /* peer_auth.c: the challenges and proofs of the handshake between two processes. */
 #include "server/driver/peer_auth.h"
 
-#include "io/io.h"
+#include "io/entropy.h"
 
 /* This label is hashed into each HMAC of the handshake, so that the result differs from any other
  * use of the cluster's secret. */

@@ -25,7 +25,7 @@
 #define SERVER_DRIVER_PEER_AUTH_H
 
 #include "base/codec/digest.h"
-#include "io/io.h"
+#include "io/tls.h"
 #include "wire/message.h"
 
 /* The longest frame that a process accepts before its peer is authenticated. */

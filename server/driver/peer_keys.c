@@ -10,6 +10,10 @@
 #include <stdlib.h>
 
 #include "base/format_level.h"
+#include "io/file.h"
+#include "io/pinned_keys.h"
+#include "io/tls.h"
+#include "io/worker.h"
 
 #define RELOAD_US      (3600 * UINT64_C(1000000))
 #define RETRY_US       (60 * UINT64_C(1000000))

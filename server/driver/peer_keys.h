@@ -24,6 +24,10 @@
 #include "server/driver/link_log.h"
 #include "wire/configuration.h"
 
+struct loop;
+struct tls_context;
+struct tls_peer;
+
 #define PEER_KEYS_FILE         "hosts"
 #define PEER_KEYS_ANCHORS_FILE "hosts.pem"
 /* The node number of a peer that has not named itself yet, or is a tool. */

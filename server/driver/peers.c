@@ -50,6 +50,7 @@
 #include <stdlib.h>
 
 #include "base/backoff.h"
+#include "io/file.h"
 #include "server/driver/peers_private.h"
 #include "wire/link_plan.h"
 

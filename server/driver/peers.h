@@ -11,11 +11,11 @@
 #ifndef SERVER_DRIVER_PEERS_H
 #define SERVER_DRIVER_PEERS_H
 
-#include "io/io.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
 
 struct json_builder;
+struct loop;
 
 /* The most accepted connections that belong to no node. A low limit of descriptors reduces it. */
 #define PEERS_STRANGERS_MAX 256

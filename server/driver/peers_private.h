@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/machine.h"
+#include "io/channel.h"
 #include "server/driver/link_health.h"
 #include "server/driver/link_log.h"
 #include "server/driver/link_stream.h"

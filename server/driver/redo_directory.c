@@ -9,7 +9,8 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "io/io.h"
+#include "io/file.h"
+#include "io/ownership.h"
 
 static void path_of(const char *directory, const char *name, char path_out[PATH_MAX]) {
     if (snprintf(path_out, PATH_MAX, "%s/%s", directory, name) < PATH_MAX) return;

@@ -20,6 +20,8 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "io/log.h"
+#include "io/timer.h"
 
 #define PROBE_US         1000000
 #define PROBE_TIMEOUT_US 2000000

@@ -3,7 +3,7 @@
 #ifndef SERVER_ETCD_ETCD_GATEWAY_H
 #define SERVER_ETCD_ETCD_GATEWAY_H
 
-#include "io/io.h"
+#include "io/http_client.h"
 #include "row/json/json_build.h"
 
 #define ETCD_ENDPOINTS_MAX  7

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "io/file.h"
+#include "io/pinned_keys.h"
 
 enum { FILE_BYTES_MAX = 512 };
 

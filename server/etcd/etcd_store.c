@@ -22,6 +22,10 @@
 #include <stdlib.h>
 
 #include "base/codec/base64.h"
+#include "io/config_store.h"
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/timer.h"
 
 struct etcd_store {
     struct config_store interface;

@@ -4,6 +4,8 @@
 
 #include "server/etcd/etcd_gateway.h"
 
+struct config_store;
+
 /* A larger change returns STATUS_TOO_LARGE. etcd accepts 128 operations and 1.5 MiB by default. */
 #define ETCD_CHANGE_PAIRS_MAX 100
 #define ETCD_CHANGE_BYTES_MAX ((size_t)900 << 10)

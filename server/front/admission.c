@@ -1,6 +1,8 @@
 /* admission.c: the per-host queues of connections that have not logged in yet. admission.h
  * describes the policy. */
 #include "base/hash.h"
+#include "io/entropy.h"
+#include "io/file.h"
 #include "server/front/connection.h"
 #include "server/front/shared_listener.h"
 

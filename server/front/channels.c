@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "io/log.h"
 #include "server/front/source_socket.h"
 
 struct channel_task {

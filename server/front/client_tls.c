@@ -5,6 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/entropy.h"
+#include "io/file.h"
+#include "io/ownership.h"
+#include "io/tls.h"
+
 #define STAMP_FILE "reloaded"
 
 enum { STAMP_BYTES_MAX = 32 };

@@ -8,7 +8,10 @@
 #ifndef SERVER_FRONT_CLIENT_TLS_H
 #define SERVER_FRONT_CLIENT_TLS_H
 
-#include "io/io.h"
+#include "base/check.h"
+
+struct tls;
+struct tls_context;
 
 struct client_tls {
     const char *directory, *host_directory; /* The arguments of tls_context_open. */

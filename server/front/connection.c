@@ -29,6 +29,8 @@
 
 #include <stdlib.h>
 
+#include "io/log.h"
+#include "io/tls.h"
 #include "server/front/login.h"
 #include "server/front/password.h"
 #include "server/front/shared_listener.h"

@@ -4,6 +4,8 @@
 
 #include "base/machine.h"
 #include "base/meter.h"
+#include "io/loop.h"
+#include "io/socket.h"
 #include "server/front/dialect.h"
 #include "server/front/private.h"
 #include "server/front/result.h"

@@ -13,6 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/rsa.h"
 #include "server/front/login.h"
 #include "server/front/password.h"
 

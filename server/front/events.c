@@ -13,6 +13,8 @@
 
 #include <stdlib.h>
 
+#include "io/log.h"
+
 /* Each running scheduled event takes one slot, and there is one slot more than the limit of running
  * events. The scheduler therefore never has to wait for a free slot, and stays able to kill running
  * events. */

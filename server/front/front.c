@@ -19,6 +19,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cluster/cluster.h"
+#include "io/crash.h"
+#include "io/entropy.h"
+#include "io/file.h"
+#include "io/rsa.h"
+#include "io/worker.h"
 #include "row/json/json_build.h"
 #include "server/driver/peers.h"
 #include "server/front/channels.h"

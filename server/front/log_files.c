@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "io/io.h"
+#include "io/append_log.h"
+#include "io/log.h"
 #include "server/process/program.h"
 
 /* The redo logs of storage daemons are usually on the same disk, and need its last space more. The

@@ -14,6 +14,8 @@
 
 #include <stdlib.h>
 
+#include "io/log.h"
+#include "io/tls.h"
 #include "server/front/password.h"
 
 enum { PASSWORD_LOGIN_COLLATION = 255 }; /* utf8mb4_0900_ai_ci */

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "io/entropy.h"
 #include "server/front/connection.h"
 
 #define PROXY_PREFIX SLICE_LITERAL("PROXY ")

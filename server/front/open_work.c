@@ -1,6 +1,7 @@
 /* open_work.c: describes the oldest open transactions, locks and statements of a SQL daemon. */
 #include "server/front/open_work.h"
 
+#include "cluster/kept/kept.h"
 #include "row/json/json_build.h"
 #include "server/front/connection.h"
 #include "wire/admin_command.h"

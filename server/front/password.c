@@ -22,6 +22,10 @@
 #include <stdlib.h>
 
 #include "base/codec/digest.h"
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/rsa.h"
+#include "io/worker.h"
 
 enum { CACHE_COUNT_MAX = 10000 };
 

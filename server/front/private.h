@@ -10,6 +10,9 @@
 #include "server/front/front.h"
 #include "server/front/task.h"
 
+struct rsa_pair;
+struct worker;
+
 #define FRONT_SCRATCH_BYTES ((size_t)64 * KIB)
 #define SERVER_VERSION      "8.4.3-tessera-0.1"
 

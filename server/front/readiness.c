@@ -9,6 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/cluster.h"
+#include "cluster/fault.h"
+#include "io/log.h"
 #include "server/front/private.h"
 
 #define PROBE_TIMEOUT_MS 1500

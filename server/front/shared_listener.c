@@ -31,6 +31,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/loop.h"
+#include "io/ownership.h"
+
 #define SECOND_US          1000000
 #define MISSED_ACCEPTS_MAX 8
 #define TAKE_TIMEOUT_MS    200

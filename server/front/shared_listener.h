@@ -7,8 +7,9 @@
 #define SERVER_FRONT_SHARED_LISTENER_H
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/socket.h"
 
+struct loop;
 struct shared_listener;
 
 /* The listening sockets. The first two are those of MySQL clients, and always exist. */

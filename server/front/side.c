@@ -13,6 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/log.h"
+#include "io/worker.h"
+
 struct side {
     struct side_thread thread;
     struct worker *worker;

@@ -4,7 +4,8 @@
 #define SERVER_FRONT_SIDE_H
 
 #include "base/wait.h"
-#include "io/io.h"
+
+struct loop;
 
 struct side_thread *side_open(struct loop *loop);
 /* Stops the thread, after all fibers have ended. It waits for a computation that has started, and

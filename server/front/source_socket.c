@@ -9,6 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/file.h"
+#include "io/rsa.h"
+#include "io/socket.h"
+#include "io/tls.h"
 #include "protocol/mysql/replica_client.h"
 
 /* The numbers of MySQL's client library for these failures. */

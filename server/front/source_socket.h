@@ -2,10 +2,11 @@
 #ifndef SERVER_FRONT_SOURCE_SOCKET_H
 #define SERVER_FRONT_SOURCE_SOCKET_H
 
-#include "io/io.h"
+#include "io/loop.h"
 #include "sql/sql.h"
 
 struct replica_client;
+struct tls;
 
 /* It must not move while the link is open. */
 struct source_socket {

@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "io/log.h"
 #include "server/process/process.h"
 
 /* The disk space that spill files leave free for the redo log and checkpoints. It holds eight redo

@@ -3,8 +3,9 @@
 #ifndef SERVER_FRONT_SPILL_H
 #define SERVER_FRONT_SPILL_H
 
-#include "io/io.h"
 #include "sql/sql.h"
+
+struct loop;
 
 /* Creates the provider of spill files. The string `directory` must outlive it. */
 struct spill_files *spill_files_open(const char *directory, struct loop *loop);

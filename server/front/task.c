@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/limits.h"
+#include "io/log.h"
 
 enum { TASKS_IDLE_MAX = 256 };
 

@@ -10,7 +10,7 @@
 #include "base/deadline.h"
 #include "base/list.h"
 #include "base/wait.h"
-#include "io/io.h"
+#include "io/memory.h"
 
 struct tasks {
     struct chunk_source *source;

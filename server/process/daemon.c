@@ -29,6 +29,16 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "io/crash.h"
+#include "io/file.h"
+#include "io/liveness.h"
+#include "io/log_file.h"
+#include "io/log_writer.h"
+#include "io/ownership.h"
+#include "io/reserve.h"
+#include "io/service.h"
+#include "io/tls.h"
+#include "io/topology.h"
 #include "row/json/json_build.h"
 #include "server/process/directory_level.h"
 #include "server/process/program.h"

@@ -2,6 +2,8 @@
 #ifndef SERVER_PROCESS_DAEMON_H
 #define SERVER_PROCESS_DAEMON_H
 
+#include "io/memory.h"
+#include "io/socket.h"
 #include "server/driver/driver.h"
 #include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"

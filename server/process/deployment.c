@@ -20,7 +20,8 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "meta/meta.h"
+#include "io/file.h"
+#include "io/ownership.h"
 #include "server/process/daemon.h"
 #include "server/process/directory_level.h"
 #include "server/process/process.h"

@@ -8,7 +8,7 @@
 #define SERVER_PROCESS_DEPLOYMENT_H
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/socket.h"
 #include "server/process/etcd_options.h"
 #include "server/process/setting.h"
 #include "wire/host.h"

@@ -9,7 +9,7 @@
 
 #include "base/format_level.h"
 #include "base/version.h"
-#include "io/io.h"
+#include "io/file.h"
 #include "row/text/collation.h"
 
 enum { FILE_BYTES_MAX = 256 };

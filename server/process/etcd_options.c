@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
+#include "io/log.h"
+
 void etcd_options_settings(struct etcd_options *options,
                            struct setting rows_out[ETCD_SETTING_COUNT]) {
     const struct setting rows[ETCD_SETTING_COUNT] = {

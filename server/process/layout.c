@@ -27,6 +27,8 @@
  *       shard. A range scan then needs one request and a commit needs one log record. */
 #include "server/process/layout.h"
 
+#include "io/topology.h"
+
 enum {
     SMALL_LOOPS = 4,
     CORES_PER_FREE_CORE = 8,

@@ -5,6 +5,8 @@
 
 #include "server/process/deployment.h"
 
+struct topology;
+
 enum layout_binding {
     /* Pin the daemons to cores unless the user gave their number. Without that number, the cluster
      * is assumed to have the machine to itself. */

@@ -17,6 +17,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/log_file.h"
+#include "io/ownership.h"
+#include "io/service.h"
+#include "io/topology.h"
 #include "server/process/layout.h"
 #include "server/process/program.h"
 #include "server/process/secret.h"

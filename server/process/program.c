@@ -9,11 +9,12 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/auxv.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/log.h"
 
 #define SELF    "/proc/self/exe"
 #define DELETED " (deleted)"

@@ -5,6 +5,10 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "io/certificate.h"
+#include "io/entropy.h"
+#include "io/file.h"
+
 enum { SECRET_BYTES = 32, SECRET_FILE_BYTES_MAX = 4096 };
 
 enum status secret_make(const char *path) {

@@ -4,7 +4,8 @@
 
 #include <limits.h>
 
-#include "io/io.h"
+#include "base/bytes.h"
+#include "base/status.h"
 
 /* `tessera reset-root` writes a new password for root to this file in a SQL daemon's directory. The
  * daemon applies and removes it when it starts. The file has the same form as the secret. */

@@ -14,6 +14,7 @@
 
 #include "base/limits.h"
 #include "base/version.h"
+#include "io/file.h"
 #include "server/process/suggestion.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)

@@ -9,7 +9,8 @@
 #ifndef SERVER_PROCESS_SETTING_H
 #define SERVER_PROCESS_SETTING_H
 
-#include "io/io.h"
+#include "base/check.h"
+#include "base/status.h"
 
 enum setting_kind {
     SETTING_TEXT, /* `value` is a char **. */

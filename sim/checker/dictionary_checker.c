@@ -2,6 +2,9 @@
 #include "sim/checker/dictionary_checker.h"
 
 #include "base/hash.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "wire/step.h"
 
 static uint64_t database_hash(const struct schema *schema, struct slice database, uint64_t hash) {
     struct schema_cursor tables = {0}, objects = {0};

@@ -4,8 +4,10 @@
 #ifndef SIM_CHECKER_DICTIONARY_CHECKER_H
 #define SIM_CHECKER_DICTIONARY_CHECKER_H
 
-#include "cluster/cluster.h"
 #include "sim/checker/history.h"
+
+struct cluster;
+struct effects;
 
 #define DICTIONARY_CHECKER_VERSIONS 256
 

@@ -8,7 +8,6 @@
 #ifndef SIM_CLUSTER_SIM_CLUSTER_H
 #define SIM_CLUSTER_SIM_CLUSTER_H
 
-#include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "sim/checker/bucket_checker.h"
 #include "sim/checker/checker.h"

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "binlog/stream/stream_node.h"
+#include "cluster/cluster.h"
 #include "row/json/json_build.h"
 #include "sim/cluster/sim_cluster_private.h"
 

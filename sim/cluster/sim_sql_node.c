@@ -7,6 +7,7 @@
  *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
  *       Their unfinished commits stay HISTORY_PENDING in the history.
  */
+#include "cluster/cluster.h"
 #include "sim/cluster/sim_cluster_private.h"
 #include "sim/workload/applier_client.h"
 #include "sim/workload/atomicity_client.h"

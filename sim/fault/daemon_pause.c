@@ -7,6 +7,8 @@
  */
 #include "sim/fault/daemon_pause.h"
 
+#include "cluster/topology.h"
+
 /* The controller takes about five seconds to declare a silent SQL daemon dead. */
 #define DETECTION_US       6000000
 #define POLL_US            20000

@@ -2,6 +2,8 @@
  * checks are listed in election.h. */
 #include "sim/fault/election.h"
 
+#include "cluster/fault.h"
+#include "cluster/topology.h"
 #include "sim/core/config_store.h"
 #include "sim/fault/outage.h"
 

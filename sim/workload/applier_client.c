@@ -1,6 +1,8 @@
 /* applier_client.c: the workload of the applier. The invariants are in applier_client.h. */
 #include "sim/workload/applier_client.h"
 
+#include "cluster/binlog/client.h"
+
 #define PAUSE_US_MAX 20000
 #define POLL_US      20000
 

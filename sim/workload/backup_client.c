@@ -1,6 +1,11 @@
 /* backup_client.c: the workload of kept snapshots. The invariants are in the header. */
 #include "sim/workload/backup_client.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
+#include "cluster/transaction.h"
 #include "row/format/key.h"
 
 #define PAUSE_US_MAX   10000

@@ -17,6 +17,7 @@
 #ifndef SIM_WORKLOAD_BACKUP_CLIENT_H
 #define SIM_WORKLOAD_BACKUP_CLIENT_H
 
+#include "cluster/kept/kept.h"
 #include "sim/workload/sql_client.h"
 
 enum backup_role { BACKUP_CHANGER, BACKUP_WRITER, BACKUP_READER, BACKUP_ROLE_COUNT };

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/expiry/expiry.h"
 #include "sim/core/sim.h"
 
 #define PAUSE_US_MAX 6000

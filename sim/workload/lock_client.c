@@ -2,6 +2,8 @@
  */
 #include "sim/workload/lock_client.h"
 
+#include "cluster/topology.h"
+
 #define PAUSE_US_MAX 20000
 #define WORK_US_MAX  30000 /* The longest sleep between a holder's read and its write. */
 /* The limit on how often a client increments a counter between acquiring a named lock and releasing

@@ -15,6 +15,8 @@
 
 #include "sim/workload/sql_client.h"
 
+struct cluster_configuration;
+
 #define LOCK_CLIENT_NAMES 2
 #define LOCK_CLIENT_COUNT 2 /* clients in each SQL daemon */
 

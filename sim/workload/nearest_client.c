@@ -1,6 +1,8 @@
 /* nearest_client.c: the workload of nearest reads. The header has the invariants. */
 #include "sim/workload/nearest_client.h"
 
+#include "cluster/transaction.h"
+
 #define PAUSE_US_MAX 12000
 #define HOLD_US_MAX  80000
 

@@ -2,6 +2,10 @@
  */
 #include "sim/workload/order_client.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "wire/step.h"
+
 #define PAUSE_US_MAX  8000
 #define HOLD_US_MAX   4000   /* The longest sleep between two statements of a transaction. */
 #define WATCH_US_MAX  600000 /* The longest time for which an XA branch stays prepared. */

@@ -19,6 +19,9 @@
 
 #include "sim/workload/sql_client.h"
 
+struct effects;
+struct message;
+
 /* The number of these clients in each SQL daemon. The first one runs scans with shared locks, and
  * the others lock rows in key order. */
 #define ORDER_CLIENT_COUNT 3

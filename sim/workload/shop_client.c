@@ -3,6 +3,12 @@
 
 #include <stdio.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
 #include "row/table/dictionary_table.h"
 
 #define WRITE_PAUSE_US_MAX   60000

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cluster/cluster.h"
 #include "row/text/collation.h"
 #include "sim/core/feature.h"
 

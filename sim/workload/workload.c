@@ -9,7 +9,14 @@
  */
 #include "sim/workload/workload.h"
 
-#include "row/text/collation.h"
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
+#include "cluster/write.h"
 
 #define PAUSE_US_MAX    4000
 #define SPREAD_PAUSE_US 20000

@@ -1,11 +1,13 @@
-/* sim/workload/workload.h: the key-value workload, whose clients use cluster/cluster.h without SQL.
+/* sim/workload/workload.h: the key-value workload, whose clients use cluster/ without SQL.
  * It runs in every seed. sim/checker/history.h describes its tables and invariants. */
 #ifndef SIM_WORKLOAD_WORKLOAD_H
 #define SIM_WORKLOAD_WORKLOAD_H
 
 #include "base/random.h"
-#include "cluster/cluster.h"
+#include "base/wait.h"
 #include "sim/checker/history.h"
+
+struct cluster;
 
 enum workload_phase {
     WORKLOAD_BUSY,

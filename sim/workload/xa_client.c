@@ -1,6 +1,7 @@
 /* xa_client.c: the XA workload and its checkers. The invariants are in xa_client.h. */
 #include "sim/workload/xa_client.h"
 
+#include "cluster/xa.h"
 #include "sim/workload/order_client.h"
 
 #define PAUSE_US_MAX  20000

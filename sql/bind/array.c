@@ -5,6 +5,7 @@
  * stay as they were written. The binder only attaches each index's document expression to the
  * table, and the planner compares it with the documents that the conditions search.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/expr/json/column.h"

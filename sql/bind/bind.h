@@ -3,6 +3,10 @@
 #define SQL_BIND_BIND_H
 
 #include "sql/bind/bound.h"
+#include "sql/parse/ast_expr.h"
+
+struct ast_column;
+struct ast_statement;
 
 /* A view's WITH CHECK OPTION. These values are stored in the dictionary. */
 enum bind_view_check { VIEW_CHECK_NONE, VIEW_CHECK_LOCAL, VIEW_CHECK_CASCADED };

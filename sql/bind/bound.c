@@ -1,6 +1,9 @@
 /* bound.c: accessors for the columns and indexes of a bound table. */
 #include "sql/bind/bound.h"
 
+#include "cluster/table.h"
+#include "sql/parse/ast_query.h"
+
 struct slice bound_column_name(const struct bound_table *table, uint32_t column) {
     CHECK(column < table->column_count);
     switch (table->kind) {
@@ -36,4 +39,8 @@ bool bound_hints_allow(const struct bound_table *table, struct slice index) {
         if (hint->action == AST_HINT_IGNORE ? is_named : !is_named) is_allowed = false;
     }
     return is_allowed;
+}
+
+bool bound_is_temporary(const struct bound_table *table) {
+    return table->base != NULL && table_is_temporary(table->base);
 }

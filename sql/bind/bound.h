@@ -33,13 +33,17 @@
 #define SQL_BIND_BOUND_H
 
 #include "base/hash_index.h"
-#include "cluster/cluster.h"
+#include "row/table/access_mode.h"
 #include "sql/expr/aggregate.h"
-#include "sql/parse/ast.h"
 
+struct ast_index_hints;
+struct ast_into;
+struct ast_packed_runs;
 struct bound_query;
 struct bound_select;
 struct json_table;
+struct partition_set;
+struct table;
 
 /* ---- tables ---- */
 
@@ -164,9 +168,7 @@ struct bound_table {
 };
 
 /* Returns whether the table is a temporary table. Those need no privilege checks. */
-static inline bool bound_is_temporary(const struct bound_table *table) {
-    return table->base != NULL && (table->base->definition->options & TABLE_TEMPORARY) != 0;
-}
+bool bound_is_temporary(const struct bound_table *table);
 /* Returns the entry for a multi-valued index, or NULL if no condition can use that index. */
 const struct bound_array *bound_array_of(const struct bound_table *table, uint32_t index);
 /* Returns whether the table's index hints let the statement search the index with this name. */

@@ -17,6 +17,7 @@
  *   (BIND-CHANGE-5) An INSERT into a view maps the view's columns to those of a base table. For a
  *       join view, the column list decides which table that is.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/parse/packed_rows.h"
 #include "sql/parse/parse.h"

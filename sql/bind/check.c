@@ -7,6 +7,7 @@
  *
  *   (BIND-CHECK-1) The stored text is utf8mb4, whatever the connection's character set is.
  */
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/bind/private.h"
 

@@ -9,6 +9,7 @@
  * De Morgan's laws hold in three-valued logic. IS TRUE can be dropped where only AND and OR are
  * above it, because a NULL there rejects the same rows as false.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 
 /* Returns the value that `column IS NULL` finds in a NOT NULL column, or NULL if there is none. For

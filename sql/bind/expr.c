@@ -4,6 +4,7 @@
  * its own type and flags are set. As in MySQL, a boolean result has the type BIGINT with a display
  * width of 1.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 
 enum status bind_scalar(struct binder *binder, const struct expr *expr) {

@@ -14,6 +14,8 @@
  *   (FROM-3) As in MySQL, a statement can name a temporary table only once (ER_CANT_REOPEN_TABLE
  *       (1137)).
  */
+#include "cluster/table.h"
+#include "row/table/partition.h"
 #include "sql/bind/private.h"
 
 /* ---- tables ---- */

@@ -19,6 +19,7 @@
  *       operands read no row, it only needs to be of their class of types. The column's collation
  *       and rounding then apply (MySQL manual, "Optimizer Use of Generated Column Indexes").
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/parse/parse.h"
 

@@ -24,6 +24,7 @@
  *   (BIND-GROUP-5) A generated column is dependent if all columns in its expression are.
  */
 #include "base/hash.h"
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/expr/aggregate.h"
 

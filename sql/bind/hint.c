@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/parse/hint.h"
 

@@ -13,6 +13,7 @@
  *       on as an extra, unnamed column. MATCH on other derived tables raises
  *       ER_TABLE_CANT_HANDLE_FT (1214).
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_make.h"

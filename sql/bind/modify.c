@@ -6,6 +6,7 @@
  * The assignments to one table stay in the order of the SQL text, because later assignments see the
  * results of earlier ones.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 
 /* ---- targets ---- */

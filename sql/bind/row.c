@@ -3,6 +3,7 @@
  * An online rebuild computes such rows for the hidden shadow table of a table (sql/dml/image.h).
  * A referential action computes them for a child table (sql/dml/foreign_key_virtual.c).
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 
 static enum status bind_row_defaults(struct binder *binder, struct bound_table *table,

@@ -16,6 +16,7 @@
  *
  * This file assigns column slots (SQL-BIND-1) and records outer references (SQL-BIND-2).
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
 

@@ -11,6 +11,7 @@
  */
 #include <stdlib.h>
 
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/common/primary_key.h"
 

@@ -8,6 +8,7 @@
  * MySQL lets the subqueries of an INSERT read the target under an alias, and those of INSERT ..
  * SELECT under any name. They see the rows that the statement has written so far.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 
 static const struct bound_table *query_reads(const struct bound_query *query, uint64_t table_id);

@@ -12,6 +12,7 @@
  *   (VIRTUAL-COLUMN-3) A keyed column that has the same value in every session is not computed,
  *       because each row records that value. The shards can then filter and group by it.
  */
+#include "cluster/table.h"
 #include "sql/bind/private.h"
 #include "sql/parse/parse.h"
 

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 #include "base/format_level.h"
-#include "base/grow.h"
 #include "base/hash.h"
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"

@@ -10,7 +10,8 @@
 
 #include "base/arena.h"
 #include "base/status.h"
-#include "cluster/cluster.h"
+
+struct schema;
 
 #define ACCOUNT_PREFIX SLICE_LITERAL("account/")
 

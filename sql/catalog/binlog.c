@@ -12,6 +12,10 @@
 #include "sql/catalog/binlog.h"
 
 #include "base/backoff.h"
+#include "cluster/binlog/client.h"
+#include "cluster/cluster.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
 #include "sql/catalog/replica_state.h"
 
 #define POLL_US_MIN 1000

@@ -10,6 +10,9 @@
 #include "sql/expr/expr.h"
 #include "sql/session/session.h"
 
+struct binlog_boundary;
+struct binlog_client;
+
 /* ---- binlog.c ---- */
 
 /* The place in the binlog that corresponds to a snapshot (S7). */

@@ -4,6 +4,7 @@
  * the binlog is on, these variables therefore show what the cluster does, whatever SET once stored,
  * and SET refuses any other value.
  */
+#include "cluster/binlog/client.h"
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
 

@@ -5,6 +5,8 @@
  */
 #include "base/grow.h"
 #include "base/map.h"
+#include "cluster/lock_waits.h"
+#include "cluster/transaction.h"
 #include "sql/catalog/sql_peer.h"
 
 static bool names_have(struct slice names, struct txn_name name) {

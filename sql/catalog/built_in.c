@@ -1,6 +1,7 @@
 /* built_in.c: resolves names in the schemas `sys` and `tessera`. */
 #include "sql/catalog/built_in.h"
 
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"
 

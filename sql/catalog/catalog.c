@@ -6,6 +6,9 @@
  * compared byte by byte. Those that it lacks may be in the schemas of built_in.h.
  */
 #include "sql/catalog/catalog.h"
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/privilege.h"

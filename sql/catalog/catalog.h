@@ -6,6 +6,10 @@
 #include "sql/bind/bind.h"
 #include "sql/session/session.h"
 
+struct ddl_change;
+struct ddl_copying;
+struct pack_change;
+
 /* The binder's access to the names and variables of one session. */
 struct catalog {
     struct bind_catalog base;

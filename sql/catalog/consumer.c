@@ -8,6 +8,7 @@
 #include "sql/catalog/consumer.h"
 
 #include "binlog/format/gtid.h"
+#include "cluster/rpc/sql_peer.h"
 #include "row/text/collation.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/user_variable.h"

@@ -2,6 +2,7 @@
  * definer. */
 #include "sql/catalog/definer.h"
 
+#include "cluster/dictionary.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"

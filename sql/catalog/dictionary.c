@@ -3,6 +3,8 @@
  * A database's options are a u8 format and a u16 collation. Any other bytes are read as the
  * defaults.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/catalog.h"
 
 #include "base/format_level.h"

@@ -11,7 +11,7 @@
  */
 #include "sql/catalog/event.h"
 
-#include "row/text/collation.h"
+#include "cluster/dictionary.h"
 #include "row/type/temporal.h"
 #include "sql/common/quote.h"
 #include "sql/expr/timezone.h"

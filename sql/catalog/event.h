@@ -8,6 +8,7 @@
 #include "sql/catalog/routine.h"
 
 struct event_run;
+struct schema_cursor;
 struct time_zone;
 
 /* ---- schedules (event.c) ---- */

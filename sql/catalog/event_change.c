@@ -4,6 +4,8 @@
  * Several daemons may create the tables at once. The controller refuses all but the first.
  */
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/system_table.h"
 #include "sql/common/quote.h"

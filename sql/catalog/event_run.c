@@ -13,6 +13,12 @@
  *       tries again and recognises its own row by that token.
  */
 #include "base/grow.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
+#include "cluster/write.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/system_table.h"

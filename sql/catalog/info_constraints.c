@@ -3,6 +3,7 @@
  * ORMs and dump tools read them to find foreign keys. KEY_COLUMN_USAGE has a row for each column of
  * a constraint, and the other tables have a row for each constraint.
  */
+#include "cluster/table.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/foreign_key.h"

@@ -6,10 +6,10 @@
  */
 #include <stdlib.h>
 
+#include "cluster/dictionary.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
-#include "sql/expr/timezone.h"
 
 #define COLUMN_STATUS        14
 #define COLUMN_LAST_EXECUTED 18

@@ -4,11 +4,11 @@
  * performance_schema. A connection's thread id is its connection id. An account without PROCESS
  * sees only its own connections.
  */
+#include "cluster/lock_waits.h"
+#include "cluster/rpc/sql_peer.h"
 #include "row/text/collation.h"
-#include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/monitor/operations.h"
-#include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
 #include "sql/session/metadata_wait.h"

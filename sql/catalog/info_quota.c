@@ -5,6 +5,8 @@
  * daemon that does not answer in time is left out, because an administrator needs these tables most
  * when the cluster is in trouble.
  */
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/xa.h"
 #include "row/format/branch_name.h"
 #include "row/text/collation.h"
 #include "sql/catalog/info_schema.h"

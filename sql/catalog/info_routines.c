@@ -4,7 +4,7 @@
  * visible only to the definer, and to accounts with a global SELECT or SHOW_ROUTINE. An account
  * sees the triggers of the tables on which it holds TRIGGER.
  */
-#include "row/text/collation.h"
+#include "cluster/dictionary.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"

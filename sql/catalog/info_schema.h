@@ -6,11 +6,15 @@
 #ifndef SQL_CATALOG_INFO_SCHEMA_H
 #define SQL_CATALOG_INFO_SCHEMA_H
 
-#include "sql/bind/bound.h"
+#include "row/type/type.h"
 
 struct account_name;
-struct session;
 struct info_schema;
+struct session;
+struct table;
+struct table_definition;
+struct value;
+struct virtual_table;
 
 /* Builds the definitions of all virtual tables in `arena`, once for each server. */
 struct info_schema *info_schema_open(struct arena *arena);

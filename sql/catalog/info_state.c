@@ -1,8 +1,10 @@
 /* info_state.c: the virtual tables of variables, status counters and plugins, and the empty tables.
  */
-#include "row/text/collation.h"
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/txn/lock_report.h"
 #include "sql/catalog/binlog.h"
-#include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/sql_peer.h"

@@ -4,6 +4,11 @@
  * They show only the objects on which the principal has some privilege. Virtual tables are listed
  * with their databases.
  */
+#include "cluster/dictionary.h"
+#include "cluster/monitor/tables.h"
+#include "cluster/statistics.h"
+#include "cluster/table.h"
+#include "row/table/partition.h"
 #include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"

@@ -13,6 +13,7 @@
  *       on all of them.
  */
 #include "sql/catalog/limit.h"
+#include "cluster/rpc/sql_peer.h"
 #include "sql/catalog/role.h"
 
 #include <stdio.h>

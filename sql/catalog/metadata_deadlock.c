@@ -19,6 +19,7 @@
  *       metadata_wait_kind, and among those the one that began to wait last. The choice depends
  *       only on the graph, so daemons that search at the same time choose the same victim.
  */
+#include "cluster/lock_waits.h"
 #include "sql/catalog/metadata_lock.h"
 
 #include "base/grow.h"

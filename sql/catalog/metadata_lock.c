@@ -7,8 +7,11 @@
 #include "sql/catalog/metadata_lock.h"
 
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "cluster/lock_waits.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
 #include "row/text/collation.h"
-#include "sql/catalog/catalog.h"
 #include "sql/session/stage.h"
 
 #define ANSWER_TIMEOUT_MS 1000

@@ -7,8 +7,11 @@
 #ifndef SQL_CATALOG_METADATA_LOCK_H
 #define SQL_CATALOG_METADATA_LOCK_H
 
+#include "cluster/rpc/sql_peer.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/metadata_wait.h"
+
+struct txn_name;
 
 /* A waiting session searches for deadlocks after this time, and again after each such time. */
 #define METADATA_DEADLOCK_US 100000

@@ -17,6 +17,7 @@
 #include "sql/catalog/persisted.h"
 
 #include "base/format_level.h"
+#include "cluster/dictionary/ddl.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"

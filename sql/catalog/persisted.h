@@ -5,7 +5,7 @@
 #ifndef SQL_CATALOG_PERSISTED_H
 #define SQL_CATALOG_PERSISTED_H
 
-#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
 #include "sql/session/session.h"
 
 /* When a value takes effect: at once on all SQL daemons (SET PERSIST), or only on daemons that

@@ -7,12 +7,17 @@
 #ifndef SQL_CATALOG_PRIVILEGE_H
 #define SQL_CATALOG_PRIVILEGE_H
 
+#include "base/bytes.h"
 #include "base/status.h"
-#include "sql/bind/bound.h"
 
 struct account;
 struct account_list;
+struct arena;
+struct ast_name;
+struct bound_access;
+struct bound_statement;
 struct session;
+struct table_definition;
 
 #define P(name, text, levels) PRIVILEGE_PLACE_##name,
 enum privilege_place {

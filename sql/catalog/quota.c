@@ -4,6 +4,9 @@
 
 #include <stdio.h>
 
+#include "cluster/fault.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/xa.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"

@@ -7,6 +7,7 @@
 #ifndef SQL_CATALOG_QUOTA_H
 #define SQL_CATALOG_QUOTA_H
 
+#include "cluster/dictionary/ddl.h"
 #include "sql/session/session.h"
 
 /* Returns whether the account or one of its active roles (`holders`) has CONNECTION_ADMIN or SUPER,

@@ -7,6 +7,14 @@
 #include "sql/catalog/replica_state.h"
 
 #include "base/format_level.h"
+#include "cluster/binlog/client.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
+#include "cluster/write.h"
 #include "row/table/dictionary_table.h"
 
 #define NAME_BYTES_MAX 1024

@@ -14,6 +14,7 @@
 #define SQL_CATALOG_REPLICA_STATE_H
 
 #include "binlog/format/gtid.h"
+#include "row/table/access_mode.h"
 #include "sql/session/session.h"
 
 #define REPLICA_STATE_TABLE_NAME SLICE_LITERAL("replica_state")

@@ -7,6 +7,7 @@
 
 #include "base/format_level.h"
 #include "base/grow.h"
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/privilege.h"

@@ -7,6 +7,9 @@
  */
 #include "sql/catalog/sql_peer.h"
 
+#include "cluster/expiry/expiry.h"
+#include "cluster/monitor/tables.h"
+#include "cluster/topology.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/consumer.h"

@@ -8,6 +8,9 @@
 
 #include "sql/session/session.h"
 
+struct insert_limit;
+struct peer_query_answers;
+
 /* The topics of requests between SQL daemons. Most payloads are sequences of encoded values
  * (row/type/value.h). */
 enum sql_peer_topic {

@@ -5,6 +5,8 @@
  */
 #include "sql/catalog/system_table.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/replica_state.h"

@@ -10,6 +10,8 @@
 
 #include "base/format_level.h"
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"

@@ -9,6 +9,8 @@
  *       the version of its temporary tables. The plan is therefore never found for another table of
  *       that name.
  */
+#include "cluster/dictionary.h"
+#include "cluster/temp_tables.h"
 #include "sql/catalog/catalog.h"
 
 const struct table *temporary_find(const struct session *session, struct slice database,

@@ -4,6 +4,8 @@
  * canonical form, and the default database for that text.
  */
 #include "base/format_level.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/common/quote.h"

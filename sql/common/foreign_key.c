@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 

@@ -6,7 +6,10 @@
 #ifndef SQL_COMMON_FOREIGN_KEY_H
 #define SQL_COMMON_FOREIGN_KEY_H
 
-#include "cluster/cluster.h"
+#include "row/table/table.h"
+
+struct schema;
+struct table;
 
 /* A foreign key whose names have been resolved to tables, columns and indexes. */
 struct resolved_foreign_key {

@@ -15,6 +15,8 @@
  *       starts again from the new definition.
  */
 #include "sql/ddl/alter.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/privilege.h"
 
 #define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */

@@ -17,6 +17,8 @@
  *   (ALTER-CONFIRM-2) A writer of a parent table uses its children too (V4), so the lock on the
  *       child also waits for the transactions that have removed a parent row.
  */
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/rebuild.h"
 #include "sql/dml/dml.h"

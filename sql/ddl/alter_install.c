@@ -3,6 +3,9 @@
  * Each function sends the change to the controller and does the work that the controller hands
  * back, such as copying or validating rows. alter_method.c chooses between them.
  */
+#include "cluster/dictionary.h"
+#include "cluster/statistics.h"
+#include "cluster/table.h"
 #include "sql/ddl/alter.h"
 #include "sql/dml/dml.h"
 

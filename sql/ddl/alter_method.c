@@ -18,6 +18,8 @@
  *       the largest one in the table. A counter can never decrease, because statements and caches
  *       in all SQL daemons hold ranges of it. So the table is rebuilt with a new counter.
  */
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
 

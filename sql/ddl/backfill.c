@@ -3,6 +3,8 @@
  * cluster/dictionary/backfill.c scans the rows. Each of its steps uses the newest dictionary
  * version, so that a long rebuild does not hold other schema changes back.
  */
+#include "cluster/binlog/client.h"
+#include "cluster/dictionary.h"
 #include "sql/ddl/rebuild.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/query/transaction.h"

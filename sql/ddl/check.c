@@ -14,6 +14,7 @@
  *       <table>_chk_<number>, and follow the table's name when it is renamed.
  */
 #include "base/grow.h"
+#include "cluster/dictionary.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_print.h"
 

@@ -1,4 +1,6 @@
 /* database.c: CREATE, ALTER and DROP DATABASE. */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/ddl/ddl.h"
 
 static enum status option_charset(struct session *session, struct slice name,

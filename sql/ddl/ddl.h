@@ -8,6 +8,7 @@
 #ifndef SQL_DDL_DDL_H
 #define SQL_DDL_DDL_H
 
+#include "cluster/dictionary/ddl.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/query/query.h"

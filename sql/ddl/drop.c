@@ -5,6 +5,8 @@
  * statement starts again.
  */
 #include "base/slice_map.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/system_table.h"

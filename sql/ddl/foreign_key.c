@@ -10,6 +10,8 @@
  *   (DDL-FOREIGN-KEY-2) An NDB table may list the columns of the parent's unique key in any order.
  *       Both lists are stored in the order of that key, because the lookups need it.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"

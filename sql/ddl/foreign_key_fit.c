@@ -15,6 +15,8 @@
  *   (FOREIGN-KEY-FIT-3) With foreign_key_checks = 1, ALTER TABLE must not convert the values at
  *       either end, because a child might no longer match its parent afterwards.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"

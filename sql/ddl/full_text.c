@@ -10,6 +10,8 @@
  * follows renamed and dropped columns. Its first argument holds the tokenizer rules: parser, word
  * lengths and stop words. These are fixed when the index is created (FULL-TEXT-1).
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 

@@ -4,6 +4,8 @@
  * of a table, or a procedure or function. The grantor must hold the privilege with GRANT OPTION on
  * that level or a higher one.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"

@@ -16,6 +16,7 @@
  *       shard key, so rows that share it are stored in the same shard. On an NDB table the
  *       clause does nothing else (shard_clause.c).
  */
+#include "cluster/dictionary.h"
 #include "sql/ddl/ndb.h"
 
 #include "sql/catalog/partition.h"

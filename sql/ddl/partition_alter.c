@@ -8,6 +8,7 @@
  * Subpartitions are added and dropped with their partition. TRUNCATE and REBUILD may also name
  * single subpartitions.
  */
+#include "row/table/partition.h"
 #include "sql/ddl/ndb.h"
 
 static enum status refuse(const struct ddl_alter *alter, enum mysql_error error) {

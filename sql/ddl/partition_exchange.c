@@ -13,6 +13,13 @@
  *   (PARTITION-EXCHANGE-2) Afterwards both AUTO_INCREMENT counters are above every value that
  *       either table has handed out.
  */
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/txn_options.h"
+#include "row/table/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 #include "sql/query/transaction.h"

@@ -8,6 +8,7 @@
  * stored as its original string, because SHOW CREATE TABLE shows that. Values are compared as the
  * encoded keys that also route rows (row/table/partition.c), so collations apply.
  */
+#include "row/table/partition.h"
 #include "row/type/convert.h"
 #include "sql/ddl/ndb.h"
 

@@ -17,6 +17,10 @@
 #include "sql/ddl/rebuild.h"
 
 #include "base/planted.h"
+#include "cluster/cluster.h"
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
+#include "cluster/statistics.h"
 #include "sql/ddl/alter.h"
 #include "sql/expr/locale.h"
 #include "sql/function/function.h"

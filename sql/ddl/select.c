@@ -9,6 +9,8 @@
  * daemon has died (meta/job/job_select.c). The statement holds a table lock on the name throughout,
  * so other statements that name the table wait for the outcome, as in MySQL.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/ddl/ddl.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"

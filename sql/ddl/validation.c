@@ -12,6 +12,9 @@
  *       primary key, so with several snapshots it could move into the part that was already
  *       scanned.
  */
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/txn_options.h"
 #include "sql/ddl/ddl.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/query/transaction.h"

@@ -5,8 +5,8 @@
  * that reads the view binds this text like a derived table (sql/bind/view.c).
  */
 #include "base/utf8.h"
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
-#include "sql/catalog/account.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"

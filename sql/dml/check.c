@@ -9,6 +9,7 @@
  * slots that the view's conditions read. Here a result of NULL fails. The conditions see 0 for an
  * AUTO_INCREMENT value that is still to be generated, as in MySQL.
  */
+#include "cluster/counters.h"
 #include "sql/dml/copy.h"
 
 /* Returns the constraint's name for an error message. A generated name contains the table's name,

@@ -29,6 +29,7 @@
 #include "sql/dml/conflict.h"
 
 #include "base/yielding_copy.h"
+#include "cluster/expiry/expiry.h"
 #include "row/table/expiry.h"
 #include "row/text/collation.h"
 

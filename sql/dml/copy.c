@@ -8,6 +8,8 @@
  */
 #include "sql/dml/copy.h"
 #include "base/backoff.h"
+#include "cluster/cluster.h"
+#include "cluster/txn_options.h"
 #include "sql/dml/foreign_key.h"
 
 #define PIECE_ATTEMPTS_MAX 20

@@ -16,6 +16,7 @@
  *       first run again (struct id_memo).
  */
 #include "base/grow.h"
+#include "cluster/counters.h"
 #include "row/type/convert.h"
 #include "sql/dml/insert.h"
 

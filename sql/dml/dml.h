@@ -2,7 +2,15 @@
 #ifndef SQL_DML_DML_H
 #define SQL_DML_DML_H
 
-#include "sql/exec/exec.h"
+#include "base/bytes.h"
+#include "base/status.h"
+
+struct column_definition;
+struct diagnostics;
+struct eval_context;
+struct exec_context;
+struct exec_result;
+struct value;
 
 /* Executes the plan of an INSERT, REPLACE, UPDATE or DELETE. Errors go to the diagnostics. */
 MUST_USE enum status dml_statement(struct exec_context *context, struct exec_result *result_out);

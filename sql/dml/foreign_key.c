@@ -34,6 +34,9 @@
  *       restricts nothing, and is deleted when its parent's key goes. A transaction with an earlier
  *       time could otherwise extend its life, and leave a child without a parent.
  */
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/foreign_key_private.h"
 

@@ -4,6 +4,8 @@
  * foreign key. The invariants FOREIGN-KEY-n are stated in foreign_key.c.
  */
 #include "base/yielding_copy.h"
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
 #include "row/table/expiry.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"

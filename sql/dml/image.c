@@ -8,6 +8,8 @@
 #include "sql/dml/image.h"
 
 #include "binlog/format/rows.h"
+#include "cluster/counters.h"
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
 #include "sql/dml/copy.h"

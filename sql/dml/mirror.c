@@ -22,6 +22,9 @@
  */
 #include "base/backoff.h"
 #include "base/hash.h"
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/expiry/expiry.h"
 #include "sql/dml/foreign_key.h"
 #include "sql/dml/image.h"
 

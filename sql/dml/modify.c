@@ -23,6 +23,8 @@
  *       values of other tables. So `SET a.x = b.x, b.x = a.x` swaps the two values.
  */
 #include "base/yielding_copy.h"
+#include "cluster/counters.h"
+#include "cluster/monitor/tables.h"
 #include "row/text/collation.h"
 #include "sql/dml/foreign_key.h"
 

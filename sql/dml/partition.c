@@ -3,7 +3,7 @@
  * The check uses the encoded row, as cluster/ does when it routes the write
  * (row/table/partition.h).
  */
-#include "row/text/collation.h"
+#include "row/table/partition.h"
 #include "sql/dml/private.h"
 
 static enum status report(struct execution *execution, enum mysql_error error, const char *text) {

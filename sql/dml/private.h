@@ -3,8 +3,11 @@
 #ifndef SQL_DML_PRIVATE_H
 #define SQL_DML_PRIVATE_H
 
+#include "cluster/write.h"
 #include "sql/dml/dml.h"
 #include "sql/exec/spill.h"
+
+struct table_io;
 
 MUST_USE enum status dml_insert(struct execution *execution, struct exec_result *result);
 MUST_USE enum status dml_modify(struct execution *execution, struct exec_result *result);

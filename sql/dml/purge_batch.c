@@ -9,6 +9,7 @@
  */
 #include "sql/dml/purge_batch.h"
 
+#include "cluster/cluster.h"
 #include "sql/dml/foreign_key.h"
 
 #define BATCH_ROWS     1000

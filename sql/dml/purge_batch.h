@@ -2,6 +2,7 @@
 #ifndef SQL_DML_PURGE_BATCH_H
 #define SQL_DML_PURGE_BATCH_H
 
+#include "cluster/expiry/expiry.h"
 #include "sql/exec/exec.h"
 
 enum purge_kind {

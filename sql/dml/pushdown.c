@@ -8,6 +8,8 @@
  *       value in the error.
  */
 #include "binlog/format/rows.h"
+#include "cluster/monitor/tables.h"
+#include "row/table/partition.h"
 #include "row/type/convert.h"
 #include "sql/dml/foreign_key.h"
 

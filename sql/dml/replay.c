@@ -17,6 +17,7 @@
  *       changes. The deletion of a missing row is therefore skipped. The update of one inserts the
  *       row again, if the image has all columns.
  */
+#include "cluster/counters.h"
 #include "row/table/invisible_key.h"
 #include "row/type/temporal.h"
 #include "sql/dml/foreign_key.h"

@@ -8,6 +8,7 @@
  * SQL-EXEC-3 are in exec.h.
  */
 #include "sql/exec/spill.h"
+#include "sql/sql.h"
 
 #include "sql/common/spill.h"
 #include "sql/exec/match.h"

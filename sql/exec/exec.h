@@ -10,10 +10,22 @@
 #define SQL_EXEC_EXEC_H
 
 #include "sql/common/spill.h"
-#include "sql/plan/plan.h"
-#include "sql/sql.h"
+#include "sql/parse/ast.h"
 
+struct cluster;
+struct eval_context;
 struct exec_copy;
+struct plan;
+struct plan_node;
+struct result_column;
+struct result_sink;
+struct scan;
+struct schema;
+struct table;
+struct table_definition;
+struct txn;
+struct value;
+struct waiter;
 
 /* A row that a statement changes, as it is passed to the table's triggers. */
 struct trigger_row {

@@ -2,10 +2,12 @@
 #ifndef SQL_EXEC_EXECUTION_H
 #define SQL_EXEC_EXECUTION_H
 
+#include "cluster/transaction.h"
 #include "sql/common/stack.h"
 #include "sql/exec/exec.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/value_table.h"
+#include "sql/plan/plan.h"
 
 /* The state of one operator in one execution. */
 struct stage;

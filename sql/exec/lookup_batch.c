@@ -14,6 +14,7 @@
 
 #include "base/grow.h"
 #include "base/yielding_copy.h"
+#include "cluster/cluster.h"
 
 #define RADIX_SORTED_MIN 64
 /* In a locking read that may stop early, this many batches take only as many rows as the consumer

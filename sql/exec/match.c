@@ -10,6 +10,7 @@
  */
 #include "sql/exec/match.h"
 
+#include "cluster/statistics.h"
 #include "row/text/collation.h"
 #include "sql/expr/full_text.h"
 

@@ -16,6 +16,7 @@
  * partition.
  */
 #include "row/format/shard_key.h"
+#include "row/table/partition.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/exec/execution.h"

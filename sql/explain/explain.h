@@ -2,7 +2,11 @@
 #ifndef SQL_EXPLAIN_EXPLAIN_H
 #define SQL_EXPLAIN_EXPLAIN_H
 
-#include "sql/exec/exec.h"
+#include "base/check.h"
+#include "base/status.h"
+
+struct exec_context;
+struct exec_result;
 
 enum explain_format { EXPLAIN_TRADITIONAL, EXPLAIN_TREE, EXPLAIN_JSON };
 /* Sends the description of context->plan to context->sink as a result set, without running the

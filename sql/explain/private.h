@@ -2,7 +2,9 @@
 #ifndef SQL_EXPLAIN_PRIVATE_H
 #define SQL_EXPLAIN_PRIVATE_H
 
+#include "row/table/partition.h"
 #include "sql/exec/execution.h"
+#include "sql/sql.h"
 
 #define EXPLAIN_DEPTH_MAX 200
 

@@ -13,6 +13,7 @@
  *   (KEYS-BATCH-2) The global settings of the SQL clients do not change what a batch means. The
  *       session gets fixed values for those that would.
  */
+#include "cluster/txn_options.h"
 #include "sql/keys/private.h"
 
 #include "row/text/collation.h"

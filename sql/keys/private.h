@@ -2,6 +2,7 @@
 #ifndef SQL_KEYS_PRIVATE_H
 #define SQL_KEYS_PRIVATE_H
 
+#include "cluster/table.h"
 #include "sql/query/query.h"
 
 /* The state of a running batch. */

@@ -14,6 +14,7 @@
  *   (KEYS-READ-3) A wait for a table lock replaces the session's dictionary version, to which
  *       all readers and scans refer. The step then begins again.
  */
+#include "cluster/dictionary.h"
 #include "sql/keys/private.h"
 
 #include "base/abbreviated_sort.h"

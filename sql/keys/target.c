@@ -5,11 +5,11 @@
  *   (KEYS-TARGET-2) A key that would change in its conversion is an error. SQL would round '1.5' to
  *       the key 2, or compare 'abc' as 0, and so reach a row that the client did not name.
  */
+#include "cluster/dictionary.h"
 #include "sql/keys/private.h"
 
 #include "row/text/collation.h"
 #include "row/type/convert.h"
-#include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"

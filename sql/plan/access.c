@@ -12,6 +12,8 @@
  */
 #include "sql/plan/access.h"
 
+#include "cluster/statistics.h"
+#include "sql/bind/bound.h"
 #include "sql/plan/access_interval.h"
 #include "sql/plan/cost.h"
 
@@ -447,4 +449,9 @@ bool access_is_null_safe_key(const struct access_path *path) {
     for (uint32_t i = 0; i < path->part_count; i++)
         if ((path->parts[i].intervals[0].flags & ACCESS_IS_NULL) != 0) return false;
     return true;
+}
+
+bool access_scan_is_costly(const struct access_input *input) {
+    return input->locks ||
+           (input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS);
 }

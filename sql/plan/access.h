@@ -17,7 +17,14 @@
 #ifndef SQL_PLAN_ACCESS_H
 #define SQL_PLAN_ACCESS_H
 
-#include "sql/bind/bound.h"
+#include "cluster/table.h"
+#include "row/table/access_mode.h"
+
+struct bound_array;
+struct bound_table;
+struct eval_context;
+struct expr;
+struct table_statistics;
 
 #define ASSUMED_TABLE_ROWS 1000.0 /* assumed size of a table that has no statistics */
 /* most intervals for one index column; a longer IN list is evaluated as a filter instead */
@@ -169,10 +176,7 @@ struct access_input {
 };
 
 /* Returns whether a full scan is worth avoiding, because the table is large or would be locked. */
-static inline bool access_scan_is_costly(const struct access_input *input) {
-    return input->locks ||
-           (input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS);
-}
+bool access_scan_is_costly(const struct access_input *input);
 
 /* Returns the best path through one index. If no conjunct restricts the index, the path is
  * ACCESS_FULL. */

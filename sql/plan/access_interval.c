@@ -39,6 +39,7 @@
 #include "sql/plan/access_interval.h"
 
 #include "row/text/collation.h"
+#include "sql/bind/bound.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"

@@ -10,10 +10,12 @@
  */
 #include "base/abbreviated_sort.h"
 #include "base/codec/base64.h"
+#include "cluster/read.h"
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "row/type/convert.h"
 #include "row/type/temporal.h"
+#include "sql/bind/bound.h"
 #include "sql/expr/full_text.h"
 #include "sql/expr/json/array_key.h"
 #include "sql/plan/access.h"

@@ -20,6 +20,7 @@
  *       scan that needs only the first or last matching row finds it sooner than the hash join has
  *       returned them all.
  */
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 

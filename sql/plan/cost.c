@@ -3,6 +3,9 @@
 
 #include <stdlib.h>
 
+#include "cluster/statistics.h"
+#include "sql/expr/expr.h"
+
 struct lookup_cost cost_lookup(const struct access_path *path) {
     double each = COST_KEY + path->rows;
     if (access_is_batched(path)) return (struct lookup_cost){COST_REQUEST, each};

@@ -31,6 +31,7 @@
 #include <math.h>
 
 #include "base/work_budget.h"
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 

@@ -15,6 +15,7 @@
  */
 #include <math.h>
 
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 

@@ -12,6 +12,7 @@
 #include "sql/common/primary_key.h"
 #include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
+#include "sql/parse/ast_query.h"
 #include "sql/plan/private.h"
 
 /* Returns part number `part` of an index entry, or NULL past the end. The entries of a secondary

@@ -11,6 +11,7 @@
  * An NDB table is pruned in the same way by its shard key, which leaves shards instead of
  * partitions.
  */
+#include "row/table/partition.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/private.h"
 

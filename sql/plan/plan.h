@@ -16,6 +16,7 @@
 #ifndef SQL_PLAN_PLAN_H
 #define SQL_PLAN_PLAN_H
 
+#include "cluster/read.h"
 #include "sql/bind/bound.h"
 #include "sql/plan/access.h"
 #include "sql/plan/rule.h"

@@ -21,6 +21,7 @@
  *       execution. */
 #include <math.h>
 
+#include "cluster/statistics.h"
 #include "sql/plan/private.h"
 
 #define POSITIONS_WEIGHED 64 /* a path with more keys is not estimated from the sample */

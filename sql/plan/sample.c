@@ -10,6 +10,7 @@
  *   (SAMPLE-2) The conditions are evaluated together, because conditions such as `city = .. AND
  *       country = ..` are correlated.
  */
+#include "cluster/statistics.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"

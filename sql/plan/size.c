@@ -5,6 +5,7 @@
  * statistics from time to time. A plan that only looks up unique keys of one table records nothing,
  * because it has no alternative.
  */
+#include "cluster/statistics.h"
 #include "sql/plan/private.h"
 
 #define GROWTH_MAX 4 /* plan again when a table has grown or shrunk by this factor */

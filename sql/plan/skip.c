@@ -14,6 +14,7 @@
 #include <math.h>
 
 #include "base/grow.h"
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 

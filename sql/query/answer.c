@@ -6,7 +6,7 @@
  */
 #include "sql/query/answer.h"
 
-#include "row/text/collation.h"
+#include "cluster/lock_waits.h"
 #include "sql/query/transaction.h"
 
 uint16_t session_status_flags(const struct session *session) {

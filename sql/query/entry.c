@@ -20,6 +20,8 @@
  *       the contents of views before planning. They are checked again at each execution, because
  *       accounts share plans.
  */
+#include "cluster/dictionary.h"
+#include "cluster/statistics.h"
 #include "sql/query/private.h"
 
 #include "sql/bind/authorize.h"

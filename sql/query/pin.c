@@ -5,6 +5,7 @@
  * statements of its triggers and functions add their pins when they first run. All pins last until
  * the outermost statement ends.
  */
+#include "cluster/dictionary.h"
 #include "sql/query/private.h"
 #include "sql/query/transaction.h"
 

@@ -6,6 +6,8 @@
  */
 #include "sql/query/purge.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/topology.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/query.h"

@@ -228,9 +228,9 @@ static enum status cause_of(const struct session *session, enum status status) {
  * allowed, and SELECT .. FOR UPDATE counts as a write. */
 static bool writes_for_others(const struct bound_statement *bound) {
     if (bound->kind == BOUND_QUERY) return bound->locks_for_update;
-    if (bound->kind == BOUND_INSERT) return !bound_is_temporary(bound->insert->table);
+    if (bound->kind == BOUND_INSERT) return !table_is_temporary(bound->insert->table->base);
     for (uint32_t i = 0; i < bound->modify->target_count; i++)
-        if (!bound_is_temporary(bound->modify->targets[i].table)) return true;
+        if (!table_is_temporary(bound->modify->targets[i].table->base)) return true;
     return false;
 }
 

@@ -2,6 +2,8 @@
 #include "sql/query/read_group.h"
 
 #include "base/planted.h"
+#include "cluster/dictionary.h"
+#include "cluster/txn_options.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/hint.h"

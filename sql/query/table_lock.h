@@ -8,8 +8,9 @@
 #ifndef SQL_QUERY_TABLE_LOCK_H
 #define SQL_QUERY_TABLE_LOCK_H
 
-#include "sql/bind/bound.h"
 #include "sql/session/session.h"
+
+struct bound_statement;
 
 struct table_lock_list *table_lock_list_open(struct arena *arena, struct chunk_source *source,
                                              uint64_t seed);

@@ -14,6 +14,8 @@
  *   (TABLE-LOCK-GATE-4) A whole DDL statement can begin and end while another statement is planned
  *       or runs. So the first use of a table also checks that the plan has its newest definition.
  */
+#include "cluster/cluster.h"
+#include "cluster/monitor/tables.h"
 #include "sql/query/table_lock_private.h"
 
 #include "base/grow.h"

@@ -11,10 +11,11 @@
  *       for it has removed it. That session first makes sure that all shards refuse the daemon,
  *       because a daemon that is only paused may still send writes that rely on the lock (V5).
  */
+#include "cluster/cluster.h"
+#include "cluster/xa.h"
 #include "sql/query/table_lock_private.h"
 
 #include "base/backoff.h"
-#include "sql/catalog/catalog.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/routine.h"

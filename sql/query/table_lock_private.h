@@ -9,6 +9,9 @@
 #ifndef SQL_QUERY_TABLE_LOCK_PRIVATE_H
 #define SQL_QUERY_TABLE_LOCK_PRIVATE_H
 
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
 #include "sql/query/table_lock.h"
 #include "sql/session/metadata_wait.h"
 

@@ -28,6 +28,9 @@
  *       A reservation, and the seal after it, back off if they close a cycle. Online DDL goes
  *       first only behind a READ lock, as in MySQL, and its reservation stops only writers.
  */
+#include "cluster/dictionary/ddl.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/xa.h"
 #include "sql/query/table_lock_private.h"
 
 #include "base/backoff.h"

@@ -22,6 +22,9 @@
  */
 #include "sql/query/transaction.h"
 
+#include "cluster/expiry/expiry.h"
+#include "cluster/txn_options.h"
+#include "cluster/xa.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"

@@ -2,6 +2,8 @@
 #ifndef SQL_QUERY_TRANSACTION_H
 #define SQL_QUERY_TRANSACTION_H
 
+#include "cluster/fault.h"
+#include "cluster/transaction.h"
 #include "sql/session/session.h"
 
 struct savepoint;

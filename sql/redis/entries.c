@@ -8,6 +8,7 @@
  */
 #include "base/grow.h"
 #include "base/planted.h"
+#include "cluster/expiry/expiry.h"
 #include "sql/redis/private.h"
 #include "sql/statement/statement.h"
 

@@ -3,6 +3,7 @@
  * The table is an ordinary one. SQL may write any bytes to it, or even alter it, so nothing that is
  * read from it is trusted.
  */
+#include "cluster/dictionary.h"
 #include "row/type/temporal.h"
 #include "sql/redis/private.h"
 

@@ -16,6 +16,8 @@
  * the daemon's plan cache, keyed by their text, and do not point into the program.
  */
 #include "base/slice_map.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/routine/private.h"
 

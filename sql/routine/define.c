@@ -4,6 +4,8 @@
  * dictionary stores only the SQL text, with the sql_mode and character sets of the creating
  * session. As in MySQL, tables and columns in the body are not resolved until it runs.
  */
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/privilege.h"

@@ -5,7 +5,7 @@
  * uses fails with ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG (1442). Changes to LAST_INSERT_ID(),
  * ROW_COUNT() and FOUND_ROWS() are discarded when the function returns.
  */
-#include "row/text/collation.h"
+#include "cluster/dictionary.h"
 #include "sql/catalog/definer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/routine/private.h"

@@ -3,6 +3,7 @@
 #define SQL_ROUTINE_PRIVATE_H
 
 #include "base/list.h"
+#include "cluster/dictionary/ddl.h"
 #include "sql/catalog/catalog.h"
 #include "sql/routine/routine.h"
 

@@ -12,6 +12,7 @@
  *   (ROUTINE-RUN-3) A procedure moves to the newest dictionary version before each statement, so a
  *       procedure that runs for hours does not block schema changes.
  */
+#include "cluster/binlog/client.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/stack.h"

@@ -7,6 +7,7 @@
  * transaction and dictionary version, and cannot change the tables that the statement uses.
  * Triggers run in their stored order, and an error in one fails the statement.
  */
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/dml/dml.h"
 #include "sql/expr/timezone.h"

@@ -26,7 +26,6 @@
 
 #include "sql/common/error.h"
 #include "sql/session/principal.h"
-#include "sql/sql.h"
 
 struct ast_name;
 struct ast_statement;
@@ -34,9 +33,11 @@ struct ddl_change;
 struct exec_copy;
 struct frame_arena;
 struct frame_triggers;
-struct routine_run;
 struct plan_entry;
+struct result_sink;
+struct routine_run;
 struct session;
+struct session_track;
 struct table;
 struct virtual_table;
 

@@ -17,6 +17,7 @@
 #define SQL_SESSION_MEMORY_H
 
 #include "base/meter.h"
+#include "sql/common/spill.h"
 #include "sql/session/quota.h"
 
 enum memory_limit {

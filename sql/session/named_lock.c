@@ -6,6 +6,7 @@
  */
 #include "sql/session/named_lock.h"
 
+#include "cluster/rpc/sql_peer.h"
 #include "row/text/collation.h"
 #include "sql/expr/function.h"
 #include "sql/session/metadata_wait.h"

@@ -2,7 +2,10 @@
 #ifndef SQL_SESSION_PLAN_CACHE_H
 #define SQL_SESSION_PLAN_CACHE_H
 
+#include "base/list.h"
 #include "sql/plan/plan.h"
+
+struct ast_statement;
 
 /* A compiled statement: its syntax tree, bound statement and plan. */
 struct plan_entry {

@@ -1,6 +1,8 @@
 /* session.c: small operations on a session: its database, dictionary version and counters. */
 #include "sql/session/session.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/transaction.h"
 #include "row/text/collation.h"
 #include "sql/common/quote.h"
 
@@ -37,4 +39,12 @@ void session_flush_counts(struct session *session) {
     work_counts_add(&session->server->flushed_counts, &session->counts);
     session->counts = (struct work_counts){0};
     statement_record_rebase(session);
+}
+
+void session_note_side_effect(struct session *session) {
+    if (session->restartable_txn != NULL) txn_forbid_restart(session->restartable_txn);
+}
+
+bool session_must_restart(const struct session *session) {
+    return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
 }

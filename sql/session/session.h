@@ -15,12 +15,17 @@
 #define SQL_SESSION_SESSION_H
 
 #include "base/random.h"
+#include "cluster/named_locks.h"
+#include "cluster/pins.h"
 #include "sql/session/frame.h"
 #include "sql/session/memory.h"
 #include "sql/session/server.h"
 #include "sql/session/settings.h"
 #include "sql/session/statement_record.h"
 #include "sql/session/table_use.h"
+
+struct temp_tables;
+struct txn_work;
 
 /* The capability flags of the MySQL protocol that the session tests. */
 enum client_capability {
@@ -204,14 +209,10 @@ static inline void session_doubt(struct session *session) {
 /* Is called before an effect that no rollback undoes, such as setting a user variable. After it,
  * the server must not transparently run the statement again on a lock conflict, because that would
  * repeat the effect (X16). */
-static inline void session_note_side_effect(struct session *session) {
-    if (session->restartable_txn != NULL) txn_forbid_restart(session->restartable_txn);
-}
+void session_note_side_effect(struct session *session);
 /* Returns whether the running statement has met another transaction's lock, and must be rolled back
  * and run again. A stored program's condition handler must not catch that failure. */
-static inline bool session_must_restart(const struct session *session) {
-    return session->restartable_txn != NULL && txn_has_conflict(session->restartable_txn);
-}
+bool session_must_restart(const struct session *session);
 /* Adds the session's status counters to the server's, and resets them. */
 void session_flush_counts(struct session *session);
 /* Releases the session's dictionary version and holds the newest one. */

@@ -11,6 +11,7 @@
  */
 #include "sql/session/settings.h"
 
+#include "cluster/transaction.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/common/engine.h"

@@ -5,7 +5,7 @@
 #include "sql/common/sql_mode.h"
 #include "sql/expr/locale.h"
 #include "sql/expr/timezone.h"
-#include "sql/parse/ast.h"
+#include "sql/parse/ast_expr.h"
 #include "sql/session/variable.h"
 
 struct session;

@@ -8,6 +8,7 @@
 
 #include "base/codec/hex.h"
 #include "base/utf8.h"
+#include "cluster/txn/work.h"
 #include "sql/common/quote.h"
 #include "sql/common/redact.h"
 #include "sql/parse/grammar.h"

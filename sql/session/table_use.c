@@ -2,6 +2,9 @@
 #include "sql/session/table_use.h"
 
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
 #include "sql/session/session.h"
 
 /* ---- names ---- */

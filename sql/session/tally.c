@@ -6,6 +6,8 @@
  */
 #include "sql/session/tally.h"
 
+#include "sql/parse/ast_statement.h"
+
 #define TALLY(name) #name,
 static const char *const names[] = {
 #include "sql/session/tally.def"

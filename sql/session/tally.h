@@ -3,7 +3,9 @@
 #ifndef SQL_SESSION_TALLY_H
 #define SQL_SESSION_TALLY_H
 
-#include "sql/parse/ast.h"
+#include "base/check.h"
+
+struct ast_statement;
 
 #define TALLY(name) TALLY_##name,
 enum tally {

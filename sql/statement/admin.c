@@ -4,6 +4,9 @@
  *       its promise already holds. Privileges and table definitions, for example, are always read
  *       from the current dictionary.
  */
+#include "cluster/binlog/client.h"
+#include "cluster/statistics.h"
+#include "row/table/partition.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/limit.h"

@@ -6,9 +6,9 @@
  */
 #include "sql/statement/backup.h"
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
-#include "row/type/convert.h"
-#include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/session/stage.h"
 #include "sql/statement/authorize.h"

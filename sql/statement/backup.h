@@ -16,6 +16,7 @@
 #ifndef SQL_STATEMENT_BACKUP_H
 #define SQL_STATEMENT_BACKUP_H
 
+#include "cluster/kept/kept.h"
 #include "row/text/collation.h"
 #include "sql/statement/statement.h"
 

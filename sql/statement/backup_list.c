@@ -5,16 +5,19 @@
  * (docs/internals/formats.md). A statement that a restore may give another name is sent as the text
  * before the name and the text after it.
  */
+#include "cluster/binlog/client.h"
+#include "cluster/cluster.h"
+#include "cluster/counters.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/persisted.h"
-#include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/catalog/system_table.h"
 #include "sql/catalog/tablespace.h"
-#include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/backup.h"
 #include "sql/statement/show.h"

@@ -11,6 +11,11 @@
  *       nor on how they are divided among shards and files.
  */
 #include "base/hash.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
 #include "row/format/key.h"
 #include "sql/statement/backup.h"
 

@@ -7,6 +7,7 @@
 #define SQL_STATEMENT_BINLOG_CURSOR_H
 
 #include "binlog/format/event.h"
+#include "cluster/binlog/client.h"
 #include "sql/session/session.h"
 
 /* The cursor reads this many bytes at a time, and can show an event of this size in one piece. */

@@ -15,6 +15,7 @@
  *   (BINLOG-DUMP-2) The dump pulls. It reads more only when the consumer has taken the last bytes,
  *       so a stalled consumer holds one buffer here and nothing in a stream node.
  */
+#include "cluster/dictionary.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/privilege.h"

@@ -18,6 +18,9 @@
  */
 #include "sql/statement/event_guard.h"
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/topology.h"
 #include "sql/catalog/system_table.h"
 
 #define DEATHS_MAX 3

@@ -24,6 +24,8 @@
  *       DROP EVENT, because events drop themselves and a deployment replaces them while they run.
  */
 #include "base/deadline.h"
+#include "cluster/cluster.h"
+#include "cluster/topology.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/event.h"

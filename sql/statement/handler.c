@@ -10,6 +10,8 @@
  *       Reading further returns nothing, and reading back starts with the outermost row.
  */
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/catalog.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"

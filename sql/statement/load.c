@@ -16,6 +16,7 @@
  *       once for each chunk of rows, which bounds its memory. All chunks are in one transaction, so
  *       a failed LOAD DATA is undone as a whole.
  */
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"

@@ -15,6 +15,8 @@
 #include "sql/statement/logged.h"
 
 #include "binlog/format/event.h"
+#include "cluster/binlog/client.h"
+#include "cluster/transaction.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/common/quote.h"

@@ -17,6 +17,11 @@
 #include "sql/statement/purger.h"
 
 #include "base/deadline.h"
+#include "cluster/cluster.h"
+#include "cluster/read.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/persisted.h"

@@ -12,6 +12,7 @@
  *       transaction, and the server reads all that the client sends before it replies (LOAD-2,
  *       LOAD-3).
  */
+#include "cluster/table.h"
 #include "row/json/json.h"
 #include "sql/catalog/catalog.h"
 #include "sql/parse/ast_make.h"

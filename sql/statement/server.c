@@ -6,6 +6,9 @@
  */
 #include "base/hash.h"
 #include "base/text.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/expiry/expiry.h"
+#include "cluster/topology.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/limit.h"

@@ -7,6 +7,7 @@
  * Any other text is parsed statement by statement, and each statement gets its own reply. Reads in
  * such a text use the plan cache too, and overlap (pipeline.c).
  */
+#include "cluster/dictionary.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/monitor/connection_counts.h"

@@ -2,6 +2,7 @@
 #ifndef SQL_STATEMENT_SHOW_PRIVATE_H
 #define SQL_STATEMENT_SHOW_PRIVATE_H
 
+#include "cluster/table.h"
 #include "sql/statement/statement.h"
 
 struct show_column {

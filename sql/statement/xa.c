@@ -13,11 +13,11 @@
  *       Otherwise an account could roll back the work of another by guessing its XID.
  */
 #include "base/codec/hex.h"
+#include "cluster/xa.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
 #include "sql/query/answer.h"
-#include "sql/query/query.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"

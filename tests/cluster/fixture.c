@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cluster/cluster.h"
 #include "row/table/dictionary_table.h"
 #include "storage/inspect.h"
 #include "tests/base/row_memory.h"

@@ -9,7 +9,8 @@
 #define TESTS_CLUSTER_FIXTURE_H
 
 #include "base/wait.h"
-#include "cluster/cluster.h"
+#include "cluster/pins.h"
+#include "cluster/txn_options.h"
 #include "meta/meta.h"
 #include "storage/storage.h"
 #include "tests/base/chunks.h"

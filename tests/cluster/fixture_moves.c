@@ -1,6 +1,7 @@
 /* fixture_moves.c: orders moves of buckets from the fibers of a test, and waits for them. */
 #include "tests/cluster/fixture_moves.h"
 
+#include "cluster/topology.h"
 #include "row/format/shard_key.h"
 #include "wire/admin_command.h"
 #include "wire/member.h"

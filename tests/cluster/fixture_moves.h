@@ -6,6 +6,9 @@
 #ifndef TESTS_CLUSTER_FIXTURE_MOVES_H
 #define TESTS_CLUSTER_FIXTURE_MOVES_H
 
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
 #include "tests/cluster/fixture_tables.h"
 #include "wire/bucket_set.h"
 

@@ -1,6 +1,13 @@
 /* fixture_tables.c: builds the small tables and simple statements of the cluster tests. */
 #include "tests/cluster/fixture_tables.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
+#include "cluster/write.h"
+#include "row/program/program.h"
 #include "row/text/collation.h"
 
 static struct value integer(int64_t number) {

@@ -4,6 +4,10 @@
 
 #include "tests/cluster/fixture.h"
 
+struct change_result;
+struct scan_spec;
+struct txn;
+
 #define TEST_CLUSTER_DATABASE SLICE_LITERAL("test")
 
 enum test_cluster_table_kind {

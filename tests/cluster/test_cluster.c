@@ -1,6 +1,9 @@
 /* test_cluster.c: basic operations on a cluster with one storage daemon, as in embedded mode. */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options single = {

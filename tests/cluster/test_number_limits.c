@@ -5,6 +5,8 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/topology.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 #include "tests/cluster/fixture_tables.h"
 

@@ -1,6 +1,10 @@
 /* test_restart.c: crashes and restarts of some or all processes of a cluster. */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/statistics.h"
+#include "cluster/topology.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options twin = {

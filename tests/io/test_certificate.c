@@ -5,8 +5,9 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "io/io.h"
+#include "io/file.h"
 #include "io/key_pair.h"
+#include "io/tls.h"
 
 static char root[64], first[96], second[96], clients[96];
 

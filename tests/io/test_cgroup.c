@@ -4,7 +4,8 @@
 #include <stdlib.h>
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/cgroup.h"
+#include "io/file.h"
 
 static char root[64];
 

@@ -6,7 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/channel.h"
+#include "io/socket.h"
 
 #define RINGS_BYTES (2 * (RING_HEAD_BYTES + CHANNEL_RING_BYTES))
 

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/config_store.h"
+#include "io/file.h"
 
 struct asked {
     struct config_job job;

@@ -8,7 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/distrust.h"
+#include "io/file.h"
 
 #define FILE_BYTES ((size_t)1 << 20)
 

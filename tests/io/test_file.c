@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
 
 static char directory[64];
 

@@ -3,7 +3,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/loop.h"
 #include "io/spin.h"
 
 struct bell {

@@ -3,7 +3,7 @@
 #include <signal.h>
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/memory.h"
 
 Test(memory, freed_chunks_are_counted) {
     struct heap heap;

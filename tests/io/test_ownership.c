@@ -8,7 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/config_store.h"
+#include "io/disk.h"
+#include "io/file.h"
+#include "io/ownership.h"
+#include "io/socket.h"
 
 static char directory[] = "/tmp/tessera-ownership-XXXXXX";
 

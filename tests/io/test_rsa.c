@@ -8,7 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
+#include "io/rsa.h"
 
 /* Encrypts as a MySQL client does, with RSA-OAEP and the public key in `pem`. */
 static size_t encrypt(struct slice pem, const char *text, uint8_t out[256]) {

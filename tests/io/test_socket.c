@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/socket.h"
 
 static char directory[64], address[96];
 

@@ -6,7 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
+#include "io/tls.h"
 
 struct world {
     char directory[64];

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/topology.h"
 
 Test(topology, there_is_a_processor_and_memory) {
     struct topology topology;

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 
 #include "base/random.h"
-#include "io/io.h"
+#include "io/channel.h"
 
 enum { CAPACITY = 64, RING_STREAM_BYTES = 400000, PERIOD = 251, ROUNDS = 4000 };
 

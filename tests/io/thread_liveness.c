@@ -8,7 +8,8 @@
 #include <unistd.h>
 
 #include "base/limits.h"
-#include "io/io.h"
+#include "io/file.h"
+#include "io/liveness.h"
 
 static void on_dead(void *context, uint64_t tag) { *(uint64_t *)context += tag; }
 

@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
-#include "io/io.h"
+#include "io/mailbox.h"
 
 enum { SENDERS = 4, PIECES = 20000 };
 

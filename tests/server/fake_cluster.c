@@ -1,6 +1,9 @@
 /* fake_cluster.c: a cluster client that does nothing, for testing server/ alone (fake_sql.h). */
 #include <stdlib.h>
 
+#include "cluster/cluster.h"
+#include "cluster/fault.h"
+#include "cluster/kept/kept.h"
 #include "tests/server/fake_sql.h"
 
 struct cluster {

@@ -14,6 +14,7 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
 #include "sql/common/sql_mode.h"

@@ -4,10 +4,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/statistics.h"
+#include "cluster/transaction.h"
+#include "cluster/txn_options.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
 #include "sql/parse/ast_statement.h"
 #include "sql/parse/parse.h"
+#include "sql/plan/plan.h"
+#include "sql/sql.h"
 
 static const struct slice database = SLICE_LITERAL("test");
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "sim/core/sim.h"
 #include "storage/storage.h"

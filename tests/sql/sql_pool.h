@@ -7,8 +7,9 @@
 #ifndef TESTS_SQL_SQL_POOL_H
 #define TESTS_SQL_SQL_POOL_H
 
-#include "cluster/cluster.h"
+#include "base/wait.h"
 
+struct cluster;
 struct sql_pool;
 
 /* The bounds of the time that a request and its reply take together. */

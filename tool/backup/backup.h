@@ -5,6 +5,7 @@
 #ifndef TOOL_BACKUP_BACKUP_H
 #define TOOL_BACKUP_BACKUP_H
 
+#include "base/limits.h"
 #include "tool/backup/definitions.h"
 #include "tool/link/sql_link.h"
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "io/log.h"
 #include "tool/backup/job.h"
 #include "tool/backup/schedule.h"
 #include "tool/backup/until.h"

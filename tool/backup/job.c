@@ -6,6 +6,8 @@
 #include <time.h>
 
 #include "base/text.h"
+#include "io/log.h"
+#include "io/loop.h"
 #include "row/mysql_error.h"
 
 #define RETRY_PAUSE_NS 100000000

@@ -6,6 +6,7 @@
 #ifndef TOOL_BACKUP_JOB_H
 #define TOOL_BACKUP_JOB_H
 
+#include "io/memory.h"
 #include "tool/backup/backup.h"
 
 /* How long a piece of work may keep failing. */

@@ -6,6 +6,8 @@
  */
 #include <inttypes.h>
 
+#include "io/loop.h"
+#include "io/parallel.h"
 #include "row/mysql_error.h"
 #include "tool/backup/restore_private.h"
 #include "tool/link/progress_link.h"

@@ -12,6 +12,7 @@
 #ifndef TOOL_BACKUP_RESTORE_PRIVATE_H
 #define TOOL_BACKUP_RESTORE_PRIVATE_H
 
+#include "io/log.h"
 #include "tool/backup/job.h"
 
 #define ITEM_LOADED UINT32_MAX

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
+#include "io/memory.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/link/sql_link.h"

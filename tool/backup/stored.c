@@ -3,6 +3,7 @@
 
 #include "base/codec/crc32c.h"
 #include "binlog/format/gtid.h"
+#include "io/log.h"
 #include "tool/backup/backup.h"
 
 #define MANIFEST_BYTES_MAX    GIB

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 
 #include "base/format_level.h"
+#include "io/log.h"
+#include "io/loop.h"
 #include "row/mysql_error.h"
 #include "tool/backup/take_private.h"
 

@@ -17,6 +17,10 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/parallel.h"
 #include "tool/backup/take_private.h"
 #include "tool/link/progress_link.h"
 

@@ -18,6 +18,7 @@
 
 #include "base/codec/base64.h"
 #include "base/hash.h"
+#include "io/entropy.h"
 #include "tool/backup/restore_private.h"
 #include "tool/backup/schedule.h"
 

@@ -8,6 +8,8 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "io/log.h"
+#include "io/parallel.h"
 #include "tool/backup/archive/segments.h"
 #include "tool/backup/job.h"
 

@@ -14,6 +14,11 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "io/crash.h"
+#include "io/entropy.h"
+#include "io/log_file.h"
+#include "io/log_writer.h"
+#include "io/tls.h"
 #include "server/process/program.h"
 #include "tool/console/private.h"
 #include "tool/host/console_node.h"

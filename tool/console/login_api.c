@@ -11,6 +11,7 @@
  */
 #include <stdio.h>
 
+#include "io/entropy.h"
 #include "tool/console/private.h"
 
 /* The Statements page hides the statements that begin with this comment. */

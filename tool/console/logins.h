@@ -6,7 +6,7 @@
 #define TOOL_CONSOLE_LOGINS_H
 
 #include "base/codec/digest.h"
-#include "io/io.h"
+#include "io/socket.h"
 
 #define LOGIN_IDLE_US     (UINT64_C(30) * 60 * 1000000)
 #define LOGIN_LIFETIME_US (UINT64_C(12) * 3600 * 1000000)

@@ -5,6 +5,8 @@
 
 #include <stdatomic.h>
 
+#include "io/memory.h"
+#include "io/worker.h"
 #include "tool/console/exchange.h"
 #include "tool/console/logins.h"
 #include "tool/link/sql_link.h"

@@ -2,6 +2,7 @@
 #ifndef TOOL_CONSOLE_SURVEY_H
 #define TOOL_CONSOLE_SURVEY_H
 
+#include "io/worker.h"
 #include "tool/status/status_report.h"
 
 /* A thread fills it in. The event loop then only reads it. */

@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "io/log.h"
+#include "io/tls.h"
 #include "protocol/http/http.h"
 #include "server/front/client_tls.h"
 #include "server/process/secret.h"

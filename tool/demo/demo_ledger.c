@@ -13,7 +13,9 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "io/io.h"
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/loop.h"
 #include "tool/link/sql_link.h"
 
 enum { FIRST_BALANCE = 1000, AMOUNT_MAX = 20, RETRY_NS = 10000000, READ_ATTEMPTS_MAX = 5 };

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "io/log.h"
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/stream_nodes.h"
 #include "tool/link/admin_request.h"

@@ -5,6 +5,7 @@
 #ifndef TOOL_HOST_CONSOLE_NODE_H
 #define TOOL_HOST_CONSOLE_NODE_H
 
+#include "io/file.h"
 #include "tool/host/start.h"
 
 #define CONSOLE_SCHEME "https://"

@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
+#include "io/reserve.h"
 
 #define DATABASE_FILE    ETCD_DATA_FOLDER "/member/snap/db"
 #define DISCARDED_FOLDER "discarded"

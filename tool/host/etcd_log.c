@@ -9,7 +9,9 @@
 #include <stdio.h>
 
 #include "base/hash.h"
-#include "io/io.h"
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/etcd_files.h"
 

@@ -31,6 +31,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/certificate.h"
+#include "io/log_file.h"
+#include "io/ownership.h"
 #include "server/process/daemon.h"
 #include "tool/host/etcd_admission.h"
 #include "tool/host/etcd_files.h"

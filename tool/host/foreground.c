@@ -19,6 +19,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/ownership.h"
+#include "io/service.h"
 #include "tool/host/supervisor.h"
 #include "tool/tool.h"
 

@@ -6,6 +6,9 @@
 #include <unistd.h>
 
 #include "base/codec/hex.h"
+#include "io/log.h"
+#include "io/memory.h"
+#include "io/pinned_keys.h"
 #include "tool/link/admin_request.h"
 
 /* ---- the options ---- */

@@ -2,6 +2,7 @@
 #ifndef TOOL_HOST_HOST_H
 #define TOOL_HOST_HOST_H
 
+#include "io/certificate.h"
 #include "tool/host/up_clients.h"
 #include "wire/join.h"
 

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "io/memory.h"
+#include "io/ownership.h"
 #include "row/json/json_build.h"
 #include "server/process/suggestion.h"
 #include "tool/host/foreground.h"

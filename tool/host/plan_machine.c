@@ -2,6 +2,8 @@
  * the reasons. The rules are in server/process/layout.c. */
 #include <stdio.h>
 
+#include "io/log.h"
+#include "io/topology.h"
 #include "tool/tool.h"
 
 static const char usage[] =

@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "io/service.h"
 #include "tool/host/foreground.h"
 #include "tool/host/supervisor.h"
 #include "tool/tool.h"

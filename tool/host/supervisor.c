@@ -31,6 +31,8 @@
 
 #include "base/backoff.h"
 #include "base/version.h"
+#include "io/log_file.h"
+#include "io/service.h"
 #include "server/process/program.h"
 #include "server/process/setting.h"
 #include "tool/host/etcd_member.h"

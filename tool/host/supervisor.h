@@ -3,6 +3,7 @@
 #ifndef TOOL_HOST_SUPERVISOR_H
 #define TOOL_HOST_SUPERVISOR_H
 
+#include "io/file.h"
 #include "server/process/deployment.h"
 
 struct supervisor_view {

@@ -24,6 +24,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/ownership.h"
+#include "io/topology.h"
 #include "tool/host/foreground.h"
 #include "tool/host/host.h"
 #include "tool/host/up_private.h"

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/console_node.h"
 #include "tool/host/etcd_member.h"

@@ -2,6 +2,7 @@
 #ifndef TOOL_HOST_UP_PRIVATE_H
 #define TOOL_HOST_UP_PRIVATE_H
 
+#include "io/log.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
 #include "tool/tool.h"

@@ -6,6 +6,7 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
+#include "io/log.h"
 #include "tool/import/import.h"
 
 #define SYSTEM_DATABASES                                                                           \

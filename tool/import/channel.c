@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/log.h"
+#include "io/loop.h"
 #include "row/mysql_error.h"
 #include "tool/import/import.h"
 

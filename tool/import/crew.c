@@ -13,6 +13,11 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "base/limits.h"
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/parallel.h"
 #include "row/mysql_error.h"
 #include "tool/import/import.h"
 #include "tool/link/progress_link.h"

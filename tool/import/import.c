@@ -19,6 +19,8 @@
 #include <stdlib.h>
 
 #include "tool/import/import.h"
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/link/server_url.h"
 #include "tool/tool.h"
 

@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "io/log.h"
 #include "tool/import/import.h"
 
 #define PROGRESS_TABLE IMPORT_DATABASE ".progress"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/grow.h"
+#include "io/log.h"
 #include "tool/import/import.h"
 
 /* A checksum of a large table that cannot be divided is a single statement. */

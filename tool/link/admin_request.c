@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
+#include "io/file.h"
 #include "row/json/json_build.h"
 #include "server/process/secret.h"
 #include "tool/link/status_request.h"

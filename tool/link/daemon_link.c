@@ -4,6 +4,9 @@
 #include <poll.h>
 #include <stdlib.h>
 
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/socket.h"
 #include "server/driver/link_stream.h"
 #include "server/driver/peer_auth.h"
 #include "server/driver/peer_keys.h"

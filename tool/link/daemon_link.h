@@ -6,7 +6,7 @@
 #ifndef TOOL_LINK_DAEMON_LINK_H
 #define TOOL_LINK_DAEMON_LINK_H
 
-#include "io/io.h"
+#include "io/tls.h"
 #include "wire/message.h"
 
 struct status_target {

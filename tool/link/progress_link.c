@@ -3,7 +3,8 @@
 
 #include <inttypes.h>
 
-#include "io/io.h"
+#include "io/log.h"
+#include "io/loop.h"
 #include "row/mysql_error.h"
 
 enum { TIMEOUT_S = 1 };

@@ -12,6 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/link/admin_request.h"
 
 enum { RENEW_MS = 2000, RETRY_US = 250000, MARGIN_US = 2000000, REASON_BYTES_MAX = 256 };

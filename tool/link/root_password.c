@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "io/file.h"
 #include "server/process/secret.h"
 
 static enum status option_file_write(const char *path, struct slice password) {

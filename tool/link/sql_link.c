@@ -13,6 +13,8 @@
 
 #include "base/codec/hex.h"
 #include "base/limits.h"
+#include "io/log.h"
+#include "io/socket.h"
 
 enum { CONNECT_TIMEOUT_S = 10, PROXY_HEADER_BYTES_MAX = 160, COLLATION_BINARY_ID = 63 };
 

@@ -14,6 +14,8 @@
 #include "base/arena.h"
 #include "server/process/setting.h"
 
+struct socket_peer;
+
 #define SQL_ADDRESS_BYTES_MAX 256
 enum { SQL_ADDRESSES_MAX = 64, SQL_PASSWORD_BYTES_MAX = 1024 };
 

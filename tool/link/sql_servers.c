@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "io/file.h"
+#include "io/ownership.h"
 #include "tool/link/root_password.h"
 #include "tool/link/sql_link.h"
 #include "tool/tool.h"

@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "meta/meta.h"
+#include "io/entropy.h"
+#include "io/file.h"
 #include "server/process/secret.h"
-#include "wire/admin_command.h"
 
 #define ANSWER_BYTES_MAX ((size_t)16 * MIB)
 /* A daemon on a busy machine may need a while, and a missing reply counts against its health. */

@@ -6,6 +6,9 @@
 #include <time.h>
 
 #include "base/codec/digest.h"
+#include "io/entropy.h"
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/host/host.h"
 #include "tool/link/admin_request.h"
 #include "tool/tool.h"

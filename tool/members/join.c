@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/ownership.h"
+#include "io/topology.h"
 #include "server/driver/peer_keys.h"
 #include "tool/host/etcd_member.h"
 #include "tool/host/start.h"

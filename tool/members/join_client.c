@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "base/codec/digest.h"
+#include "io/entropy.h"
+#include "io/log.h"
 #include "tool/link/daemon_link.h"
 #include "wire/admin_command.h"
 

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/log.h"
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/link/admin_request.h"
 #include "tool/members/move_watch.h"

@@ -4,7 +4,8 @@
 #include <stdio.h>
 
 #include "base/hash.h"
-#include "io/io.h"
+#include "io/log.h"
+#include "io/loop.h"
 #include "row/json/json_build.h"
 
 #define PRINT_US 2000000 /* The interval between two lines about the same step. */

@@ -16,13 +16,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/link/admin_request.h"
 #include "tool/link/restart_lease.h"
 #include "tool/members/stop_wait.h"
-#include "tool/tool.h"
 
 #define LOOK_US 50000
 /* The leader's status does not show when a SQL daemon accepts clients, or when the other nodes have

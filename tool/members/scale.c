@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "io/topology.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
 #include "tool/members/move_watch.h"

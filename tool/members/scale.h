@@ -2,6 +2,7 @@
 #ifndef TOOL_MEMBERS_SCALE_H
 #define TOOL_MEMBERS_SCALE_H
 
+#include "io/memory.h"
 #include "tool/link/admin_request.h"
 #include "tool/tool.h"
 

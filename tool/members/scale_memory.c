@@ -9,8 +9,8 @@
  */
 #include <stdio.h>
 
+#include "io/log.h"
 #include "server/process/process.h"
-#include "tool/host/up.h"
 #include "tool/link/status_request.h"
 #include "tool/members/scale.h"
 

@@ -16,6 +16,8 @@
 #include <unistd.h>
 
 #include "binlog/format/gtid.h"
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/link/sql_link.h"
 #include "tool/tool.h"
 

@@ -2,6 +2,8 @@
  * command only records the wish. The controller then moves replicas, votes and primaries. */
 #include <stdio.h>
 
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/host/host.h"
 #include "tool/link/admin_request.h"
 #include "tool/tool.h"

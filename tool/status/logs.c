@@ -11,6 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/log.h"
+#include "io/log_file.h"
+#include "io/ownership.h"
 #include "tool/tool.h"
 
 enum { LINE_BYTES_MAX = 4200, LINES_MAX = 100000, FOLLOW_NS = 200000000 };

@@ -2,6 +2,7 @@
 #ifndef TOOL_STATUS_STATUS_REPORT_H
 #define TOOL_STATUS_STATUS_REPORT_H
 
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/supervisor.h"
 

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/ownership.h"
 #include "server/process/process.h"
 #include "server/process/secret.h"
 #include "tool/link/status_request.h"

@@ -12,6 +12,7 @@
 
 #include "base/hash.h"
 #include "base/yielding_sort.h"
+#include "cluster/dictionary.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/monitor/lock_survey.h"
 #include "sql/catalog/privilege.h"

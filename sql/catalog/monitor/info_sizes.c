@@ -3,6 +3,8 @@
  * A size is the memory of one replica, which the primaries report when the query runs. While a
  * table is visited, row->context points to its struct table_size, or is NULL if that is unknown.
  */
+#include "cluster/monitor/tables.h"
+#include "cluster/table.h"
 #include "sql/catalog/monitor/table_window.h"
 #include "sql/session/session.h"
 

@@ -5,6 +5,9 @@
  * one's id and summaries. All are encoded values. While a table is visited, row->context points to
  * its sums: one struct index_io for each index, and a last one for accesses without an index.
  */
+#include "cluster/monitor/tables.h"
+#include "cluster/rpc/sql_peer.h"
+#include "row/table/table.h"
 #include "sql/catalog/monitor/table_window.h"
 #include "sql/catalog/sql_peer.h"
 

@@ -10,6 +10,8 @@
 
 #include "base/grow.h"
 #include "base/hash.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/catalog/privilege.h"
 
 /* The costs of one item of a report and of decoding one table, for waiter_count. */

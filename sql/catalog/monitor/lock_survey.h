@@ -6,6 +6,9 @@
 #ifndef SQL_CATALOG_MONITOR_LOCK_SURVEY_H
 #define SQL_CATALOG_MONITOR_LOCK_SURVEY_H
 
+#include "cluster/txn/lock_report.h"
+#include "row/table/access_mode.h"
+#include "row/table/table.h"
 #include "sql/catalog/monitor/open_transactions.h"
 
 /* The names of a stored table. They are empty if the dictionary no longer has the table. */

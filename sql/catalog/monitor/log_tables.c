@@ -10,7 +10,10 @@
 #include "sql/catalog/monitor/log_tables.h"
 
 #include "base/backoff.h"
+#include "cluster/cluster.h"
+#include "cluster/rpc/sql_peer.h"
 #include "row/type/temporal.h"
+#include "sql/bind/bound.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/log/query_log.h"

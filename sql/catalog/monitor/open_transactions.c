@@ -7,6 +7,8 @@
 #include "sql/catalog/monitor/open_transactions.h"
 
 #include "base/utf8.h"
+#include "cluster/txn/lock_report.h"
+#include "cluster/txn_options.h"
 #include "sql/common/redact.h"
 #include "sql/session/statement_record.h"
 

@@ -6,6 +6,10 @@
  */
 #include "sql/catalog/monitor/operations.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/statistics.h"
+#include "cluster/table.h"
 #include "sql/catalog/monitor/survey.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/session/metadata_wait.h"

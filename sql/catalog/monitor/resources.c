@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/monitor/resources.h"
 
+#include "cluster/cluster.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/monitor/survey.h"
 #include "sql/catalog/privilege.h"

@@ -7,6 +7,8 @@
 #include "sql/catalog/monitor/session_rows.h"
 
 #include "base/grow.h"
+#include "cluster/rpc/sql_peer.h"
+#include "cluster/topology.h"
 #include "row/text/collation.h"
 
 #define LIST_BYTES_MAX (8 * MIB)

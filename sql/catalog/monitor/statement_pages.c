@@ -9,6 +9,7 @@
 #include "sql/catalog/monitor/statement_pages.h"
 
 #include "base/planted.h"
+#include "cluster/rpc/sql_peer.h"
 #include "row/text/collation.h"
 #include "sql/catalog/sql_peer.h"
 

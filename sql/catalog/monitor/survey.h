@@ -2,6 +2,7 @@
 #ifndef SQL_CATALOG_MONITOR_SURVEY_H
 #define SQL_CATALOG_MONITOR_SURVEY_H
 
+#include "cluster/monitor/node_status.h"
 #include "row/json/json_build.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/session/session.h"

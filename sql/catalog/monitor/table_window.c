@@ -1,6 +1,7 @@
 /* table_window.c: collects the tables of a listing into windows. */
 #include "sql/catalog/monitor/table_window.h"
 
+#include "row/table/table.h"
 #include "sql/session/session.h"
 
 /* A window ends when its tables have this many indexes, counted once for each partition. */

@@ -4,6 +4,8 @@
 
 #include "sql/catalog/info_schema.h"
 
+struct cluster;
+
 #define WINDOW_TABLES_MAX 512
 
 /* Consecutive tables of a listing, as info_each_table gives them to its visitor. */

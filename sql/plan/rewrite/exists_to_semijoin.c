@@ -18,6 +18,7 @@
  *   (EXISTS-TO-SEMIJOIN-4) The LIMIT of an EXISTS matters only if it is 0, so it becomes a
  *       condition. Its value is unknown here, because one plan serves all literals.
  */
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 

@@ -21,6 +21,8 @@
  */
 #include <math.h>
 
+#include "cluster/statistics.h"
+#include "sql/parse/ast_query.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 

@@ -30,6 +30,7 @@
  */
 #include <math.h>
 
+#include "sql/parse/ast_query.h"
 #include "sql/plan/join.h"
 
 #define FIRST_ROWS_MAX 4096 /* a LIMIT of this size or more is not applied early */

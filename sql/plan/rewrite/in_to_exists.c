@@ -9,6 +9,7 @@
  */
 #include <math.h>
 
+#include "cluster/statistics.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 

@@ -15,9 +15,9 @@
  *   (IN-TO-SEMIJOIN-3) The rule is skipped for ORDER BY .. LIMIT over one table if the subquery has
  *       many values. The join would lose the order of an index, which lets the scan stop early.
  */
+#include "cluster/statistics.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/node.h"
-#include "sql/plan/cost.h"
 #include "sql/plan/join.h"
 
 /* Under ORDER BY .. LIMIT, an IN becomes a join only if its subquery has fewer values than this

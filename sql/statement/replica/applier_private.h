@@ -3,6 +3,7 @@
 #define SQL_STATEMENT_REPLICA_APPLIER_PRIVATE_H
 
 #include "base/machine.h"
+#include "cluster/xa.h"
 #include "sql/catalog/replica_state.h"
 #include "sql/dml/replay.h"
 #include "sql/query/transaction.h"

@@ -6,6 +6,7 @@
  *       needs no repair (A1).
  */
 #include "base/planted.h"
+#include "cluster/binlog/client.h"
 #include "sql/statement/replica/applier_private.h"
 
 static bool has_progress(const struct applier *applier) {

@@ -8,6 +8,7 @@
 #include "sql/statement/replica/channel.h"
 
 #include "base/format_level.h"
+#include "cluster/dictionary.h"
 
 #define OBJECT_PREFIX SLICE_LITERAL("replica/")
 

@@ -10,6 +10,8 @@
 #include "sql/catalog/replica_state.h"
 #include "sql/statement/replica/applier.h"
 
+struct schema_cursor;
+
 #define CHANNEL_NAME_BYTES_MAX 64
 /* This object holds the filters that were set for all channels, which a new channel inherits. No
  * channel has its name, because those are in lower case. */

@@ -7,6 +7,7 @@
  *       waits for the named lock that the applying daemon holds, and then for its last commit.
  */
 #include "base/text.h"
+#include "cluster/dictionary.h"
 #include "sql/catalog/catalog.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/replica/channel.h"

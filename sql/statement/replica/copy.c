@@ -14,6 +14,7 @@
 #include "sql/statement/replica/copy.h"
 
 #include "base/grow.h"
+#include "cluster/table.h"
 #include "sql/catalog/catalog.h"
 #include "sql/common/quote.h"
 #include "sql/parse/grammar.h"

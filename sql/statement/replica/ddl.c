@@ -14,7 +14,8 @@
  */
 #include <inttypes.h>
 
-#include "sql/catalog/catalog.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
 #include "sql/common/stack.h"
 #include "sql/statement/replica/applier_private.h"
 #include "sql/statement/statement.h"

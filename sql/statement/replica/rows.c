@@ -11,6 +11,8 @@
  *       it on the same rows.
  */
 #include "base/grow.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
 #include "sql/common/quote.h"
 #include "sql/query/query.h"
 #include "sql/statement/replica/applier_private.h"

@@ -22,9 +22,10 @@
 
 #include "base/backoff.h"
 #include "base/text.h"
+#include "cluster/binlog/client.h"
+#include "cluster/topology.h"
 #include "row/json/json_build.h"
 #include "row/type/temporal.h"
-#include "sql/query/transaction.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/statement.h"
 

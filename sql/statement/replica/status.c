@@ -4,6 +4,8 @@
  * A channel has no relay log, so what it has read is what it has applied. The columns about the
  * relay log are empty, and the two "threads" of MySQL run and stop together.
  */
+#include "cluster/dictionary.h"
+#include "cluster/topology.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/info_schema.h"

@@ -4,6 +4,8 @@
  * lock, and only its holder connects to the source (run.c). The system shard releases the lock when
  * the holder is declared dead (X14), so another daemon takes over without an election.
  */
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/replica/run.h"
 

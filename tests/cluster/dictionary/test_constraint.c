@@ -6,6 +6,10 @@
  */
 #include <criterion/criterion.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
+#include "cluster/topology.h"
 #include "tests/cluster/fixture_tables.h"
 
 #define REQUESTER NODE_SQL_FIRST

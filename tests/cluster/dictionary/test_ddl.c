@@ -1,6 +1,11 @@
 /* test_ddl.c: online schema changes, with concurrent writers, crashes and lost replies. */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
 #include "meta/core/context.h"
 #include "tests/cluster/fixture_tables.h"
 

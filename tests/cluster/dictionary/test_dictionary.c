@@ -1,6 +1,9 @@
 /* test_dictionary.c: how SQL daemons receive the dictionary when updates are lost or late. */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options wide = {

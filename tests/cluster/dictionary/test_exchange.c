@@ -2,6 +2,9 @@
  * (meta/job/exchange.c). */
 #include <criterion/criterion.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
 #include "tests/cluster/fixture_tables.h"
 
 /* The initial value of row 1 in the tables `plain` and `parted`. `parted` has one partition. */

@@ -2,6 +2,9 @@
 #include <criterion/criterion.h>
 
 #include "cluster/dictionary/schema.h"
+#include "cluster/read.h"
+#include "cluster/transaction.h"
+#include "cluster/write.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options options = {

@@ -2,6 +2,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
 #include "meta/core/context.h"
 #include "tests/cluster/fixture_tables.h"
 

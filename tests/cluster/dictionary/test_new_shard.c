@@ -2,6 +2,9 @@
  * (meta/dictionary/shard_load.c). */
 #include <criterion/criterion.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_tables.h"
 #include "wire/admin_command.h"

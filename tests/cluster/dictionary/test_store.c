@@ -1,8 +1,11 @@
 /* test_store.c: the data dictionary as a table of the system shard (V7). */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/table.h"
 #include "meta/core/context.h"
-#include "meta/core/placement_store.h"
 #include "row/table/dictionary_table.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_tables.h"

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/write.h"
 #include "tests/cluster/fixture_tables.h"
 
 enum { WRITER_COUNT = 4, BATCH_ROWS = 100 };

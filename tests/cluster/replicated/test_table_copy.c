@@ -3,7 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
-#include "cluster/txn/txn.h"
+#include "cluster/topology.h"
+#include "cluster/transaction.h"
 #include "tests/cluster/fixture_tables.h"
 
 #define READER    NODE_SQL_FIRST

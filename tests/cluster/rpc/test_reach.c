@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/fault.h"
 #include "tests/cluster/fixture.h"
 
 static const struct test_cluster_options single = {

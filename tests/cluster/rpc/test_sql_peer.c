@@ -1,6 +1,7 @@
 /* test_sql_peer.c: queries between SQL daemons, including silent and dead ones. */
 #include <criterion/criterion.h>
 
+#include "cluster/rpc/sql_peer.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options three = {

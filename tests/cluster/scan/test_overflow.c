@@ -5,6 +5,10 @@
  */
 #include <criterion/criterion.h>
 
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/write.h"
+#include "row/program/program.h"
 #include "row/text/collation.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_moves.h"

@@ -6,6 +6,11 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
+#include "cluster/counters.h"
+#include "cluster/table.h"
+#include "cluster/temp_tables.h"
+#include "cluster/transaction.h"
+#include "cluster/write.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options small = {

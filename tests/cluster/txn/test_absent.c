@@ -6,6 +6,9 @@
  */
 #include <criterion/criterion.h>
 
+#include "cluster/read.h"
+#include "cluster/table.h"
+#include "cluster/transaction.h"
 #include "tests/cluster/fixture_tables.h"
 
 enum { MOMENTS = 70, HOLD_US = 3000 };

@@ -1,6 +1,8 @@
 /* test_change.c: statements that fail halfway, by a refusal in one shard, a timeout or KILL. */
 #include <criterion/criterion.h>
 
+#include "cluster/transaction.h"
+#include "cluster/write.h"
 #include "tests/cluster/fixture_tables.h"
 
 #define ROW_COUNT 24

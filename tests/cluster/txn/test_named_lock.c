@@ -1,6 +1,7 @@
 /* test_named_lock.c: named locks as the sessions of SQL daemons see them (X14). */
 #include <criterion/criterion.h>
 
+#include "cluster/named_locks.h"
 #include "tests/cluster/fixture.h"
 
 #define NAME SLICE_LITERAL("job")

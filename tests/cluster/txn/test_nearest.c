@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "tests/cluster/fixture_tables.h"
 
 enum { WRITER = NODE_SQL_FIRST, READER };

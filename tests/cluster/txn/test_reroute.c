@@ -4,6 +4,10 @@
  */
 #include <criterion/criterion.h>
 
+#include "cluster/cluster.h"
+#include "cluster/statistics.h"
+#include "cluster/write.h"
+#include "cluster/xa.h"
 #include "tests/cluster/fixture_moves.h"
 
 #define ROW_COUNT 40

@@ -2,6 +2,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "cluster/counters.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/statistics.h"
+#include "cluster/table.h"
 #include "tests/cluster/fixture_tables.h"
 
 static const struct test_cluster_options twin = {

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cluster/cluster_private.h"
+#include "cluster/transaction.h"
 #include "cluster/txn/txn.h"
 #include "storage/inspect.h"
 #include "tests/cluster/fixture_tables.h"

@@ -1,6 +1,9 @@
 /* test_txn.c: transactions across several shards and nodes. */
 #include <criterion/criterion.h>
 
+#include "cluster/read.h"
+#include "cluster/transaction.h"
+#include "cluster/write.h"
 #include "tests/cluster/fixture_tables.h"
 
 /* Four shards on two storage daemons, without backups. */

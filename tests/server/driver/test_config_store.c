@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "io/config_store.h"
+#include "io/memory.h"
 #include "server/etcd/etcd_store.h"
 
 struct world {

@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/socket.h"
 #include "server/driver/driver.h"
 #include "server/driver/peer_auth.h"
 #include "server/driver/peers.h"

@@ -7,6 +7,9 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/socket.h"
 #include "server/driver/link_stream.h"
 #include "server/driver/peer_keys.h"
 #include "server/driver/peers.h"

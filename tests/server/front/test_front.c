@@ -6,7 +6,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/driver/peers.h"
+#include "io/loop.h"
+#include "io/memory.h"
+#include "io/socket.h"
 #include "server/front/front.h"
 #include "tests/server/fake_sql.h"
 

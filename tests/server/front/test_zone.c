@@ -1,7 +1,7 @@
 /* test_zone.c: tests that time zone names find their files and cannot reach any other file. */
 #include <criterion/criterion.h>
 
-#include "io/io.h"
+#include "io/memory.h"
 #include "server/front/zone.h"
 
 static enum status read_zone(const char *name) {

@@ -1,6 +1,7 @@
 /* test_layout.c: tests that the rules LAYOUT-1 to LAYOUT-8 hold on machines of every size. */
 #include <criterion/criterion.h>
 
+#include "io/topology.h"
 #include "server/process/layout.h"
 
 /* Builds a topology in which 4 cores share a cache and 16 cores share a NUMA node. */

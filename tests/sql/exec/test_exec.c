@@ -1,6 +1,7 @@
 /* test_exec.c: tests of the rows that statements return on a simulated cluster (sql_pool.h). */
 #include <criterion/criterion.h>
 
+#include "row/type/value.h"
 #include "tests/sql/exec_world.h"
 
 static struct exec_world *world;

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "cluster/topology.h"
 #include "row/text/collation.h"
 #include "sql/session/plan_cache.h"
 #include "sql/session/session.h"

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "sql/plan/rule.h"
 #include "tests/sql/exec_world.h"
 
 static struct exec_world *world;

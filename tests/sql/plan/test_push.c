@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/random.h"
+#include "sql/plan/rule.h"
 #include "tests/sql/exec_world.h"
 
 static struct exec_world *world;

@@ -7,7 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "io/io.h"
+#include "io/file.h"
+#include "io/memory.h"
 #include "tool/backup/archive/retention.h"
 
 #define STREAM "3e11fa47-71ca-11e1-9e33-c80aa9429562"

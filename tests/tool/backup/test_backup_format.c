@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/format_level.h"
-#include "io/io.h"
+#include "io/memory.h"
 #include "tool/backup/definitions.h"
 #include "wire/bucket_set.h"
 

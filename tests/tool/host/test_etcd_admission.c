@@ -1,4 +1,5 @@
 /* test_etcd_admission.c: tests how an etcd member without data enters the cluster's etcd. */
+#include "io/memory.h"
 #include "tool/host/etcd_admission.h"
 
 #include <criterion/criterion.h>

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/random.h"
+#include "io/memory.h"
 #include "row/json/json_build.h"
 #include "tool/host/etcd_admission.h"
 

@@ -1,7 +1,7 @@
 /* test_redact.c: what `tessera diagnose` removes from logs and reports, and what it keeps. */
 #include <criterion/criterion.h>
 
-#include "io/io.h"
+#include "io/memory.h"
 #include "tool/status/diagnose/redact.h"
 
 static struct heap heap;

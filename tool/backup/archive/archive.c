@@ -10,6 +10,7 @@
 
 #include "base/codec/compress.h"
 #include "base/grow.h"
+#include "io/file.h"
 #include "tool/backup/archive/s3_client.h"
 
 enum { KEY_FILE_BYTES_MIN = 32, KEY_FILE_BYTES_MAX = 4096 };

@@ -16,6 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
+#include "io/file.h"
 #include "tool/backup/archive/private.h"
 
 #define UPLOAD_PREFIX ".upload-"

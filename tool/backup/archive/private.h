@@ -4,7 +4,7 @@
 #define TOOL_BACKUP_ARCHIVE_PRIVATE_H
 
 #include "base/codec/digest.h"
-#include "io/io.h"
+#include "io/memory.h"
 #include "tool/backup/archive/archive.h"
 
 enum { ARCHIVE_ERROR_BYTES_MAX = 1024, ARCHIVE_ENTRIES_MAX = 1000000 };

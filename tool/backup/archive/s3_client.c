@@ -19,6 +19,8 @@
 
 #include "base/backoff.h"
 #include "base/limits.h"
+#include "io/entropy.h"
+#include "io/loop.h"
 
 enum { CONNECT_S_MAX = 10, SILENCE_S_MAX = 30, SPEED_BYTES_PER_S_MIN = 1024 };
 enum { PAUSE_MS_FIRST = 100, PAUSE_MS_MAX = 4000, PAUSE_STEP_MS = 50 };

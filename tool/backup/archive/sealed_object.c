@@ -22,6 +22,8 @@
 #include "base/codec/compress.h"
 #include "base/codec/crc32c.h"
 #include "base/format_level.h"
+#include "io/entropy.h"
+#include "io/log.h"
 #include "tool/backup/archive/private.h"
 
 #define MAGIC SLICE_LITERAL("TSRA")

@@ -20,6 +20,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/file.h"
+#include "io/memory.h"
 #include "tool/backup/schedule.h"
 #include "tool/link/root_password.h"
 #include "tool/status/diagnose/redact.h"

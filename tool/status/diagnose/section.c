@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #include "base/version.h"
+#include "io/log_file.h"
+#include "io/ownership.h"
 #include "tool/status/metrics/metrics.h"
 
 enum { SQL_TIMEOUT_S = 5, LISTED_FILES_MAX = 1000 };

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <zlib.h>
 
-#include "io/io.h"
+#include "io/log.h"
 
 enum { BLOCK_BYTES = 512 };
 

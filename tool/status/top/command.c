@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "io/log.h"
+#include "io/memory.h"
 #include "tool/status/top/top.h"
 
 /* A rate needs two snapshots, so the first screen follows an earlier one by this time. */

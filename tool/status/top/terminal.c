@@ -5,6 +5,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "io/log.h"
 #include "tool/status/top/top.h"
 
 /* These switch the screen, the cursor and the wrapping of long lines. */

@@ -1,0 +1,45 @@
+/* cluster/txn_options.h: the isolation levels, and the other options of a new transaction. */
+#ifndef CLUSTER_TXN_OPTIONS_H
+#define CLUSTER_TXN_OPTIONS_H
+
+#include "base/check.h"
+
+struct cluster_fault;
+struct txn_work;
+
+enum isolation {
+    /* Like READ COMMITTED, but non-locking reads see uncommitted rows. */
+    ISOLATION_READ_UNCOMMITTED = 0,
+    ISOLATION_READ_COMMITTED = 1,
+    ISOLATION_REPEATABLE_READ = 2,
+    ISOLATION_SERIALIZABLE = 3, /* All reads of an explicit transaction take shared locks. */
+};
+enum txn_kind {
+    TXN_EXPLICIT, /* The transaction may have many statements. */
+    /* The transaction is a single statement. If that statement needs only one write request, the
+     * same request also commits it. */
+    TXN_AUTOCOMMIT,
+};
+enum txn_access { TXN_READ_WRITE, TXN_READ_ONLY };
+
+struct txn_options {
+    enum isolation isolation;
+    enum txn_kind kind;
+    enum txn_access access;
+    bool is_of_client; /* It is a session's transaction, and not one that a statement opens. */
+    uint32_t lock_wait_ms;
+    /* The largest timestamp that the session has seen, as returned by its last txn_commit or
+     * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */
+    uint64_t session_floor;
+    /* If not NULL, this is the oldest snapshot that the session may read at. The transaction raises
+     * it to all that it has read or committed, so it must outlive the transaction (E8). */
+    uint64_t *read_floor;
+    /* If not NULL, it receives the fault for cluster_explain. It must outlive the transaction. */
+    struct cluster_fault *fault_out;
+    /* If not NULL, this counter is raised for each request that reads or writes rows in a shard. It
+     * must outlive the transaction's last read or write. */
+    uint64_t *request_count;
+    struct txn_work *work; /* If not NULL, the work is added here. It has the same lifetime. */
+};
+
+#endif
