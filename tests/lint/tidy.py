@@ -30,6 +30,7 @@ PARAMETERS_MAX = 5
 RULES = {
     "arrow": "an include against the table in docs/internals/modules.md",
     "private": "a header that docs/internals/modules.md does not make public, or the private.h of another module",
+    "reach": "a file of sql/ that includes the messages between nodes through other headers",
     "library": "a header of a library or of the system that the table does not give this directory",
     "root": "includes are written from the root of the tree",
     "folder-size": f"a source folder with more than {FOLDER_FILES_MAX} files; group them by subject",
@@ -61,6 +62,8 @@ RULES = {
 WORLD = {"io", "client", "server", "tool", "sim", "tests", "bench"}
 # The SQL layer uses MySQL's binlog format, and must not reach the storage nodes' code through it.
 NARROWED = {"sql/": re.compile(r"binlog/(?!format/)"), "binlog/format/": re.compile(r"(storage|wire)/")}
+# Only cluster/ exchanges messages for the SQL layer, so a new message does not recompile that layer.
+UNREACHABLE = {"sql": {"wire/message.h", "wire/step.h"}}
 
 C_HEADERS = {
     "assert.h", "ctype.h", "endian.h", "float.h", "inttypes.h", "limits.h", "math.h", "setjmp.h",
@@ -318,6 +321,25 @@ def check_arrow(source, header, table):
         yield "private", f'"{header}"'
 
 
+@functools.cache
+def includes_of(header):
+    if not os.path.exists(os.path.join(ROOT, header)):
+        return []  # The build generates it.
+    return [name for quote, name in INCLUDE.findall(load(header)) if quote == '"']
+
+
+def check_reach(source, header):
+    """Searches the includes of `header` breadth-first, and reports the shortest chain to a barred header."""
+    barred = UNREACHABLE.get(source.directory)
+    chains, seen = [[header]] if barred else [], {header}
+    for chain in chains:
+        if chain[-1] in barred:
+            yield "reach", " -> ".join(chain)
+            return
+        chains += [chain + [name] for name in includes_of(chain[-1]) if name not in seen]
+        seen.update(includes_of(chain[-1]))
+
+
 def check_includes(source, table):
     libraries = table[source.directory][1]
     for match in INCLUDE.finditer(source.text):
@@ -330,7 +352,7 @@ def check_includes(source, table):
         elif target == source.directory:
             found_here = check_module(source, header, table)
         else:
-            found_here = check_arrow(source, header, table)
+            found_here = [*check_arrow(source, header, table), *check_reach(source, header)]
         for rule, text in found_here:
             yield source.line(match.start()), rule, text
 
