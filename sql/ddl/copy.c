@@ -9,13 +9,13 @@
  * privileges were already checked. It commits in batches (dml/copy.c). New columns get their
  * defaults, and the AUTO_INCREMENT counter continues from that of the old table.
  */
+#include "sql/dml/copy.h"
 #include "cluster/binlog/client.h"
 #include "cluster/counters.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/alter.h"
-#include "sql/dml/copy.h"
 #include "sql/parse/ast_make.h"
 #include "sql/parse/parse.h"
 #include "sql/query/transaction.h"

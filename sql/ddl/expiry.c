@@ -16,9 +16,9 @@
  *       column other values must repeat the option. A conversion to or from TIMESTAMP uses the
  *       session's time zone while a DATETIME expires in UTC, so that zone must be UTC.
  */
+#include "row/table/expiry.h"
 #include "base/text.h"
 #include "cluster/dictionary.h"
-#include "row/table/expiry.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/ndb_comment.h"

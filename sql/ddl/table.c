@@ -7,8 +7,8 @@
  * A feature that MySQL has and Tessera lacks fails with ER_NOT_SUPPORTED_YET (1235). The options of
  * MySQL's storage engines are checked in storage_option.c.
  */
-#include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "cluster/dictionary.h"
 #include "sql/catalog/privilege.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"

@@ -4,11 +4,11 @@
  * again if another session has stored its own copy first. The errors are those of MySQL with NDB,
  * which reports most failures under one number for each verb. Their messages add the reason.
  */
+#include "sql/catalog/tablespace.h"
 #include "base/grow.h"
 #include "cluster/kept/kept.h"
 #include "cluster/table.h"
 #include "sql/catalog/storage_option.h"
-#include "sql/catalog/tablespace.h"
 #include "sql/common/engine.h"
 #include "sql/ddl/ndb.h"
 

@@ -17,8 +17,8 @@
  *   (PLAN-BLOOM-FILTER-2) The scan must be large, and the inner side must have fewer than half of
  *       the column's distinct values. Otherwise the filter costs more than it saves.
  */
-#include "cluster/statistics.h"
 #include "row/program/bloom_filter.h"
+#include "cluster/statistics.h"
 #include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"

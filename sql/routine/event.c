@@ -4,9 +4,9 @@
  * Times are read in the session's time zone, which is stored with the event. Every SQL daemon reads
  * the events from the dictionary and schedules them (sql/statement/event_scheduler.c).
  */
+#include "sql/catalog/event.h"
 #include "cluster/dictionary.h"
 #include "row/type/temporal.h"
-#include "sql/catalog/event.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/system_table.h"
 #include "sql/ddl/ddl.h"

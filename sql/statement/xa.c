@@ -12,8 +12,8 @@
  *   (XA-2) Only the account that prepared a branch, or one with XA_RECOVER_ADMIN, can decide it.
  *       Otherwise an account could roll back the work of another by guessing its XID.
  */
-#include "base/codec/hex.h"
 #include "cluster/xa.h"
+#include "base/codec/hex.h"
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"

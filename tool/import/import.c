@@ -18,9 +18,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tool/import/import.h"
 #include "io/log.h"
 #include "io/memory.h"
+#include "tool/import/import.h"
 #include "tool/link/server_url.h"
 #include "tool/tool.h"
 
