@@ -38,15 +38,16 @@
 
 struct compared_backup {
     struct configuration_replica replica;
-    bool has_answered; /* it has compared the current range */
-    /* Whether it differs, in which table that was last seen, and whether this pass has seen it. */
+    bool has_answered; /* whether this backup has compared the current key range */
+    /* Whether its rows differ from the primary's, whether this pass saw that, and in which
+     * table. */
     bool differs, differs_in_pass;
     uint32_t table_id;
 };
 
 struct comparison {
-    /* On a primary, the COMPARE of the current range, or NULL between two passes. On a backup, the
-     * COMPARE that waits for its position. */
+    /* On a primary, the request to compare the current key range, or NULL between two passes. On a
+     * backup, the request that waits until the log is applied up to its position. */
     const struct message *request;
     struct arena request_arena;
     uint32_t term, version; /* the configuration for which `backups` was listed */

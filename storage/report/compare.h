@@ -13,10 +13,10 @@ void compare_close(struct comparison *comparison);
 void compare_on_beat(struct shard *shard, struct effects *out);
 void compare_on_compare(struct shard *shard, const struct message *message, struct effects *out);
 void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out);
-/* Answers the waiting COMPARE. Call it when a backup replica has applied its log up to exactly
- * shard->compare_position. */
+/* Answers the primary's waiting request to compare checksums. Call it when a backup replica has
+ * applied its log up to exactly shard->compare_position. */
 void compare_on_applied(struct shard *shard, struct effects *out);
-/* Adds a primary's results to the shard's status. */
+/* Adds the results of comparing the replicas to a primary's status. */
 void compare_describe(struct shard *shard, struct json_builder *json);
 
 #endif

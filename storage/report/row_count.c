@@ -8,10 +8,10 @@
 #include "storage/replica/leader_check.h"
 #include "storage/state/message.h"
 
-/* Bounds memory: a table's counts take 30 KiB. Tables counted in one step do not keep theirs. */
+/* Bounds memory: a table's row counts per bucket take 30 KiB. Small tables do not keep theirs. */
 #define COUNT_SCANS_MAX    2048
 #define COUNT_SCAN_IDLE_US 10000000
-/* Estimates scan only fragments with fewer rows, because a table may have 1,000 partitions. */
+/* An estimate scans only partitions with fewer rows than this, as a table may have 1,000. */
 #define ESTIMATED_ROWS_MIN 256u
 
 struct table_count_scan {
@@ -99,7 +99,7 @@ static uint64_t count_scan_sum(const struct fragment_count_scan *count_scan,
     return sum;
 }
 
-/* Counts the table's rows that a bucket move hides. Returns BUSY until the scan is complete. */
+/* Counts stored rows in buckets that the shard does not own. Returns BUSY while it scans. */
 static enum status count_hidden(struct shard *shard, struct shard_table *table,
                                 uint64_t *count_out) {
     struct row_counts *counts = shard->row_counts;
@@ -143,7 +143,7 @@ void row_count_on_request(struct shard *shard, const struct message *message, st
     uint64_t hidden_count = 0;
     bool may_hide = is_movable && !bucket_set_is_empty(&shard->ownership.hidden);
     enum status status = may_hide ? count_hidden(shard, table, &hidden_count) : STATUS_OK;
-    /* The counts include pending versions, so they are exact only without a writer (V10). */
+    /* The counts include uncommitted rows, so they are exact only without a writer (V10). */
     if (status != STATUS_OK || table->use_count > 0) {
         shard_refuse(shard, message, STATUS_BUSY, out);
         return;

@@ -1,9 +1,9 @@
 /* storage/report/row_count.h: the exact number of rows that a shard owns of a table (V10, E3).
  *
- * A fragment's own counter includes the rows of hidden buckets. A move can keep those while
- * an old snapshot lives, so an ALTER TABLE cannot wait for them to go. While rows are hidden, the
- * primary therefore counts each bucket's rows with a background scan, and subtracts the hidden
- * ones.
+ * The stored row count includes hidden rows, whose buckets are moving in or have moved out. A move
+ * can keep those while an old snapshot lives, so an ALTER TABLE cannot wait for them to go. While
+ * rows are hidden, the primary therefore counts each bucket's rows with a background scan, and
+ * subtracts the hidden ones.
  */
 #ifndef STORAGE_REPORT_ROW_COUNT_H
 #define STORAGE_REPORT_ROW_COUNT_H

@@ -11,7 +11,7 @@
 
 #define CHECK_US       200000
 #define CHECK_AGAIN_US 10000
-/* How long the status keeps showing the transaction or snapshot that blocked a hand-over. */
+/* How long the status shows the transaction or snapshot that blocked a planned primary change. */
 #define BLOCKER_US 1000000
 /* How long requests may be paused before the controller is asked to switch. Until then, the attempt
  * can be cancelled without aborts. The limit doubles after each failure, for slow disks. */
@@ -21,7 +21,7 @@
 /* The wait for the controller's decision. It is long, because a decision that comes after the
  * primary has resumed is a failover, which aborts transactions. */
 #define DECISION_US 1000000
-/* A successor keeps its role at least this long, so that the SQL daemons finish one switch before
+/* A new primary keeps its role at least this long, so that the SQL daemons finish one switch before
  * the next begins. */
 #define TENURE_US 500000
 #define HELD_MAX  (2 * TXN_COUNT_MAX)
@@ -187,8 +187,8 @@ static bool awaits_controller(const struct hand_over_attempt *attempt) {
            attempt->machine.state == HAND_OVER_PROPOSING;
 }
 
-/* The controller refuses a proposal of an older configuration version (R2), and a new leader knows
- * no earlier one. So the proposal is repeated after either change. */
+/* The controller refuses a proposal of an older configuration version (R2), and a newly elected
+ * controller knows no earlier proposal. So the proposal is repeated after either change. */
 static void attempt_propose(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
     struct message *message =
@@ -256,7 +256,7 @@ static void on_decided(struct shard *shard, const struct message *message, struc
         attempt_pause(shard, out);
 }
 
-/* ---- logging ---- */
+/* ---- logging the open transactions for the new primary ---- */
 
 static void attempt_log(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;

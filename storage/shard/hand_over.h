@@ -20,13 +20,15 @@
  *       logged, or returned to its SQL daemon. The daemon therefore keeps no copies of requests.
  *   (HAND-OVER-2) The successor runs a daemon's returned requests before that daemon's newer ones,
  *       so the requests of a transaction keep their order (X2).
- *   (HAND-OVER-3) A primary that gives up appends a voiding record before it runs a request. A
- *       successor whose log has any later change therefore has that record too (CARRY-3). If its
- *       log lacks the record, each transaction that has moved on fails by its request number.
+ *   (HAND-OVER-3) A primary that gives up appends a record that cancels the logged transactions
+ *       before it runs a request. A successor whose log has any later change therefore has that
+ *       record too (CARRY-3). If its log lacks the record, each transaction that has moved on fails
+ *       by its request number.
  *   (HAND-OVER-4) Every wait is bounded. When a bound expires after the new term has begun, the
  *       affected transactions abort as in a failover.
- *   (HAND-OVER-5) A patient hand-over holds no request until the controller has shown that it can
- *       write the placement. An election among controllers or in etcd thus delays only the move.
+ *   (HAND-OVER-5) A non-urgent hand-over holds no request until the controller has shown that it
+ *       can store the new primary. An election among controllers or in etcd thus delays only the
+ *       move.
  */
 #ifndef STORAGE_SHARD_HAND_OVER_H
 #define STORAGE_SHARD_HAND_OVER_H
@@ -74,8 +76,8 @@ struct hand_over_attempt {
     uint64_t deadline_us; /* when the present state times out, or UINT64_MAX */
     uint64_t paused_us;   /* when the primary stopped running new requests */
     uint64_t returned_us; /* when requests were last sent back to a SQL daemon, or 0 */
-    uint64_t position;    /* the log position of the last HAND_OVER record */
-    uint32_t proposed_version; /* the configuration version of the last proposal */
+    uint64_t position;    /* the log position at which the serialized transactions end */
+    uint32_t proposed_version; /* the configuration version in which the switch was last proposed */
     uint32_t proposed_epoch;   /* the epoch of the controller that it was sent to */
     uint32_t carried_count, omitted_count;
     uint32_t failure_count; /* consecutive attempts that have paused the shard in vain */
@@ -108,7 +110,7 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
                      enum hand_over_urgency urgency, struct effects *out);
 /* Returns whether the replica is a live in-sync backup that is not known to be stopping. */
 bool hand_over_may_succeed(const struct shard *shard, const struct configuration_replica *replica);
-/* Handles the messages of wire/hand_over.h that a shard receives, and DECIDED. */
+/* Handles the messages of wire/hand_over.h, and the controller's decision about the switch. */
 void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out);
 /* Moves the hand-over to its next state once the awaited condition holds. */
 void hand_over_advance(struct shard *shard, struct effects *out);
@@ -127,8 +129,8 @@ static inline bool hand_over_concerns(const struct shard *shard, const struct me
 }
 /* Queues or refuses a request that must not run during a hand-over. Returns false if it may run. */
 bool hand_over_holds(struct shard *shard, const struct message *message, struct effects *out);
-/* Returns whether an inquiry must not abort an unprepared transaction now, because the missing
- * PREPARE may be among the held requests (X4). */
+/* Returns whether a query for an unprepared transaction's outcome must not abort it now, because
+ * its PREPARE may be among the requests that the change of primary delays (X4). */
 bool hand_over_defers_markers(const struct shard *shard);
 /* Takes the requests that wait for locks or commits, to send them back ahead of newer ones. */
 void hand_over_take_waiting(struct shard *shard, struct effects *out);

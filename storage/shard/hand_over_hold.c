@@ -9,8 +9,9 @@
  *       the returned requests ----------------------------> run
  *       RESENT -------------------------------------------> the incoming requests run
  *
- * Each connection keeps its order, so RECALL follows all of a daemon's requests of the old term.
- * The invariants are in hand_over.h.
+ * RECALL asks for the unexecuted requests back, and RESENT says that all have been sent again. Each
+ * connection keeps its order, so RECALL follows all of a daemon's requests of the old term. The
+ * invariants are in hand_over.h.
  */
 #include "base/planted.h"
 #include "storage/shard/hand_over.h"
@@ -18,7 +19,7 @@
 #include "storage/txn/carry.h"
 #include "storage/txn/participant.h"
 
-/* How long after a hand-over a PREPARE may still be on its way back through its SQL daemon. */
+/* How long after a planned primary change a SQL daemon may still be resending a PREPARE. */
 #define RETURN_US 1000000
 
 static void hold(struct shard *shard, struct list *list, const struct message *message,

@@ -2,10 +2,10 @@
  *
  *     message, deadline, end of turn, disk -> replica/, system/, txn/ -> shard_settle -> effects
  *
- *   (SHARD-1) Requests wait while a new primary completes its failover. INQUIRE, QUERY_OUTCOME and
- *       COMPLETE are served as soon as the prepared transactions are restored. A new primary
- *       depends on no other shard except the system shard (T9), which itself depends on none, so
- *       two failovers never wait for each other.
+ *   (SHARD-1) Requests wait while a new primary completes its failover. Messages that ask for or
+ *       deliver a transaction's outcome are served as soon as the prepared transactions are
+ *       restored. A new primary depends on no other shard except the system shard (T9), which
+ *       itself depends on none, so two failovers never wait for each other.
  */
 #include "storage/shard/shard.h"
 
@@ -244,8 +244,8 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     UNREACHABLE();
 }
 
-/* Handles APPEND or JOINED. The sender may be a new primary that our configuration does not name
- * yet. */
+/* Handles a primary's log records (APPEND) or its reply to our request to follow it (JOINED). The
+ * sender may be a new primary that our configuration does not name yet. */
 static void shard_on_primary(struct shard *shard, const struct message *message,
                              struct effects *out) {
     if (backup_replica_message_has_newer_term(shard, message))

@@ -40,8 +40,8 @@ void shard_turn_end(struct shard *shard, struct effects *out);
 bool shard_is_quiescent(const struct shard *shard);
 uint64_t shard_deadline(const struct shard *shard);
 void shard_on_deadline(struct shard *shard, struct effects *out);
-/* Applies newly confirmed log records, and releases the replies and commits whose leader check has
- * succeeded. Call it after anything that may have confirmed either. */
+/* Applies newly replicated log records, and releases the replies and commits that waited for the
+ * backups to confirm that this is still the primary. Call it after either may have advanced. */
 void shard_settle(struct shard *shard, struct effects *out);
 
 /* ---- shard_role.c: primary, backup or learner ---- */
@@ -58,9 +58,9 @@ void shard_wait_for_role(struct shard *shard, const struct message *message, str
 /* Continues the failover once the TERM record, which a new primary appends first, is stored by all
  * in-sync replicas. */
 void shard_on_term_confirmed(struct shard *shard, struct effects *out);
-/* Handles the system shard's reply, which carries the snapshot counter and the fence (the cluster's
- * count of failovers). The reply answers either the FENCE request of a new primary (T9), or a FETCH
- * request for a lower bound of commit timestamps (T4). */
+/* Handles the system shard's reply with the snapshot counter and the cluster's count of failovers.
+ * It answers either a new primary that has announced its failover (T9), or a request for a lower
+ * bound of commit timestamps (T4). */
 void shard_on_fenced(struct shard *shard, const struct message *message, struct effects *out);
 /* Finishes the failover of the system shard if it has reserved its first range of the snapshot
  * counter (T1). */
@@ -75,8 +75,8 @@ void shard_role_on_deadline(struct shard *shard, struct effects *out);
 void shard_service_open(struct shard *shard);
 void shard_service_close(struct shard *shard);
 void shard_service_step_down(struct shard *shard, struct effects *out);
-/* Returns the GC horizon with its list of live snapshots. The list omits snapshots below the
- * history start, because this replica may already lack the row versions that they need. */
+/* Returns the GC horizon with its list of live snapshots. The list omits snapshots so old that this
+ * replica may already lack their row versions. */
 struct fragment_horizon shard_horizon(const struct shard *shard);
 /* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
  * collecting old row versions. It runs once in each iteration of the event loop. */
@@ -85,8 +85,8 @@ void shard_work(struct shard *shard, struct effects *out);
 uint64_t shard_work_deadline(const struct shard *shard);
 void shard_work_on_deadline(struct shard *shard);
 /* Frees some rows of dropped tables and some old row versions. A replica that is not serving as
- * primary ignores live snapshots here. It frees any old version and raises its history start, below
- * which it refuses reads (V1). Returns false if nothing more can be freed. */
+ * primary ignores live snapshots here. It frees any old version and then refuses the snapshots that
+ * needed it (V1). Returns false if nothing more can be freed. */
 bool shard_make_room(struct shard *shard);
 /* Frees some memory in this shard or else in another one, because all shards of a store share its
  * memory. Returns false if no shard can free any. */
@@ -99,9 +99,9 @@ bool shard_take_horizon(struct shard *shard, const struct horizon *horizon);
 void shard_want_collect(struct shard *shard);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,
                             struct effects *out);
-/* Appends an ENDED record for each SQL daemon process (incarnation) that the controller has
- * declared dead and that has no open transaction in this shard. The replicas can then forget the
- * outcomes of that daemon's transactions (X5). */
+/* Logs the end of each SQL daemon process (incarnation) that the controller has declared dead and
+ * that has no open transaction in this shard. The replicas can then forget the outcomes of that
+ * daemon's transactions (X5). */
 void shard_end_incarnations(struct shard *shard, const struct cluster_configuration *configuration,
                             struct effects *out);
 

@@ -1,8 +1,8 @@
 /* shard_apply.c: redo of log records on a replica that did not create them.
  *
  * Backups, crash recovery and a new primary all use this code, and apply only confirmed records
- * (R3). A PREPARE record is kept as bytes until its COMPLETE record arrives. Its row changes then
- * get the log position of the COMPLETE record, as they do on the primary (T5).
+ * (R3). A PREPARE record is kept as bytes until its outcome (a COMPLETE record) arrives. Its row
+ * changes then get the log position of the COMPLETE record, as they do on the primary (T5).
  */
 #include "base/planted.h"
 #include "storage/feed/feed.h"

@@ -1,8 +1,11 @@
-/* shard_items.c: serialization of a shard into items, for a checkpoint or for a learner's copy, and
+/* shard_items.c: serialization of a shard into items, for a checkpoint or for a new replica, and
  * the loading of such items (D4).
  *
  *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
  *     INHERITED_RANGES* | BINLOG? | (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
+ *
+ * LOW_WATERMARK tells which transactions a SQL daemon has finished, and ENDED that the daemon is
+ * dead. A PART holds some changes of a transaction that is too large for one log record.
  *
  * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
  * the rows and the undecided transactions. Later calls read some rows each, while commits continue,
@@ -12,16 +15,17 @@
  *   (SHARD-ITEMS-1) A call exceeds the requested size by at most one item. A checkpoint block or a
  *       message therefore needs room for only one item of the largest size beyond that.
  *   (SHARD-ITEMS-2) A prepared transaction that is decided before the scan reaches it is left out.
- *       The rows are scanned later and contain its writes, so replaying its COMPLETE record changes
- *       nothing. The same holds for a long transaction, and a void PART item then cancels its parts
- *       that were already emitted.
+ *       The rows are scanned later and contain its writes, so replaying its outcome changes
+ *       nothing. The same holds for a transaction that is logged in parts, and a further PART item
+ *       then cancels those that were already emitted.
  *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_EMPTY) has a log position
  *       without a term. A replica that loads such a checkpoint therefore knows that it needs a
  *       copy.
  *   (SHARD-ITEMS-4) A table that is altered while its rows are read gets another TABLE item. The
  *       later rows may have columns or a row version that the earlier definition cannot read.
- *   (SHARD-ITEMS-5) A row that is deleted during the scan may leave no item. The history start must
- *       therefore pass every commit up to the position at which the scan ended.
+ *   (SHARD-ITEMS-5) A row that is deleted during the scan may leave no item. A replica that loads
+ *       the items must therefore refuse snapshots older than any commit logged before the scan
+ *       ended.
  */
 #include "storage/feed/feed.h"
 #include "storage/log/redo.h"
@@ -51,7 +55,7 @@ enum items_stage {
 
 /* A transaction that was undecided when the scan began. */
 struct items_open {
-    struct writer_id id; /* txn_number is 0 if the transaction has only PART records so far */
+    struct writer_id id; /* txn_number is 0 if the transaction is only partly logged */
     /* The log position of the transaction's first PART record, or 0 if it has none. A long
      * transaction logs its changes in several PART records. */
     uint64_t chain_first;
@@ -178,7 +182,7 @@ static void items_append_head(struct shard_items *scan, struct buffer *items, si
     if (rest.size == 0) scan->stage = ITEMS_PREPARED;
 }
 
-/* Appends the transaction's next PART record. Returns false if it has no more. */
+/* Appends the next log record of a transaction that needs several. Returns false at the end. */
 static bool items_append_part(struct shard_items *scan, struct items_open *open,
                               struct buffer *items) {
     if (open->part_next == open->part_count) return false;
@@ -187,8 +191,8 @@ static bool items_append_part(struct shard_items *scan, struct items_open *open,
     if (chain != NULL) {
         item.part.record = chain->parts[open->part_next++];
     } else {
-        /* The transaction has ended since the scan began. Emit a void PART record, which cancels
-         * its parts that were already emitted (SHARD-ITEMS-2). */
+        /* The transaction has ended since the scan began. Emit a record that cancels those of its
+         * changes that were already emitted (SHARD-ITEMS-2). */
         struct buffer bytes = buffer_of(items->arena);
         struct record record = {.kind = RECORD_PART,
                                 .shard = scan->shard->id,
@@ -268,7 +272,8 @@ static bool items_append_rows(struct shard_items *scan, struct buffer *items, si
     const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
     if (table == NULL) return false; /* the table was dropped during the scan */
     if (table->version != scan->table_version) {
-        items_append_definition(scan, table, items); /* later rows need it (SHARD-ITEMS-4) */
+        /* later rows need the altered definition (SHARD-ITEMS-4) */
+        items_append_definition(scan, table, items);
         return true;
     }
     struct fragment_row rows[ITEMS_BATCH_ROWS];
@@ -412,7 +417,7 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     return STATUS_CORRUPT;
 }
 
-/* ---- a copy to a learner (storage/replica/copy.h) ---- */
+/* ---- a full copy of the shard for a replica that catches up (storage/replica/copy.h) ---- */
 
 void shard_read_copies(struct shard *shard, struct effects *out) {
     struct replica_copy *copy = NULL;

@@ -121,8 +121,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     /* Drop records from memory only if they are on disk, from where a lagging replica can still be
      * served (REPLICA-GAP-1). */
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
-    /* A long transaction that waits for the replicas to catch up may now be able to log its next
-     * PART record (PARTICIPANT-COMMIT-5). */
+    /* A large transaction that waits for the replicas to catch up may now be able to log more of
+     * its changes (PARTICIPANT-COMMIT-5). */
     if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);
     if (log->applied == until || shard->store->stop_reason != NULL) return true;

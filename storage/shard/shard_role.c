@@ -8,8 +8,8 @@
  * record and waits until all in-sync replicas have it, which makes their logs equal (R4). This is
  * the reconciliation of PacificA. In `restoring`, it recreates the row versions and locks of
  * undecided prepared transactions (X6), and after a planned hand-over those of the open ones (E2).
- * In `fencing`, it fetches the snapshot counter as its max read timestamp, and raises the fence
- * (T9).
+ * In `fencing`, it fetches the snapshot counter as its max read timestamp, and raises the cluster's
+ * count of failovers (the fence) (T9).
  *
  * A replica's term and configuration version never decrease (R2). A primary that steps down removes
  * all unconfirmed changes from its rows.
@@ -40,7 +40,7 @@ enum failover_reclaim { RECLAIM_NONE, RECLAIM_RUNNING, RECLAIM_DONE };
 struct failover {
     struct list waiting; /* requests that wait for the end of the failover (STORAGE-STATE-1) */
     struct log_waiter term_waiter;
-    /* When this new primary last sent its FENCE request to the system shard, or 0 if it awaits no
+    /* When this new primary last announced its failover to the system shard, or 0 if it awaits no
      * reply. */
     uint64_t fence_asked_us;
     /* When restoring the prepared transactions last failed for lack of memory, or 0. */
@@ -113,8 +113,8 @@ static void shard_ask_fence(struct shard *shard, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     if (node == 0) return;
     struct message *message = shard_message(shard, MESSAGE_FENCE, node, SHARD_SYSTEM, out);
-    /* FENCE and FETCH requests get the same kind of reply. An odd request id marks the reply to a
-     * FENCE. */
+    /* FENCE announces this failover and asks for the snapshot counter. Commits ask for the counter
+     * too (FETCH) and get the same kind of reply, so an odd request id marks this one. */
     message->header.request_id = 1;
     message->fence.from_shard = shard->id;
 }

@@ -1,5 +1,5 @@
-/* shard_service.c: a shard's work besides transactions: schema changes, statistics, low watermarks
- * and garbage collection.
+/* shard_service.c: a shard's work besides transactions: schema changes, statistics, the expiry of
+ * transaction outcomes and garbage collection.
  *
  * The controller requests a schema change, and the shard logs it (V3) and replies when the record
  * is confirmed. For a backfill, it replies when this replica has filled the index. The controller
@@ -24,7 +24,7 @@
  *       way, the request waits for it in place of the earlier one.
  *
  * Old row versions stay while a live snapshot needs them and memory allows. When memory is short,
- * the replica raises its history start above the oldest snapshot (V1) and frees the versions that
+ * the replica gives up the oldest snapshot (V1) and frees the versions that
  * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
 #include "base/backoff.h"
@@ -35,7 +35,7 @@
 #include "storage/txn/run.h"
 
 #define SCHEMA_WAITS_MAX 1024
-#define WRITER_WAITS_MAX 128 /* twice as many as the controller has jobs */
+#define WRITER_WAITS_MAX 128 /* twice the controller's limit of schema change jobs */
 #define CLOSED_US        30000u
 /* How often a schema change may close a table to new writers for CLOSED_US, before that time begins
  * to double. */
@@ -58,15 +58,15 @@ struct schema_wait {
     struct record_schema change; /* the requested change, without the table definition */
 };
 
-/* The progress of a SCHEMA_ALTER or SCHEMA_AWAIT that waits for a table's writers. A version
- * belongs to one schema change job, so the waits of different jobs do not disturb each other. */
+/* The progress of a schema change that waits for a table's writers. A version belongs to one schema
+ * change job, so the waits of different jobs do not disturb each other. */
 struct writer_wait {
     uint32_t version;
     uint32_t table_id; /* 0 for SCHEMA_AWAIT, where one wait covers all tables of the job */
     uint16_t round;
     uint32_t closed_count; /* how often the change has blocked new writers (SHARD-SERVICE-1) */
     uint64_t until_us;     /* when new writers are admitted again, or 0 if they are now */
-    uint64_t opened_count; /* only transactions with a lower `ordinal` are waited for */
+    uint64_t opened_count; /* it waits only for the shard's first this many transactions */
     uint64_t polled_us;    /* when the controller last repeated its request */
 };
 
@@ -458,7 +458,7 @@ void shard_on_low_watermark(struct shard *shard, const struct message *message,
     if (!outcome_low_watermark_is_newer(&shard->outcomes, low_watermark->incarnation,
                                         low_watermark->low_watermark, exception_count))
         return;
-    /* Log the low watermark, so that all replicas forget the same transaction outcomes. */
+    /* Log which transactions the SQL daemon has finished, so all replicas forget their outcomes. */
     replica_append(shard, &record, out);
 }
 

@@ -1,4 +1,4 @@
-/* binlog.c: the positions from which the stream nodes still need a shard's log (S6). */
+/* binlog.c: how much of a shard's log the binlog writers (stream nodes) still need (S6). */
 #include "storage/state/binlog.h"
 
 #include "storage/state/state.h"
@@ -30,8 +30,8 @@ void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position)
     *place = (struct binlog_release){node, binlog->generation, position};
 }
 
-/* Returns the first log position that a stream node needs. Until the node reports one, that is the
- * position at which the binlog was turned on. */
+/* Returns the first log position that a binlog writer (stream node) needs. Until the node reports
+ * one, that is the position at which the binlog was turned on. */
 static uint64_t member_position(const struct shard *shard, const struct binlog_state *binlog,
                                 uint16_t node) {
     uint64_t position = MAX(shard->binlog.applied.on_position, (uint64_t)1);
@@ -46,7 +46,8 @@ static uint64_t member_position(const struct shard *shard, const struct binlog_s
 uint64_t shard_binlog_kept_position(const struct shard *shard) {
     const struct binlog_switch *applied = &shard->binlog.applied;
     if (applied->stage == SHARD_BINLOG_OFF) return 0;
-    /* The configuration may arrive after the log record. While they disagree, keep everything. */
+    /* The configuration may arrive after the log record that turned the binlog on. While the two
+     * disagree, keep the log. */
     const struct binlog_state *binlog = configured_binlog(shard);
     if (binlog == NULL || binlog->generation != applied->binlog_id || binlog->member_count == 0)
         return applied->on_position;

@@ -14,8 +14,7 @@ struct shard;
 
 enum shard_binlog_stage { SHARD_BINLOG_OFF, SHARD_BINLOG_ON, SHARD_BINLOG_READY };
 
-/* The result of the BINLOG records up to some position. All fields are 0 while the binlog is off.
- */
+/* Whether the binlog is on, as of some log position. All fields are 0 while it is off. */
 struct binlog_switch {
     enum shard_binlog_stage stage;
     uint64_t binlog_id;
@@ -37,12 +36,12 @@ struct shard_binlog {
     struct binlog_release releases[BINLOG_MEMBERS_MAX];
 };
 
-/* Records that a stream node needs no record before `position`. It ignores a node that is no member
- * of the configuration's binlog. */
+/* Records that a binlog writer (stream node) needs no log record before `position`. It ignores a
+ * node that is no member of the configuration's binlog. */
 void shard_binlog_release(struct shard *shard, uint16_t node, uint64_t position);
-/* Returns the first log position that any stream node may still fetch, or 0 without a binlog. */
+/* Returns the first log position that any binlog writer may still fetch, or 0 without a binlog. */
 uint64_t shard_binlog_kept_position(const struct shard *shard);
-/* Returns the first log position that a live stream node may still fetch. A dead node does not
+/* Returns the first log position that a live binlog writer may still fetch. A dead node does not
  * count, because it can copy the binlog from a live one. If none is live, the node that is furthest
  * ahead counts. Returns LOG_FEED_FINISHED if the configuration has no binlog. */
 uint64_t shard_binlog_needed_position(const struct shard *shard);

@@ -22,6 +22,6 @@ uint64_t store_checkpoint_next(const struct store_common *store) {
 void store_abandon_checkpoint(struct store_common *store, struct effects *out) {
     if (!checkpoint_is_running(store->checkpoint)) return;
     checkpoint_abandon(store->checkpoint, out);
-    /* Another shard may be waiting for a checkpoint to make a copy durable that it has received. */
+    /* Another shard may need a checkpoint to persist the rows that its primary has sent it. */
     store_want_checkpoint(store);
 }

@@ -23,15 +23,15 @@ struct store_common {
     struct checkpoint *checkpoint;
     struct group_disks disks;
     struct leader leader; /* the controller to which requests go */
-    uint32_t incarnation; /* this node's incarnation, or 0 before it has registered */
+    uint32_t incarnation; /* identifies this run of the node; 0 before it has registered */
     /* The current cluster configuration, which the agent (agent.c) owns. It is NULL until the
      * controller has sent the first one. */
     const struct cluster_configuration *configuration;
-    uint64_t now_us; /* the time of the current step */
+    uint64_t now_us; /* the time of the event being handled */
     /* The wall time minus now_us, and the time at which the driver should measure it again. */
     uint64_t wall_offset_us, wall_offset_due_us;
     struct node_clock clock; /* the cluster time, for the snapshots of the system shard */
-    uint32_t step_rows;      /* each active shard's share of the rows that one step may process */
+    uint32_t step_rows;      /* the rows that an active shard may process for one event */
     uint32_t even_rows;      /* step_rows if all shards were active; used for fixed limits */
     uint8_t busy_percent;    /* the load of this daemon, as the driver last reported it */
     /* When a client's read or write last arrived, directly or as a primary's log records. */
@@ -63,7 +63,7 @@ static inline uint64_t store_wall_us(const struct store_common *store) {
     return store->now_us + store->wall_offset_us;
 }
 
-/* Requests that shard_turn_end runs for the caller once this turn's messages are delivered. */
+/* Requests a call of shard_turn_end at the end of this iteration of the event loop. */
 static inline void store_want_turn_end(struct store_common *store) {
     store->is_turn_end_wanted = true;
 }

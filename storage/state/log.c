@@ -12,7 +12,7 @@ void shard_log_open(struct shard *shard) {
     struct shard_log *log = &shard->log;
     log->terms = arena_array(&store->store_arena, struct shard_term, SHARD_TERMS_MAX);
     size_t tail_chunk_bytes = LOG_TAIL_CHUNK_BYTES;
-    /* The tail is trimmed in whole chunks, so a small tail needs small chunks. */
+    /* The in-memory log tail is freed in whole chunks, so a small tail needs small chunks. */
     if (store->options.tail_bytes != 0)
         tail_chunk_bytes = MIN(tail_chunk_bytes, 256 + store->options.tail_bytes / 4);
     log_tail_open(&log->tail, store->options.source, tail_chunk_bytes);
@@ -93,7 +93,7 @@ void shard_log_append(struct shard *shard, struct slice record) {
 
 void shard_log_cut(struct shard *shard, uint64_t position) {
     struct shard_log *log = &shard->log;
-    /* Confirmed records are never truncated (R3). */
+    /* Records that all required replicas have stored are never truncated (R3). */
     CHECK(position >= log->confirmed && position >= log->applied);
     if (position >= log->appended) return;
     log_tail_cut(&log->tail, position);

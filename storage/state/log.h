@@ -31,7 +31,7 @@ enum log_waiter_kind {
     WAITER_COMMIT,       /* a single-shard commit */
     WAITER_PREPARE,      /* the prepare of a multi-shard transaction */
     WAITER_COMPLETE,     /* the outcome of a prepared transaction */
-    WAITER_ABORT_MARKER, /* an abort marker, which blocks a late PREPARE (X4) */
+    WAITER_ABORT_MARKER, /* a record that aborts a transaction before its PREPARE (X4) */
     WAITER_SCHEMA,       /* a schema change */
     WAITER_TERM,         /* the record that begins this primary's term */
     WAITER_COUNTER,      /* the reservation of a range of the snapshot counter */
@@ -47,7 +47,7 @@ struct log_waiter {
 /* An entry of the term history, which records where each term begins in the log (R4). */
 struct shard_term {
     uint32_t term;
-    uint64_t first_position; /* the position of the term's TERM record */
+    uint64_t first_position; /* the position of the record that begins the term */
 };
 #define SHARD_TERMS_MAX 1024 /* the history forgets its oldest term beyond this many */
 
@@ -70,17 +70,17 @@ struct shard_log {
 };
 
 void shard_log_open(struct shard *shard);
-/* Empties the log before a copy or another checkpoint is loaded. */
+/* Empties the log before the shard is reloaded from the primary or from another checkpoint. */
 void shard_log_forget(struct shard *shard);
-/* Makes the log continue after `position`, which is the position of a checkpoint or a copy. */
+/* Makes the log continue after `position`, up to which the newly loaded rows reflect it. */
 void shard_log_begin_at(struct shard *shard, uint64_t position);
-/* Appends an encoded record to the tail and, if its buffer has room, to the redo log. */
+/* Appends an encoded record to the log in memory and, if its buffer has room, to the redo log. */
 void shard_log_append(struct shard *shard, struct slice record);
 /* Truncates the records after `position`, which must not be confirmed (R4). */
 void shard_log_cut(struct shard *shard, uint64_t position);
 /* Passes records to the redo log that did not fit into its buffer earlier. */
 void shard_log_feed(struct shard *shard);
-/* Advances the confirmed position, and marks the new records as due to be applied. */
+/* Records that all required replicas have the log up to `position`, so that it may be applied. */
 void shard_log_confirm(struct shard *shard, uint64_t position);
 /* Records that the local disk has stored the log up to `kept`, and has synced it up to `synced`. */
 void shard_log_keep(struct shard *shard, uint64_t kept, uint64_t synced);
@@ -95,7 +95,7 @@ bool shard_log_is_history(struct slice history);
  * history and last position. */
 uint64_t shard_log_common(const struct shard *shard, struct slice history, uint64_t last_position);
 
-/* Queues `waiter` until the most recently appended record is confirmed (STATE-LOG-2). */
+/* Queues `waiter` until all required replicas have the last appended record (STATE-LOG-2). */
 void shard_wait_for_log(struct shard *shard, struct log_waiter *waiter, enum log_waiter_kind kind);
 /* Returns the waiter for `position`, or NULL. The position must be the next one to be applied. */
 struct log_waiter *shard_log_waiter_at(struct shard *shard, uint64_t position);

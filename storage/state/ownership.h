@@ -5,6 +5,8 @@
  *     source:     owned -----------> hidden ----------> (rows deleted)
  *                           CEDE
  *
+ * A bucket is a hash partition that can move between shards. The target logs READY when it has the
+ * rows, the source logs CEDE to give the bucket up, and the target logs OWN to take it.
  * storage/move/ changes this state on every replica when it applies a log record or a checkpoint
  * item. storage/txn/participant_scope.c checks each request against it.
  *
@@ -23,8 +25,8 @@
 
 struct shard;
 
-/* The most new owners that an OLD_MAP reply names as routing hints. Earlier moves need no hint,
- * because the cluster's bucket map already shows them. */
+/* A shard that refuses a misrouted request names the new owners from at most this many of its
+ * latest bucket moves. The cluster's bucket map already shows earlier ones. */
 #define OWNERSHIP_HINTS_MAX 8
 
 struct ownership_hint {
@@ -47,14 +49,15 @@ struct shard_ownership {
      * yet for lack of memory. Locking requests for them wait (E6). */
     struct bucket_set unguarded;
     uint32_t hint_count;
-    struct ownership_hint hints[OWNERSHIP_HINTS_MAX]; /* The most recent comes last. */
+    /* The shards to which buckets have moved from here, with the latest move last. */
+    struct ownership_hint hints[OWNERSHIP_HINTS_MAX];
 };
 
 struct bucket_set ownership_owned(const struct shard *shard);
 /* Replaces the set of owned buckets and its version. The rows of gained buckets become visible. The
  * rows of buckets that were only in the previous logged set become hidden (STATE-OWNERSHIP-1). */
 void ownership_set(struct shard *shard, const struct bucket_set *owned, uint32_t version);
-/* Replaces the set of buckets that are being imported, or are ceded and not yet deleted. */
+/* Replaces the set of buckets whose rows are being imported, or await deletion after a move. */
 void ownership_set_hidden(struct shard *shard, const struct bucket_set *hidden);
 /* Replaces the set of buckets that this shard expects to serve within milliseconds. They may be
  * hidden or owned. */
@@ -62,9 +65,9 @@ void ownership_set_arriving(struct shard *shard, const struct bucket_set *arrivi
 void ownership_set_unguarded(struct shard *shard, const struct bucket_set *unguarded);
 void ownership_begin_watch(struct shard *shard);
 void ownership_end_watch(struct shard *shard);
-/* Remembers where buckets have moved, in memory only, so that OLD_MAP replies can redirect. */
+/* Remembers where buckets have moved, in memory only, to redirect misrouted requests. */
 void ownership_note_ceded(struct shard *shard, const struct bucket_set *buckets, uint16_t target);
-/* Encodes the owned buckets and the routing hints for an OLD_MAP reply (wire/bucket_move.h). */
+/* Encodes the owned buckets and the new owners of others, to refuse a misrouted request. */
 struct slice ownership_encode_owners(const struct shard *shard, struct arena *arena);
 
 #endif

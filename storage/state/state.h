@@ -57,7 +57,7 @@ enum shard_role {
     SHARD_IDLE,       /* the configuration does not assign the shard to this node */
     SHARD_LEARNER,    /* catches up, and is not in sync */
     SHARD_BACKUP,     /* in sync, and follows the primary */
-    SHARD_EQUALISING, /* new primary; waits until all in-sync replicas have its TERM record (R4) */
+    SHARD_EQUALISING, /* new primary; makes the in-sync replicas' logs equal to its own (R4) */
     /* new primary; restores the versions and locks of prepared transactions (X6) */
     SHARD_RESTORING,
     /* A new primary that fetches the snapshot counter from the system shard and raises the fence,
@@ -83,7 +83,7 @@ struct shard {
     struct configuration_shard configured; /* this shard's entry of the latest configuration */
     struct shard_times times;
     struct shard_log log;
-    uint64_t term_position;          /* the position of this primary's TERM record, or 0 */
+    uint64_t term_position;          /* the position of this primary's first log record, or 0 */
     struct fragment_horizon horizon; /* the GC horizon and live snapshots last received (V1) */
     uint32_t horizon_capacity;       /* allocated length of horizon.snapshots */
     bool is_collect_due;             /* whether garbage collection may find something to free */
@@ -115,7 +115,7 @@ struct shard {
     struct row_counts *row_counts;
     struct shard_ownership ownership;
     struct shard_binlog binlog;
-    struct feed *feed; /* NULL until a stream node reads from this replica */
+    struct feed *feed; /* NULL until a binlog writer reads this replica's log */
 };
 
 static inline bool shard_is_primary(const struct shard *shard) {

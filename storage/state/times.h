@@ -1,9 +1,9 @@
 /* storage/state/times.h: the logical timestamps of a shard (docs/internals/protocol/, "Terms").
  *
  * Only reads and failovers raise the max read timestamp, and only commits raise the max commit
- * timestamp (T2, T3). No value ever decreases, except that the history start is reset when the rows
- * are discarded. Any code may read the fields, but only the functions below write them, so a search
- * for a function finds every writer.
+ * timestamp (T2, T3). No value ever decreases, except that the oldest readable snapshot is reset
+ * when the rows are discarded. Any code may read the fields, but only the functions below write
+ * them, so a search for a function finds every writer.
  */
 #ifndef STORAGE_STATE_TIMES_H
 #define STORAGE_STATE_TIMES_H
@@ -14,16 +14,16 @@ struct shard_times {
     uint64_t max_read_timestamp; /* max read timestamp: the largest snapshot that was served */
     uint64_t
         max_commit_timestamp; /* max commit timestamp: the largest timestamp that was committed */
-    /* The largest timestamp in a record that this replica has appended as a primary. With a
-     * binlog, later proposals are not below it (LOG-FEED-3). */
+    /* The largest timestamp in a record that this replica has appended as a primary. With a binlog,
+     * the shard proposes no lower commit timestamp afterwards (LOG-FEED-3). */
     uint64_t max_logged_timestamp;
-    uint64_t history_start; /* history start: snapshots below it may lack row versions */
+    uint64_t history_start; /* the oldest snapshot whose row versions are all present */
     /* The log position at the end of the fuzzy checkpoint or copy that the rows came from. */
     uint64_t scan_end_position;
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
-    /* The value of fence_known at the start of the last successful leader check. A snapshot with a
-     * higher fence shows that some shard has failed over since, so its read needs a new check (T9).
-     */
+    /* The value of fence_known when the backups last confirmed that this replica is the primary, as
+     * of the start of that check. A read with a higher count of failovers needs a new check
+     * (T9). */
     uint64_t fence_checked;
 };
 

@@ -1,5 +1,5 @@
-/* system/clock.c: the timestamp oracle. It hands out snapshots to SQL daemons, and commit timestamp
- * floors and fences to other shards (T1, T4, T9).
+/* system/clock.c: the timestamp oracle. It hands out snapshots to SQL daemons. Other shards get
+ * floors (lower bounds for commit timestamps) and the fence (the count of failovers) (T1, T4, T9).
  *
  *     | handed out | counter .. reserved_below (confirmed) | .. requested_below (appended)
  *
@@ -12,9 +12,10 @@
  *       shard's log (VERSION-5).
  *   (CLOCK-2) No snapshot is handed out from COUNTER_END on, which takes 2,000 years to reach at a
  *       million snapshots per second. The remaining values suffice for all failovers and floors.
- *   (CLOCK-3) All SNAPSHOT requests of a turn get one value, which is taken after the last of them
- *       has arrived (N6). A later request must not get it, because a commit above it may have been
- *       acknowledged by then. A sole SQL daemon batches its requests itself, and does not wait.
+ *   (CLOCK-3) All SNAPSHOT requests of one event loop iteration get one value, which is taken after
+ *       the last of them has arrived (N6). A later request must not get it, because a commit above
+ *       it may have been acknowledged by then. A sole SQL daemon batches its requests itself, and
+ *       does not wait.
  *   (CLOCK-4) With a binlog, every floor is a new value above all earlier timestamps (S1). A commit
  *       of the system shard itself may take one beyond the confirmed range. That is safe, because
  *       its record follows the record that reserves the next range.
@@ -30,8 +31,8 @@
  * derives its commit times from those records (S6). */
 #define WALL_TIME_US 10000
 
-/* A request for a value of the snapshot counter (SNAPSHOT, FETCH or FENCE). It waits for the end of
- * the turn, or until the log record that reserves the next range of values is confirmed. */
+/* A request for a value of the snapshot counter. It waits for the end of the event loop's
+ * iteration, or until the log record that reserves the next range of values is replicated. */
 struct clock_wait {
     struct list_link link;
     struct message message;
@@ -106,7 +107,7 @@ static uint64_t clock_floor_for_binlog(struct shard *shard, struct effects *out)
     struct system_clock *clock = &shard->system->clock;
     clock_reserve_ahead(shard, out);
     bool is_time_due = shard->store->now_us >= clock->wall_time_due_us;
-    /* The second fault needs the first, because only then can dependent commits be tied. */
+    /* Tests inject these bugs. Misordering tied commits shows only if the counter stands still. */
     if (is_time_due || !(PLANTED(EQUAL_FLOORS) || PLANTED(TIES_BY_ID))) clock->counter++;
     clock->floor_last = clock->counter;
     horizon_on_time(shard);
@@ -178,8 +179,8 @@ static uint64_t clock_take_snapshot(struct system_clock *clock) {
     return clock->shared_snapshot;
 }
 
-/* Ends the requests that share a snapshot (CLOCK-3). The planted fault lets later requests have it
- * too, until the horizon moves past it. */
+/* Ends the batch of requests that share a snapshot (CLOCK-3). The bug that tests can inject lets
+ * later requests have it too, until the GC horizon moves past it. */
 static void clock_end_sharing(struct shard *shard) {
     struct system_shard *system = shard->system;
     if (!PLANTED(REUSE_SNAPSHOT) || system->horizon.published >= system->clock.shared_snapshot)

@@ -74,7 +74,7 @@ struct graph_arc {
     uint16_t shard;
 };
 
-/* ---- the shards' lists ---- */
+/* ---- the shards' lists of lock waits ---- */
 
 void deadlock_open(struct system_shard *system) {
     struct system_deadlock *deadlock = &system->deadlock;

@@ -3,8 +3,8 @@
  *
  * All live snapshots below the horizon are in the list. The horizon is the minimum of one bound for
  * each live SQL daemon. If the daemon's last report covers every snapshot that it was given, its
- * bound is the snapshot counter. Otherwise it is the complete_below of that report. The horizon
- * does not advance until every daemon has reported to this primary.
+ * bound is the snapshot counter. Otherwise it is the timestamp below which that report is complete.
+ * The horizon does not advance until every daemon has reported to this primary.
  *
  * The horizon is also recomputed whenever the counter moves, because a workload that only writes
  * takes no snapshots but still leaves old versions.
@@ -243,8 +243,8 @@ static void horizon_consider(struct shard *shard, const struct horizon *news) {
     horizon->untold_count = shard->store->configuration->node_count;
 }
 
-/* Sends the horizon to a node of a group. Learners need it too, because old versions pile up during
- * a long catch-up. */
+/* Sends the GC horizon to a storage node. Replicas that are catching up need it too, because old
+ * versions pile up meanwhile. */
 static void horizon_tell(struct shard *shard, const struct configuration_node *node,
                          const struct horizon *news, struct effects *out) {
     shard_message(shard, MESSAGE_HORIZON, node->node, 0, out)->horizon = *news;

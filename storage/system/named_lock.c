@@ -7,7 +7,7 @@
  *
  *   (NAMED-LOCK-1) The primary decides from `holder`, which includes unconfirmed records. A reply
  *       is therefore held until all records before it are confirmed. A reply that has no record of
- *       its own also needs a leader check (T10).
+ *       its own also waits for the backups to confirm that this is still the primary (T10).
  *   (NAMED-LOCK-2) The requests of one daemon run at most once, in the order of sending. A GET that
  *       the network delayed past its RELEASE would otherwise take a lock that is never freed.
  *   (NAMED-LOCK-3) A session that would wait for itself through named locks alone is refused (X10).
@@ -112,7 +112,7 @@ static void entry_set_holder(struct shard *shard, struct named_lock_entry *lock,
                             .named_lock = {holder.incarnation, holder.owner, name_of(lock)}};
     lock->holder = holder;
     lock->position = named->position = replica_append(shard, &record, out);
-    list_remove(&lock->link); /* the lock may be in the `abandoned` list */
+    list_remove(&lock->link); /* it may be listed among the locks of dead SQL daemons */
     list_push_last(&named->held, &lock->link);
 }
 

@@ -121,14 +121,14 @@ struct system_clock {
     struct log_waiter waiter;
     struct pool waits;
     struct list waiting; /* requests that wait to be batched, or for more reserved counter values */
-    /* whether the counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
+    /* whether the snapshot counter is above all values of earlier primaries (SYSTEM-SHARD-1) */
     bool is_serving;
 };
 
 struct system_sequences {
     struct pool pool, draws;
     struct map by_table; /* table id -> struct number_sequence */
-    struct list drawing; /* requests that wait for a reservation to be confirmed */
+    struct list drawing; /* requests that wait until their values are reserved in the log */
     /* where the search for counters of dropped tables resumes (SYSTEM-SEQUENCE-2) */
     uint64_t sweep_cursor;
 };
@@ -150,7 +150,7 @@ void clock_item(const struct system_clock *clock, struct buffer *items);
 void clock_forget(struct system_clock *clock);
 void clock_take_over(struct shard *shard, struct effects *out);
 void clock_step_down(struct shard *shard, struct effects *out);
-/* Answers a SNAPSHOT, FETCH or FENCE request, or queues it until a range is reserved. */
+/* Answers a request for the snapshot counter, or queues it until more values are reserved. */
 void clock_on_request(struct shard *shard, const struct message *message, struct effects *out);
 /* Returns the snapshot counter, for use as a lower bound (floor) of a commit timestamp (T4). */
 uint64_t clock_floor(struct shard *shard, struct effects *out);

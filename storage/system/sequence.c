@@ -6,8 +6,9 @@
  * Most requests only advance `next` in memory. A request that passes the limit waits for a log
  * record that raises the limit well beyond it. A new primary continues at the limit.
  *
- *   (SYSTEM-SEQUENCE-1) Every reply needs a leader check (T10). A deposed primary would hand out
- *       values that are unique, but lower than those that its successor has already given.
+ *   (SYSTEM-SEQUENCE-1) Every reply waits for the backups to confirm this primary (T10). A deposed
+ *       primary would hand out values that are unique, but lower than those that its successor has
+ *       already given.
  *   (SYSTEM-SEQUENCE-2) A table's counters (AUTO_INCREMENT, the hidden row id and violations) are
  *       removed with the table. A late request can create one again, so each removal also examines
  *       a few other counters.

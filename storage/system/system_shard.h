@@ -4,9 +4,9 @@
  *   (SYSTEM-SHARD-1) The snapshot counter rises with every snapshot (T1). Its ranges are reserved
  *       in the log, and those records are always synced. A new primary starts above the reserved
  *       range and above every timestamp on disk.
- *   (SYSTEM-SHARD-2) The fence is (term << 32 | count), so the fences of a new term exceed all
- *       earlier ones without being logged (T9). A snapshot and its fence are read in the same step,
- *       and the reply waits for a leader check (T10).
+ *   (SYSTEM-SHARD-2) The fence, which rises with every failover, is (term << 32 | count), so the
+ *       fences of a new term exceed all earlier ones without being logged (T9). A snapshot and its
+ *       fence are read in the same step, and the reply waits for a leader check (T10).
  *   (SYSTEM-SHARD-3) AUTO_INCREMENT values come from ranges that are reserved in the log. No value
  *       is handed out twice, but some are skipped.
  *   (SYSTEM-SHARD-4) The GC horizon is published only after every live SQL daemon has reported its
@@ -27,8 +27,7 @@
 struct system_shard *system_shard_open(struct shard *shard);
 void system_shard_close(struct system_shard *system);
 
-/* Serves a SNAPSHOT, FETCH, FENCE, SEQUENCE, LIVE, EDGES or NAMED_LOCK request whose term the
- * caller has checked. */
+/* Serves a message for one of the system shard's services. The caller has checked its term. */
 void system_on_message(struct shard *shard, const struct message *message, struct effects *out);
 void system_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 /* These two apply a log record that reserves a range of the snapshot counter or of a table's
@@ -41,8 +40,8 @@ void system_drop_sequence(struct shard *shard, uint32_t table_id);
 /* Applies a NAMED_LOCK record or item. Returns CORRUPT if no primary can have logged it. */
 MUST_USE enum status system_apply_named_lock(struct shard *shard, struct slice name,
                                              uint32_t incarnation, uint64_t owner);
-/* Appends the applied state as COUNTER, SEQUENCE and NAMED_LOCK items, for a checkpoint or a copy
- * (D4). */
+/* Serializes the snapshot counter, the AUTO_INCREMENT counters and the named locks, for a
+ * checkpoint or a new replica (D4). */
 void system_items(const struct shard *shard, struct buffer *items);
 /* Discards the replicated state before another checkpoint or a copy is loaded. */
 void system_forget(struct shard *shard);
@@ -72,7 +71,7 @@ uint64_t system_floor(struct shard *shard, struct effects *out);
 /* Returns a new snapshot at which nothing will be read, so that the GC horizon may pass it (S2).
  * Returns 0 while the next range of values is being reserved. */
 uint64_t system_snapshot(struct shard *shard, struct effects *out);
-/* Returns a value of the snapshot counter that no snapshot has, and that is below the floor of
+/* Returns a value of the snapshot counter that no snapshot has, and that is below the timestamp of
  * every later commit (V7). Returns 0 while the next range of values is being reserved. */
 uint64_t system_fresh_timestamp(struct shard *shard, struct effects *out);
 

@@ -1,5 +1,5 @@
-/* storage/system/wait_edges.h: the formats of EDGES and VICTIM, which the shards and the deadlock
- * detector exchange (X10). Numbers are little endian.
+/* storage/system/wait_edges.h: the formats of lock waits (EDGES) and suspected cycles (VICTIM),
+ * which the shards and the deadlock detector exchange (X10). Numbers are little endian.
  *
  *   name           | incarnation 4 | txn number 8 |
  *   EDGES.waits    for each wait:  | waiter's name | wait id 8 | since 8 | weight 4 | queue 4 |

@@ -2,9 +2,9 @@
  * in branch.h.
  *
  * A branch is prepared like any multi-shard transaction, but the participants never commit it by
- * themselves. The COMPLETE record of its first shard is the decision, and the other participants
- * keep asking that shard until they know it. Two concurrent decisions therefore get the same
- * result, and the manager needs to reach only one shard.
+ * themselves. The outcome that one designated participant (the first shard) logs is the decision,
+ * and the other participants keep asking that shard until they know it. Two concurrent decisions
+ * therefore get the same result, and the manager needs to reach only one shard.
  */
 #include "storage/txn/branch.h"
 

@@ -9,9 +9,9 @@
  * in the first shard, which belongs to no table and survives a failover like any lock of a prepared
  * transaction (X6).
  *
- *   (BRANCH-1) An open branch can still be resolved as an orphan (X4), because its client was not
- *       told that it is prepared. Once it is prepared in all shards, only its transaction manager
- *       can end it.
+ *   (BRANCH-1) An open branch can still be resolved by the shards if its SQL daemon dies (X4),
+ *       because its client was not told that it is prepared. Once it is prepared in all shards,
+ *       only its transaction manager can end it.
  *   (BRANCH-2) The PREPARE record in every shard names the branch, so that no new primary resolves
  *       it as an ordinary transaction.
  *   (BRANCH-3) Non-locking reads skip the rows of a branch. The first shard promises that the

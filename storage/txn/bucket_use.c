@@ -1,5 +1,5 @@
-/* bucket_use.c: counts the transactions that use each bucket, and decides which requests a cut-over
- * holds. The stages and the invariants are in bucket_use.h. */
+/* bucket_use.c: counts the transactions that use each bucket, and decides which requests must wait
+ * while a bucket changes its owner. The stages and the invariants are in bucket_use.h. */
 #include "storage/txn/bucket_use.h"
 
 #include "base/planted.h"
@@ -84,7 +84,7 @@ bool bucket_use_has_any(const struct shard_txn *txn, const struct bucket_set *bu
     return txn->buckets != NULL && bucket_set_overlaps(txn->buckets, buckets);
 }
 
-/* ---- the stages of a cut-over ---- */
+/* ---- the stages of passing buckets to another shard ---- */
 
 void bucket_use_wake(struct shard *shard) {
     struct participants *participants = shard->participants;

@@ -1,8 +1,9 @@
-/* storage/txn/bucket_use.h: the buckets in which the transactions of a move's source have row locks
- * or writes, and the holding of requests during a cut-over (E5).
+/* storage/txn/bucket_use.h: the buckets in which the transactions of this shard have row locks
+ * or writes, and the delaying of requests while buckets pass to another shard (E5).
  *
- * A lock is named by a hash, which does not tell its bucket. So the primary notes the buckets of
- * each transaction as it locks rows, but only during a move (a watch). A bucket goes through these
+ * The source shard gives buckets up by logging a CEDE record, which also lists its range locks. A
+ * lock is named by a hash, which does not tell its bucket. So the primary notes the buckets of each
+ * transaction as it locks rows, but only during a move (a watch). A bucket goes through these
  * stages:
  *
  *     watched --drain--> draining --close--> closed --seal--> sealed       open: back to watched
@@ -15,7 +16,7 @@
  *     sealed    Requests that lock ranges are held too, because CEDE has listed the ranges (E6).
  *
  *   (BUCKET-USE-1) A transaction uses a bucket from before it requests a row lock there until it is
- *       freed. Its versions are then stamped or removed, and its locks are released.
+ *       freed. Its versions are then committed or removed, and its locks are released.
  *   (BUCKET-USE-2) A transaction that had a row lock when the watch began uses all buckets. That
  *       includes those that a new primary has restored (X6, E2), because a step down ends a watch.
  *   (BUCKET-USE-3) A held request waits for no lock, so it is in no deadlock, and its wait policy
@@ -42,7 +43,7 @@ struct shard_txn;
 void bucket_use_watch(struct shard *shard);
 /* Unblocks all buckets and stops tracking their use. Stepping down as primary does this too. */
 void bucket_use_unwatch(struct shard *shard);
-/* Returns those of `wanted` that no transaction uses, and that have no inherited range lock. */
+/* Returns the buckets of `wanted` that have neither row locks nor a former owner's range locks. */
 struct bucket_set bucket_use_free(const struct shard *shard, const struct bucket_set *wanted);
 /* Returns whether the transaction uses one of the buckets. */
 bool bucket_use_has_any(const struct shard_txn *txn, const struct bucket_set *buckets);
@@ -53,9 +54,9 @@ void bucket_use_drain(struct shard *shard, const struct bucket_set *buckets);
  * bucket_use_free must have returned them in this step, unless they are blocked already. */
 void bucket_use_close(struct shard *shard, const struct bucket_set *buckets);
 /* Blocks range locks in the closed buckets too, and lists the range locks of all open transactions
- * in `arena`. Call it in the step that appends CEDE, and pass the list to the target's
- * inherited_range_add. Returns TOO_LARGE, and blocks nothing, if the list would be longer than
- * bytes_max or INHERITED_BYTES_MAX. */
+ * in `arena`. Call it in the step that logs the transfer of the buckets, and pass the list to the
+ * target's inherited_range_add. Returns TOO_LARGE, and blocks nothing, if the list would be longer
+ * than bytes_max or INHERITED_BYTES_MAX. */
 MUST_USE enum status bucket_use_seal(struct shard *shard, size_t bytes_max, struct arena *arena,
                                      struct slice *ranges_out);
 /* Unblocks all buckets, and wakes the waiting requests. After bucket_use_seal, call it only when

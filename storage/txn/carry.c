@@ -1,5 +1,5 @@
-/* carry.c: encodes the open transactions for a successor, and restores them there. The invariants
- * are in carry.h.
+/* carry.c: encodes the open transactions for the next primary, and restores them there. The
+ * invariants are in carry.h.
  *
  * The string is a sequence of entries, each of which begins with a u8 kind. The entries after a
  * TRANSACTION belong to it, and come in the order of this list:
@@ -13,8 +13,10 @@
  *     VERSION      u32 request, u32 table, u8 is a delete, key, row
  *     ENDED        u32 incarnation, u64 number
  *
- * Keys and rows have a u32 length. A row has one VERSION for each request that wrote it, so the
- * transaction can still roll back to a savepoint.
+ * A round numbers the locks that were taken without waiting and can be released together. ENDED
+ * names a transaction that ended without a log record. Keys and rows have a u32 length. A row has
+ * one VERSION for each request that wrote it, so the transaction can still roll back to a
+ * savepoint.
  */
 #include "storage/txn/carry.h"
 
@@ -39,9 +41,9 @@ enum entry_kind {
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
-/* A transaction counts as large if it takes an eighth of a CARRY_PROMPT_* limit. */
+/* A transaction is large if it takes an eighth of what a non-urgent primary change may move. */
 enum { LARGE_SHARE = 8 };
-/* The most serialized state that a new primary accepts. The margin is for ENDED entries. */
+/* The most serialized state that a new primary accepts. The margin is for ended transactions. */
 #define COLLECTED_BYTES_MAX (4 * CARRY_BYTES_MAX)
 
 /* ---- measuring ---- */
@@ -219,12 +221,12 @@ uint64_t carry_log(struct shard *shard, const struct configuration_replica *succ
     }
 }
 
-/* ---- collecting the records (CARRY-3) ---- */
+/* ---- collecting the old primary's serialized transactions from the log (CARRY-3) ---- */
 
 enum carried_stage {
     CARRIED_NOTHING,
-    CARRIED_PARTIAL,   /* more HAND_OVER records will follow */
-    CARRIED_WHOLE,     /* all have arrived; the next TERM record shows who became primary */
+    CARRIED_PARTIAL,   /* more records with serialized transactions will follow */
+    CARRIED_WHOLE,     /* all have arrived; the next primary is not known yet */
     CARRIED_RESTORING, /* this replica became primary, and restores the transactions */
 };
 
@@ -238,7 +240,7 @@ struct carried {
     uint32_t current_request; /* The request that has written its last restored version, or 0. */
     uint32_t restored_term;
     uint64_t restored_us;
-    uint32_t later_count; /* COMMIT and PREPARE records applied after the HAND_OVER records */
+    uint32_t later_count; /* commits and prepares logged after the serialized transactions */
 };
 
 struct carried *carried_open(struct shard *shard) {
@@ -453,7 +455,7 @@ static struct shard_txn *restore_entry(struct shard *shard, struct shard_txn *tx
     }
     if (kind == 0 || kind > ENTRY_ENDED) reader_fail(in);
     if (restore_detail(shard, txn, kind, in) == STATUS_OK || txn == NULL) return txn;
-    participant_end(shard, txn, STATUS_ABORTED, out); /* only this one aborts (CARRY-4) */
+    participant_end(shard, txn, STATUS_ABORTED, out); /* only this transaction (CARRY-4) */
     return NULL;
 }
 

@@ -6,8 +6,9 @@
  *       its start at the successor. The locks that it has already taken are carried.
  *   (CARRY-2) The string also names the transactions that ended without a log record, so that a
  *       repeated first request cannot start one of them again (PARTICIPANT-END-2).
- *   (CARRY-3) Only the incarnation that the records name keeps them, and only until the next TERM
- *       record or a voiding record. It restores the transactions if that TERM record is its own.
+ *   (CARRY-3) Only the designated successor process keeps the string, and only until the next term
+ *       begins or the primary cancels it. It restores the transactions if it is that term's
+ *       primary.
  *   (CARRY-4) A transaction that cannot be restored, for lack of memory or of slots, aborts alone.
  *       So does one whose entries contradict each other. All abort if the string is malformed.
  */
@@ -18,8 +19,8 @@
 #include "wire/record.h"
 #include "wire/step.h"
 
-/* These limits bound the time for which a hand-over delays requests. An item is a row version, a
- * lock or a statement. */
+/* These limits bound the time for which a planned primary change delays requests. An item is a row
+ * version, a lock or a statement. */
 #define CARRY_BYTES_MAX (8 * MIB)
 #define CARRY_ITEMS_MAX 65536
 
@@ -30,7 +31,7 @@ static inline bool carry_fits(struct carry_size size) {
     return size.bytes <= CARRY_BYTES_MAX && size.items <= CARRY_ITEMS_MAX;
 }
 
-/* A hand-over that can wait keeps the large transactions below these lower limits, so that its
+/* A non-urgent primary change keeps the large transactions below these lower limits, so that its
  * pause stays well below 100 ms. Small transactions do not count, because a busy shard always has
  * many, and waiting would not help. */
 #define CARRY_PROMPT_BYTES_MAX MIB
@@ -60,22 +61,22 @@ struct carry_encoded {
 };
 /* Serializes the active transactions into `arena`. carry_is_settled must be true. */
 struct carry_encoded carry_encode(const struct shard *shard, struct arena *arena);
-/* Appends the string to the log as HAND_OVER records for `successor`. Returns the last position. */
+/* Logs the result of carry_encode for the next primary, `successor`. Returns the last position. */
 uint64_t carry_log(struct shard *shard, const struct configuration_replica *successor,
                    struct slice bytes, struct effects *out);
 
 /* ---- on the successor ---- */
 
 struct carried *carried_open(struct shard *shard);
-/* Discards the received HAND_OVER records. Call it before the shard is closed. */
+/* Discards the transactions received from the primary. Call it before the shard is closed. */
 void carried_forget(struct shard *shard);
 void carried_apply_record(struct shard *shard, const struct record_hand_over *record);
 /* These let tests check HAND-OVER-3. The first counts a COMMIT or PREPARE logged after the open
  * transactions were serialized. The second returns whether that stale state was then restored. */
 void carried_note_change(struct shard *shard);
 bool carried_was_outdated(const struct shard *shard);
-/* Applies a TERM record. If it is this replica's own, the received transactions will be restored.
- * Otherwise they are discarded (CARRY-3). */
+/* Applies the start of a term. If this replica is its primary, the old primary's open transactions
+ * will be restored. Otherwise they are discarded (CARRY-3). */
 void carried_apply_term(struct shard *shard, uint64_t position);
 /* Restores some of the old primary's open transactions. Returns false if more are left. */
 bool carried_restore(struct shard *shard, struct effects *out);

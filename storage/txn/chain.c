@@ -1,4 +1,4 @@
-/* chain.c: keeps the PART records of long transactions in memory until their outcome is applied. */
+/* chain.c: keeps the log records of multi-record transactions until their outcome is applied. */
 #include "storage/txn/chain.h"
 
 struct chains *chains_open(struct shard *shard) {
@@ -39,8 +39,8 @@ struct chain *chain_find(const struct chains *chains, uint64_t first) {
 struct chain *chain_of(const struct chains *chains, uint64_t position) {
     LIST_EACH(link, &chains->all) {
         struct chain *chain = CONTAINER_OF(link, struct chain, link);
-        /* A long transaction's COMMIT or PREPARE record directly follows its last PART record in
-         * the log (CHAIN-1). */
+        /* A transaction that is logged in several parts has its COMMIT or PREPARE record directly
+         * after the last part (CHAIN-1). */
         if (chain->is_closed && chain->last + 1 == position) return chain;
     }
     return NULL;

@@ -10,7 +10,7 @@
  *
  *   (CHAIN-1) A chain is identified by the position of its first part. It belongs to the record
  *       that directly follows its last part.
- *   (CHAIN-2) A TERM record discards every chain that no PREPARE owns, because those transactions
+ *   (CHAIN-2) A new term discards every chain that no PREPARE owns, because those transactions
  *       ended with their primary.
  *   (CHAIN-3) Parts of an unknown chain are ignored, because a checkpoint or a copy already
  *       contains their changes.
@@ -45,15 +45,15 @@ struct chains {
 
 struct chains *chains_open(struct shard *shard);
 void chains_close(struct chains *chains);
-/* Frees the stored PART records of all long transactions. It is called when the shard's rows are
- * discarded. */
+/* Frees the stored changes of all transactions that are logged in several parts. It is called when
+ * the shard's rows are discarded. */
 void chains_forget(struct chains *chains);
-/* Frees the stored PART records of long transactions that are not prepared. Those transactions
+/* Frees the stored changes of partly logged transactions that are not prepared. Those transactions
  * ended with the previous primary (CHAIN-2). */
 void chains_begin_term(struct chains *chains);
 
-/* Adds a PART record to the stored parts (the chain) of its long transaction. A void part means
- * that the transaction aborted, and frees the chain. Records must come in log order. */
+/* Stores one log record of a transaction that needs several. A record that marks an abort frees the
+ * stored ones instead. Records must come in log order. */
 void chain_apply_part(struct shard *shard, const struct record *record, struct slice bytes);
 /* Returns the chain of PART records that holds the changes of the COMMIT or PREPARE record at
  * `position`, or NULL if that transaction was not logged in parts. */
@@ -61,14 +61,14 @@ struct chain *chain_of(const struct chains *chains, uint64_t position);
 /* Like chain_of, returns the PART records of the PREPARE record at `position`, or NULL. It also
  * marks them as belonging to a prepared transaction, so that they survive a failover. */
 struct chain *chain_claim(const struct chains *chains, uint64_t position);
-/* Returns the stored PART records of the long transaction whose first part has log position
+/* Returns the stored records of the multi-record transaction whose first part has log position
  * `first`, or NULL if they have been freed. */
 struct chain *chain_find(const struct chains *chains, uint64_t first);
 /* Frees the chain, which may be NULL. */
 void chain_free(struct chain *chain);
 struct slice chain_part_ops(const struct chain *chain, uint32_t part);
-/* Applies the changes in a long transaction's next PART record to the rows. Returns OK if no part
- * was left, END if the caller must call again, and FULL if it must free memory first. */
+/* Applies the next part of a transaction that is logged in several parts to the rows. Returns OK if
+ * no part was left, END if the caller must call again, and FULL if it must free memory first. */
 MUST_USE enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                                  uint64_t position);
 

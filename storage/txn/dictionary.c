@@ -6,7 +6,8 @@
  *
  *     part 0: compare the head row, begin -> more parts -> head row, history rows -> COMMIT
  *
- * The head row is the pair `epoch`. Every write replaces it:
+ * The dictionary holds name-value pairs, and the head row is the one named `epoch`. Every write
+ * replaces it:
  *
  *     | u64 dictionary id | u32 epoch | u64 revision | u64 first history id | u64 next history id |
  *     | u64 bytes of history |
@@ -27,10 +28,10 @@
 #include "storage/txn/run.h"
 
 #define HEAD_NAME SLICE_LITERAL("epoch")
-/* The history takes at most this many bytes, and at most this share of the store's memory. */
+/* The DDL history takes at most this many bytes, and at most this share of the store's memory. */
 #define HISTORY_BYTES_MAX    (4 * MIB)
 #define HISTORY_MEMORY_SHARE 128
-/* A history row counts with this many bytes in addition to its texts. */
+/* A row of the DDL history counts with this many bytes in addition to its texts. */
 #define HISTORY_ROW_BYTES 128
 #define READ_ROWS_MAX     (STEP_ROWS_MAX / 2)
 #define READ_BYTES_MAX    (256 * KIB)
@@ -46,7 +47,7 @@ struct dictionary_head {
 
 /* The state of the controller's open transaction, in the transaction's arena. */
 struct dictionary_txn {
-    struct dictionary_head head; /* The head row as the transaction will leave it. */
+    struct dictionary_head head; /* the dictionary's epoch and revision after this commit */
     uint32_t next_part;
     enum memory_need need;
     struct slice history; /* the packed DDL history entries from the write's last message */
@@ -108,8 +109,8 @@ static enum status row_write(const struct access *access, enum write_kind kind,
     return fragment_write(access->table->fragment, &write);
 }
 
-/* Stores one piece of a value. A short piece is the last, so the pieces after it are deleted. An
- * empty one is not stored itself. */
+/* Stores one piece of a dictionary value, which spans rows. A short piece is the last, so the
+ * pieces after it are deleted. An empty one is not stored itself. */
 static enum status piece_write(const struct access *pairs, const struct pack_piece *piece) {
     if (piece->name.size > DICTIONARY_NAME_BYTES_MAX) return STATUS_TOO_LARGE;
     struct value values[PAIR_COLUMN_COUNT] = {
@@ -149,9 +150,9 @@ static enum status head_write(const struct access *pairs, const struct dictionar
     return piece_write(pairs, &(struct pack_piece){HEAD_NAME, 0, buffer_slice(&value)});
 }
 
-/* ---- the history ---- */
+/* ---- the DDL history ---- */
 
-/* Assigns ids to the transaction's history entries, and deletes the oldest rows to make room. */
+/* Assigns ids to the new DDL history entries, and deletes the oldest ones to make room. */
 static enum status history_reserve(const struct access *history, uint64_t bytes_max) {
     struct dictionary_txn *own = history->txn->dictionary;
     struct dictionary_head *head = &own->head;
@@ -197,8 +198,9 @@ static bool tables_exist(const struct shard *shard) {
            schema_peek(&shard->schema, DICTIONARY_HISTORY_TABLE_ID) != NULL;
 }
 
-/* Logs the creation of the two tables. Returns BUSY, because they exist only once the replicas have
- * confirmed the records, or FULL. Applying such a record twice is harmless. */
+/* Logs the creation of the dictionary and DDL history tables. Returns BUSY, because they exist only
+ * once the replicas have confirmed the records, or FULL. Applying such a record twice is
+ * harmless. */
 static enum status tables_create(struct shard *shard, struct effects *out) {
     if (!fragments_have_slots(shard->fragments, MEMORY_APPLY) ||
         !fragments_have_room(shard->fragments, MEMORY_SHRINK, DICTIONARY_PIECE_BYTES))
@@ -227,8 +229,8 @@ static enum status head_compare(const struct dictionary_head *head,
     return is_same_epoch && head->revision == write->based_on ? STATUS_END : STATUS_OLD_SCHEMA;
 }
 
-/* Begins the transaction for the first part of a write. Returns END if it has begun, and otherwise
- * the status of the reply. */
+/* Begins the transaction for the first message of a dictionary write. Returns END if it has begun,
+ * and otherwise the status of the reply. */
 static enum status write_begin(struct run *run) {
     struct shard *shard = run->shard;
     const struct dictionary_write *write = &run->message->dictionary_write;
@@ -263,7 +265,7 @@ static enum status write_continue(struct run *run) {
     return is_next ? STATUS_END : STATUS_WRONG_ORDER;
 }
 
-/* Returns whether the open transaction has this part already, and awaits a later one. */
+/* Returns whether this message of a multi-message dictionary write is a duplicate. */
 static bool part_is_repeated(struct shard *shard, const struct dictionary_write *write) {
     const struct shard_txn *txn = participant_find(shard, controller_id);
     if (txn == NULL || txn->machine.state != TXN_ACTIVE || !write->has_more) return false;
@@ -272,7 +274,7 @@ static bool part_is_repeated(struct shard *shard, const struct dictionary_write 
            write->part < own->next_part;
 }
 
-/* Returns whether two thirds of the reserve for deletes are free (TXN-DICTIONARY-3). */
+/* Returns whether two thirds of the memory reserved for deletes are free (TXN-DICTIONARY-3). */
 static bool may_grow(const struct memory *memory) {
     const uint32_t *kept = memory->kept_page_count;
     return memory_has_pages(memory, (kept[MEMORY_GROW] - kept[MEMORY_SHRINK]) * 2 / 3,
@@ -329,8 +331,9 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
 
 /* ---- reads ---- */
 
-/* The reply needs neither a snapshot nor a leader check. The controller reads after one of its own
- * writes has committed, and nothing else writes until a later epoch refuses that controller. */
+/* The reply needs neither a snapshot nor proof that this is still the primary. The controller reads
+ * after one of its own writes has committed, and nothing else writes until a later epoch refuses
+ * that controller. */
 void shard_dictionary_on_read(struct shard *shard, const struct message *message,
                               struct effects *out) {
     if (!tables_exist(shard)) {

@@ -11,8 +11,8 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
                                struct effects *out);
 void shard_dictionary_on_read(struct shard *shard, const struct message *message,
                               struct effects *out);
-/* Chooses the commit timestamp of the controller's transaction, and writes the history rows that
- * record it. The caller must append the COMMIT record in the same step (T7). Returns FULL,
+/* Chooses the commit timestamp of the controller's transaction, and writes the DDL history rows
+ * that record it. The caller must append the COMMIT record in the same step (T7). Returns FULL,
  * TOO_LARGE or BUSY if the transaction has to be aborted. */
 MUST_USE enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn,
                                            struct effects *out);

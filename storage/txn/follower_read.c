@@ -14,10 +14,11 @@
  *       the read is refused with TOO_LARGE, and the SQL daemon repeats it with a snapshot.
  *   (FOLLOWER-READ-4) A batch does not wait for an XA branch, which may stay prepared for long, or
  *       for a primary that has refused. Its reads are refused, and the SQL daemon asks the primary.
- *   (FOLLOWER-READ-5) A COVER waits for a batch like a read, but for longer, because no client
- *       waits for it. A batch may thus outlast its reads.
- *   (FOLLOWER-READ-6) A primary covers a snapshot with the end of its own log as the read index. It
- *       has made no leader check, so it must not rely on that result once it has become a backup.
+ *   (FOLLOWER-READ-5) A COVER, which asks when a snapshot is readable here, waits for a batch like
+ *       a read, but for longer, because no client waits for it. A batch may thus outlast its reads.
+ *   (FOLLOWER-READ-6) A primary covers a snapshot with the end of its own log as the read index.
+ *       The backups have not confirmed its role, so it must not rely on that result once it has
+ *       become a backup.
  */
 #include "storage/txn/follower_read.h"
 
@@ -26,8 +27,8 @@
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
-#define PATIENCE_US       100000 /* the longest wait of a read for its batch */
-#define COVER_PATIENCE_US 400000 /* the same for a COVER request, which no client waits for */
+#define PATIENCE_US       100000 /* the longest that a read waits for the backup to catch up */
+#define COVER_PATIENCE_US 400000 /* the same for a query whether a snapshot is readable here */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
 
@@ -42,10 +43,10 @@ static const struct machine_state states[] = {
 struct follower_reads {
     struct request_queue queue;
     struct list arrived, batch;
-    struct list covers;     /* the waiting COVER requests, of this batch and of the next */
+    struct list covers;     /* requests to be told when a snapshot is readable here */
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
-    bool is_refused;        /* the primary has given no read index */
+    bool is_refused;        /* the primary has refused to name the log position to wait for */
     uint64_t request_id, asked_us, snapshot, position;
     /* This backup has applied every commit up to this snapshot, so reads up to it need not ask the
      * primary (FOLLOWER-READ-2). */
@@ -114,7 +115,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
         struct run_end end = participant_read(&run);
-        CHECK(end.result == RUN_DONE); /* a backup replica has no pending versions to wait for */
+        CHECK(end.result == RUN_DONE); /* a backup replica has no uncommitted rows to wait for */
         shard->follower_reads->count++;
     }
 }
@@ -132,8 +133,8 @@ static bool read_is_covered(struct shard *shard, const struct message *message) 
     return table != NULL && table->version >= message->header.schema_version;
 }
 
-/* Queues the read for the next read index. Returns false if the queue is full, or if a prepared
- * transaction has been undecided for so long that the read would probably time out. */
+/* Queues the read until the backup has caught up. Returns false if the queue is full, or if a
+ * prepared transaction has been undecided for so long that the read would probably time out. */
 static bool read_wait(struct shard *shard, const struct message *message) {
     struct follower_reads *reads = shard->follower_reads;
     const struct shard_txn *oldest = undecided_up_to(shard, UINT64_MAX);
@@ -181,7 +182,7 @@ void follower_read_on_cover(struct shard *shard, const struct message *message,
     }
 }
 
-/* Answers the COVER requests whose snapshot this replica has now caught up with. */
+/* Notifies the SQL daemons that wait for a snapshot which this replica can now serve. */
 static void covers_answer(struct shard *shard, struct effects *out) {
     struct follower_reads *reads = shard->follower_reads;
     LIST_EACH(link, &reads->covers) {
@@ -217,7 +218,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     reads->term = shard->term;
     reads->is_refused = false;
     reads->asked_us = shard->store->now_us;
-    if (shard_is_primary(shard)) { /* its own log end is the read index (FOLLOWER-READ-6) */
+    if (shard_is_primary(shard)) { /* it waits for the end of its own log (FOLLOWER-READ-6) */
         times_raise_max_read(&shard->times, reads->snapshot);
         reads->position = shard->log.appended;
         machine_move(&reads->machine, APPLYING);
@@ -304,7 +305,7 @@ static void batch_settle(struct shard *shard, struct effects *out) {
         return;
     }
     machine_move(&reads->machine, NONE);
-    /* A primary has made no leader check, so it must not cache the result (FOLLOWER-READ-6). */
+    /* A primary may be deposed unawares, so it must not cache the result (FOLLOWER-READ-6). */
     if (!shard_is_primary(shard)) reads->snapshot_covered = reads->snapshot;
     LIST_EACH(link, &reads->batch) {
         request_make_ready(&reads->queue, CONTAINER_OF(link, struct request, link));

@@ -34,8 +34,8 @@ void follower_read_on_cover(struct shard *shard, const struct message *message,
                             struct effects *out);
 /* Schedules the waiting reads for another check, because more of the log is applied. */
 void follower_read_on_applied(struct shard *shard);
-/* Requests a read index for new reads, runs those that are ready, and refuses those that waited too
- * long. It runs at the end of a turn and at the deadline. */
+/* Asks the primary which log position new reads must wait for, runs the ready reads, and refuses
+ * overdue ones. It runs after an iteration of the event loop and at the deadline. */
 void follower_read_work(struct shard *shard, struct effects *out);
 bool follower_read_is_quiescent(const struct shard *shard);
 uint64_t follower_read_deadline(const struct shard *shard);

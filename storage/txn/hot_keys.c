@@ -51,7 +51,7 @@ struct sketch {
 
 struct hot_keys {
     struct random random;
-    uint64_t previous_since_us, current_since_us; /* when the two epochs began */
+    uint64_t previous_since_us, current_since_us; /* when the two counting periods began */
     struct sketch accesses, waits;
 };
 

@@ -1,5 +1,6 @@
-/* inherited_range.c: lists a source's range locks, and enforces them in the target. The protocol
- * and the invariants are in inherited_range.h.
+/* inherited_range.c: lists the range locks of a shard that gives buckets away (the source), and
+ * enforces them in the new owner (the target). The protocol and the invariants are in
+ * inherited_range.h.
  *
  *     list    for each owner:  | u32 incarnation | u64 number | u32 size | its ranges |
  *     range   | u32 table | u32 index | u8 side | varint size, key | u8 side | varint size, key |
@@ -47,14 +48,14 @@ struct inheritance {
     struct range_owner *owners;
     uint32_t owner_count, open_count;
     uint64_t blocked_us; /* when the ranges were locked, or last blocked a writer */
-    /* When to ask the source if the owners have ended; UINT64_MAX if all have. */
+    /* When to ask the previous shard if the lock holders have ended; UINT64_MAX if all have. */
     uint64_t poll_at_us;
 };
 
 struct inheritances {
     struct list all;
     size_t list_bytes;
-    /* If the last outgoing transfer had too many range locks, the transaction with the most. */
+    /* If the last outgoing bucket move had too many range locks, the transaction with the most. */
     struct writer_id oversized;
 };
 
@@ -66,7 +67,7 @@ static bool ids_are_equal(struct writer_id a, struct writer_id b) {
     return a.incarnation == b.incarnation && a.txn_number == b.txn_number;
 }
 
-/* ---- the list ---- */
+/* ---- the encoded list of range locks ---- */
 
 static void put_range_end(struct buffer *list, const struct range_end *end) {
     const size_t size = 1 + message_size_bytes(end->key);
@@ -77,7 +78,7 @@ static void put_range_end(struct buffer *list, const struct range_end *end) {
     list->size += size;
 }
 
-/* Appends the transaction's ranges in movable tables, if it has any. */
+/* Appends the transaction's range locks in tables whose rows can move between shards. */
 static void put_owner(struct shard *shard, const struct shard_txn *txn, struct buffer *list) {
     const size_t begin = list->size, ranges_begin = begin + NAME_BYTES + sizeof(uint32_t);
     struct range_held held;
@@ -150,7 +151,7 @@ bool inherited_range_list_is_valid(struct slice ranges) {
     return !list.failed && ranges.size <= INHERITED_BYTES_MAX;
 }
 
-/* ---- proxy lock owners, on the primary ---- */
+/* ---- local stand-ins for the lock holders in the previous shard ---- */
 
 static void owner_guard(struct shard *shard, struct range_owner *owner) {
     struct shard_txn *proxy = &owner->proxy;
@@ -172,8 +173,7 @@ static void owner_release(struct shard *shard, struct range_owner *owner) {
     owner->proxy.slot = WRITER_NONE;
 }
 
-/* Installs inherited ranges in the lock table. If memory is lacking, their buckets' writers
- * wait. */
+/* Installs the range locks that came with moved buckets. Without memory, their writers wait. */
 static void inheritances_guard(struct shard *shard) {
     struct bucket_set unguarded = {0};
     LIST_EACH(link, &shard->inheritances->all) {
@@ -232,7 +232,7 @@ bool inherited_range_blocks(struct shard *shard, const struct shard_txn *proxy,
     struct inheritance *inheritance = proxy->inheritance;
     const uint64_t now_us = shard->store->now_us;
     if (ids_are_equal(proxy->id, writer->id)) return false;
-    /* An inherited range applies only to the buckets that came with it (INHERITED-RANGE-2). */
+    /* A range lock from another shard covers only the buckets it came with (INHERITED-RANGE-2). */
     if (!bucket_set_has(&inheritance->buckets, bucket)) return false;
     inheritance->blocked_us = now_us;
     inheritance->poll_at_us = MIN(inheritance->poll_at_us, now_us + POLL_US_MIN);
@@ -346,7 +346,7 @@ enum status inherited_range_apply_item(struct shard *shard,
     return inherited_range_add(shard, &options);
 }
 
-/* ---- the source's side ---- */
+/* ---- in the shard that gave the buckets away ---- */
 
 void inherited_range_on_query(struct shard *shard, const struct message *message,
                               struct effects *out) {
@@ -371,7 +371,7 @@ void inherited_range_on_query(struct shard *shard, const struct message *message
                  out); /* a deposed primary must not report an end (INHERITED-RANGE-4) */
 }
 
-/* ---- the target polls for the end of the lock owners ---- */
+/* ---- the buckets' new shard polls for the end of the lock holders ---- */
 
 static void owner_end(struct shard *shard, struct inheritance *inheritance,
                       struct range_owner *owner, struct effects *out) {
@@ -418,7 +418,7 @@ static void inheritance_poll(struct shard *shard, struct inheritance *inheritanc
     struct buffer names = buffer_of(out->arena);
     for (uint32_t i = 0; i < inheritance->owner_count; i++) {
         struct range_owner *owner = &inheritance->owners[i];
-        /* A retired shard has no open transaction (INHERITED-RANGE-4). */
+        /* A shard that has left the cluster has no open transaction (INHERITED-RANGE-4). */
         if (is_retired) owner_end(shard, inheritance, owner, out);
         if (owner->state != OWNER_ENDED) wait_edges_put_name(&names, owner->proxy.id);
     }

@@ -7,10 +7,11 @@
  *                     --- RANGE_OWNERS_ENDED -----> it releases their ranges
  *                                                   after the last, it logs RANGES_RELEASED
  *
- * A proxy is a lock owner that has the id of the transaction for which it holds the ranges. So a
- * blocked writer waits as for any range lock, and the deadlock detector sees an edge to the real
- * transaction (X10). That transaction may be open in the target too, where its proxy does not block
- * it.
+ * CEDE and OWN are the log records that give buckets up and take them. An inheritance is the set of
+ * range locks from one such transfer. A proxy is a lock owner that has the id of the transaction
+ * for which it holds the ranges. So a blocked writer waits as for any range lock, and the deadlock
+ * detector sees an edge to the real transaction (X10). That transaction may be open in the target
+ * too, where its proxy does not block it.
  *
  *   (INHERITED-RANGE-1) Every replica keeps an inheritance from OWN until RANGES_RELEASED, also in
  *       its checkpoints. A new primary locks all of its ranges again before it serves, and asks
@@ -44,13 +45,13 @@ struct inheritance_options {
     const struct bucket_set *buckets;
     struct slice ranges; /* the source's encoded range locks (bucket_use_seal); copied */
 };
-/* Stores the range locks that arrive with buckets. Every replica calls it when it applies OWN. An
- * empty or already known list is ignored. Returns CORRUPT for a malformed list. */
+/* Stores the range locks that arrive with buckets. Every replica calls it when it applies the
+ * transfer. An empty or already known list is ignored. Returns CORRUPT for a malformed list. */
 MUST_USE enum status inherited_range_add(struct shard *shard,
                                          const struct inheritance_options *options);
 /* Returns whether a list from another shard is well formed, so that it may be logged. */
 bool inherited_range_list_is_valid(struct slice ranges);
-/* Returns whether the range locks of another bucket transfer would fit. Check it before voting. */
+/* Returns whether the range locks of another bucket transfer would fit. Ask before accepting it. */
 bool inherited_range_has_room(const struct shard *shard);
 bool inherited_range_is_any(const struct shard *shard);
 /* Returns whether the last transfer failed for too many range locks, and `txn` had the most. */
@@ -63,13 +64,13 @@ uint32_t inherited_range_blockers(const struct shard *shard, const struct bucket
 /* ---- for the shard ---- */
 
 struct inheritances *inherited_range_open(struct shard *shard);
-/* Discards all inherited range locks, before the rows are replaced or the shard is closed. */
+/* Discards the range locks that came with moved buckets, before the shard is reloaded or closed. */
 void inherited_range_forget(struct shard *shard);
 void inherited_range_apply_release(struct shard *shard, uint32_t ownership_version);
 void inherited_range_items(const struct shard *shard, struct buffer *items);
 MUST_USE enum status inherited_range_apply_item(struct shard *shard,
                                                 const struct item_inherited_ranges *item);
-/* Puts the inherited range locks into the lock table. A new primary calls it before it serves. */
+/* Installs the range locks that came with moved buckets. A new primary calls it before serving. */
 void inherited_range_serve(struct shard *shard);
 void inherited_range_step_down(struct shard *shard);
 void inherited_range_on_query(struct shard *shard, const struct message *message,
@@ -81,10 +82,10 @@ void inherited_range_on_deadline(struct shard *shard, struct effects *out);
 
 /* ---- for storage/txn/ ---- */
 
-/* Lists the ranges of the open transactions for bucket_use_seal. */
+/* Encodes the range locks of the open transactions, for the shard that takes buckets over. */
 MUST_USE enum status inherited_range_list(struct shard *shard, size_t bytes_max,
                                           struct arena *arena, struct slice *ranges_out);
-/* Removes from the set the buckets with inherited range locks, which cannot move again yet. */
+/* Removes the buckets that still have a previous shard's range locks, and so cannot move again. */
 void inherited_range_subtract_buckets(const struct shard *shard, struct bucket_set *buckets_io);
 /* Returns whether a range lock inherited from another shard blocks the writer's new row in this
  * bucket. If so, that shard is polled more often for the end of the lock's transaction. */

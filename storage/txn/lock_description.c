@@ -5,8 +5,9 @@
  *     range                                    gap, or next-key if it covers rows or has no end
  *     wait for a gate or for such a shared lock   insert intention
  *
- * A lock has only the hash of its key, which keeps it at 32 bytes. The key is recovered from the
- * row with that hash. If there is no such row, only a waiting request knows the key.
+ * A gate is the lock on which writers wait for the owner of a range. A lock has only the hash of
+ * its key, which keeps it at 32 bytes. The key is recovered from the row with that hash. If there
+ * is no such row, only a waiting request knows the key.
  *
  * Gaps conflict in the same way in both modes, so a shard does not store their mode. They are
  * described with the strongest mode that their transaction has requested in the table.
@@ -17,7 +18,7 @@
 #include "row/format/key_print.h"
 #include "storage/txn/run.h"
 
-/* An index table of a partition belongs to the partition, and that to the table. */
+/* The longest path to a user's table: a global index's hidden table -> partition -> table. */
 #define BASE_TABLE_DEPTH_MAX 2
 #define INDEX_NONE           UINT32_MAX
 
@@ -106,7 +107,7 @@ static bool locked_row_find(const struct shard_table *table, uint64_t hash, uint
     *index_id_out = 0;
     if (fragment_find_hashed(table->fragment, hash, found_out)) return true;
     for (uint32_t i = 1; i < definition->index_count && definition->foreign_key_count > 0; i++) {
-        /* The name of an entry's lock is an XOR, so the same operation gives the row's hash. */
+        /* An index entry's lock is the row's hash XOR a constant, so a second XOR undoes it. */
         const struct fragment_key key = {.hash = hash};
         const uint64_t row_hash = txn_entry_lock_name(table, &key, i).key_hash;
         if (!fragment_find_hashed(table->fragment, row_hash, found_out)) continue;

@@ -5,7 +5,8 @@
  * writer slot and the last listed lock of that slot's transaction.
  *
  *   (LOCK-REPORT-1) A report lists every lock that is held from its first page to its last, unless
- *       a page has is_cut. Slots do not move, and a transaction adds its locks before the cursor.
+ *       a page is marked as incomplete. Slots do not move, and a transaction adds its locks before
+ *       the cursor.
  *   (LOCK-REPORT-2) The blockers of a wait are listed with that wait. They are thus complete even
  *       if the list of held locks is cut.
  */
@@ -93,7 +94,7 @@ static void add_wait(struct page *page, const struct shard_txn *txn) {
 
 static void add_transaction(struct page *page, const struct shard_txn *txn) {
     struct report_item item = {REPORT_ITEM_TXN, .txn = txn_summary(page->describer.shard, txn)};
-    /* A proxy for another shard's transaction does not know when that transaction began (E6). */
+    /* The age of another shard's transaction, whose range locks moved here, is unknown (E6). */
     if (txn->inheritance != NULL) item.txn.age_us = 0;
     page_add(page, &item);
     item.kind = REPORT_ITEM_TABLE_LOCK;
@@ -247,7 +248,7 @@ void lock_report_deadlock_side(struct shard *shard, const struct cycle_edge *vic
     const struct shard_txn *waiter = participant_find(shard, edge->waiter);
     const struct shard_txn *holder = participant_find(shard, edge->holder);
     uint32_t cursor = 0, slot = holder == NULL ? WRITER_NONE : holder->slot;
-    /* If the holder is not local, report the proxy that holds its inherited range locks (E6). */
+    /* If the holder is in another shard, report the stand-in for its range locks here (E6). */
     const bool is_direct = holder != NULL && lock_waits_for(shard->locks, waiter->slot, slot);
     if (is_direct || lock_holder_next(shard->locks, waiter->slot, &cursor, &slot))
         side_send(shard, victim, waiter, (struct lock_conflict){slot, false}, out);

@@ -7,7 +7,8 @@
  * late.
  *
  * A struct requester is an inquiry from a shard or a SQL daemon whose reply waits for a log record
- * (ORPHAN-RESOLVER-3). A struct abort_marker is a marker that is appended and not yet confirmed.
+ * (ORPHAN-RESOLVER-3). A struct abort_marker is a log record, not yet replicated, that makes the
+ * shard refuse a late PREPARE.
  */
 #include "storage/txn/orphan_resolver.h"
 
@@ -38,7 +39,7 @@ struct requester {
     struct list_link link;
     struct writer_id id;
     struct message_header header;
-    uint8_t kind; /* INQUIRE or QUERY_OUTCOME */
+    uint8_t kind; /* INQUIRE from a shard, or QUERY_OUTCOME from a SQL daemon */
     uint16_t requesting_shard;
 };
 
@@ -51,7 +52,7 @@ struct abort_marker {
 struct orphan_resolver {
     struct pool orphans, requesters, abort_markers;
     struct list waiting; /* struct requester: inquiries whose reply waits for the log */
-    struct list placing; /* abort markers that are appended but not confirmed */
+    struct list placing; /* aborts of unprepared transactions that await replication */
 };
 
 struct orphan_resolver *orphan_resolver_open(struct shard *shard) {
@@ -329,8 +330,8 @@ static struct verdict verdict_of_transaction(const struct shard *shard,
     case TXN_AWAIT_TIMESTAMP:
     case TXN_AWAIT_LOG_SPACE:
     case TXN_AWAIT_NEXT_TURN:
-    /* If a long transaction has logged its first PART record, the reply waits for its COMMIT or
-     * PREPARE, as if that were appended already (PARTICIPANT-COMMIT-2). */
+    /* If a transaction has logged some of its changes, the reply waits for its COMMIT or PREPARE
+     * record, as if that were appended already (PARTICIPANT-COMMIT-2). */
     case TXN_AWAIT_BACKUPS: verdict.must_wait = txn->chain_first != 0; return verdict;
     case TXN_ACTIVE:
     case TXN_AWAIT_LEADER_CHECK: return verdict;
@@ -365,9 +366,10 @@ static struct verdict verdict_of(const struct shard *shard, struct writer_id id)
     return (struct verdict){.state = OUTCOME_UNKNOWN};
 }
 
-/* Returns whether the reply to an inquiry needs a leader check. Most replies come from confirmed
- * records, so even a deposed primary may give them. The exception is the promise that a prepared XA
- * branch will commit above a timestamp, which exists only in the primary's memory (BRANCH-3). */
+/* Returns whether the reply to an inquiry needs proof that this is still the primary. Most replies
+ * come from confirmed records, so even a deposed primary may give them. The exception is the
+ * promise that a prepared XA branch will commit above a timestamp, which exists only in the
+ * primary's memory (BRANCH-3). */
 static enum answer_check verdict_leader_check(const struct verdict *verdict) {
     bool is_checked = verdict->is_promise && !PLANTED(UNCONFIRMED_PROMISE);
     return is_checked ? ANSWER_AFTER_CHECK : ANSWER_NOW;

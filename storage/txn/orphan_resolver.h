@@ -12,15 +12,17 @@
  * without a time limit, at growing intervals, because a node group may be down for days. Only the
  * transaction's own rows are blocked meanwhile.
  *
- *   (ORPHAN-RESOLVER-1) A shard requests an abort marker only if the SQL daemon is gone or 200 ms
- *       have passed (X4). Otherwise it asks about a missing PREPARE again later.
+ *   (ORPHAN-RESOLVER-1) A shard requests an abort marker, a record that blocks a late PREPARE, only
+ *       if the SQL daemon is gone or 200 ms have passed (X4). Otherwise it asks about a missing
+ *       PREPARE again later.
  *   (ORPHAN-RESOLVER-2) If all participants are prepared, the transaction commits at the largest
  *       proposed timestamp. If one has an abort marker, it aborts. If one knows the outcome, the
  *       others adopt it.
  *   (ORPHAN-RESOLVER-3) A shard reports a PREPARE or an outcome only from a confirmed and
  *       durable record (DURABLE-1). Until then, the reply waits.
- *   (ORPHAN-RESOLVER-4) A participant that has retired counts as aborted. It would have stayed if
- *       it were prepared, or if it had committed a transaction that is undecided here (E10).
+ *   (ORPHAN-RESOLVER-4) A participant that has left the cluster counts as aborted. It would have
+ *       stayed if it were prepared, or if it had committed a transaction that is undecided here
+ *       (E10).
  */
 #ifndef STORAGE_TXN_ORPHAN_RESOLVER_H
 #define STORAGE_TXN_ORPHAN_RESOLVER_H
@@ -47,8 +49,8 @@ void orphan_resolver_close(struct orphan_resolver *orphan_resolver);
 /* Starts to find out the outcome of a prepared transaction by asking its other participants, or
  * repeats the inquiries that are unanswered. */
 void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out);
-/* Logs the transaction manager's decision in an XA branch's first shard (X13). A timestamp of 0
- * means abort. */
+/* Logs the transaction manager's decision in the shard that decides an XA branch (X13). A timestamp
+ * of 0 means abort. */
 void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
                             struct effects *out);
 /* Tells the other participants of an XA branch its outcome, once this shard's record of the

@@ -346,8 +346,8 @@ static void roll_back_end_waits(struct run *run) {
     txn_run_queued(run->shard, txn);
 }
 
-/* Returns whether the request is a deferred write that has not run, and that belongs to a statement
- * before `statement_number`. */
+/* Returns whether the request is a write that was acknowledged to the client but has not run, and
+ * that belongs to a statement before `statement_number`. */
 static bool request_is_kept_write(const struct shard_txn *txn, const struct request *request,
                                   uint32_t statement_number) {
     const struct message *message = request->message;

@@ -5,8 +5,9 @@
  *     active -> preparing -> prepared -> completing --> stamping    multi-shard commit
  *     active -----------------------------------------> stamping    abort
  *
- * A transaction exists in a shard from its first locking or writing request until it has released
- * its locks. Non-locking reads leave no state. Readers treat a commit that is appended but not
+ * Stamping writes the commit timestamp into the row versions, or removes them after an abort. A
+ * transaction exists in a shard from its first locking or writing request until it has released its
+ * locks. Non-locking reads leave no state. Readers treat a commit that is appended but not
  * confirmed as prepared (T6).
  *
  *   (PARTICIPANT-1) request_count counts the locking and writing requests, and the shard refuses a
@@ -45,16 +46,16 @@ struct hot_keys;
 /* The order matters: a state from TXN_COMMITTING on can no longer be aborted by this shard alone.
  * docs/internals/life-of-a-commit.md describes each wait, its bound, and how to observe it. */
 enum transaction_state {
-    TXN_ACTIVE,          /* runs requests; no COMMIT or PREPARE has been accepted */
-    TXN_AWAIT_TIMESTAMP, /* waits for a value of the system shard's snapshot counter (T4) */
-    TXN_AWAIT_LOG_SPACE, /* waits because the redo buffer is full */
-    TXN_AWAIT_NEXT_TURN, /* a long transaction that yields between two of its PART records */
-    TXN_AWAIT_BACKUPS,   /* a long transaction whose PART records are far ahead of the replicas */
-    TXN_AWAIT_LEADER_CHECK, /* wrote nothing, so its commit needs only a leader check (X6) */
+    TXN_ACTIVE,             /* runs requests; no COMMIT or PREPARE has been accepted */
+    TXN_AWAIT_TIMESTAMP,    /* waits for a value of the system shard's snapshot counter (T4) */
+    TXN_AWAIT_LOG_SPACE,    /* waits because the redo buffer is full */
+    TXN_AWAIT_NEXT_TURN,    /* needs several log records, and yields between two of them */
+    TXN_AWAIT_BACKUPS,      /* needs several log records, and is far ahead of the replicas */
+    TXN_AWAIT_LEADER_CHECK, /* wrote nothing; the backups only confirm the primary (X6) */
     TXN_COMMITTING,         /* waits until the replicas have confirmed its COMMIT record */
     TXN_PREPARING,          /* waits until the replicas have confirmed its PREPARE record */
     TXN_PREPARED,           /* has a confirmed PREPARE record, and waits for the outcome */
-    TXN_COMPLETING,         /* waits until the replicas have confirmed its COMPLETE record */
+    TXN_COMPLETING,         /* waits until the replicas have confirmed its logged outcome */
     /* The outcome is final. The shard writes the commit timestamp into the transaction's row
      * versions, or removes them after an abort, and then releases its locks. */
     TXN_STAMPING,
@@ -107,7 +108,7 @@ struct shard_txn {
     uint64_t timestamp;
     uint64_t position;           /* the position of its latest PART, COMMIT or PREPARE record */
     struct slice prepare_record; /* a copy of its PREPARE record, in its arena */
-    /* the PART records that hold a long prepared transaction's changes, or NULL */
+    /* the changes of a prepared transaction that needed several log records, or NULL */
     struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
     bool is_before_logged; /* whether the before-image of its next write is logged too (S3) */
@@ -115,7 +116,7 @@ struct shard_txn {
     uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
     /* how many of its range locks are logged, as a cursor for range_held_next */
     uint32_t ranges_logged;
-    /* How many of its PART records a new primary has turned back into row versions and locks. */
+    /* How many of its log records a new primary has turned back into row versions and locks. */
     uint32_t restored_count;
     /* The log position of its first PART record, or 0. Only a transaction that is too long for one
      * record has such records. */
@@ -202,7 +203,7 @@ struct participants {
      * bound for their timestamp. floor_requested waits for the FETCH request in flight, and
      * floor_next for the next one. */
     struct list floor_requested, floor_next;
-    /* Transactions in TXN_AWAIT_LOG_SPACE, TXN_AWAIT_NEXT_TURN or TXN_AWAIT_BACKUPS. */
+    /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
@@ -250,7 +251,7 @@ void participant_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
 /* Resets the work budget for a new step. */
 void participant_begin_step(struct shard *shard);
-/* Resets the work budget at the end of a turn, so that postponed work can continue. */
+/* Resets the work budget after an event loop iteration, so that postponed work can continue. */
 void participant_renew_budget(struct shard *shard);
 /* Continues decided transactions, ready requests and commits that wait for the log, as far as the
  * work budget allows. */
@@ -265,7 +266,7 @@ void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, st
 void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out);
 /* Retries the commits in participants->awaiting_log while the redo buffer has space. */
 void participant_log_waiting(struct shard *shard, struct effects *out);
-/* Finishes the commits that wrote nothing and whose leader check has succeeded (X6). */
+/* Finishes the commits that wrote nothing, once the backups have confirmed this primary (X6). */
 void participant_on_round(struct shard *shard, struct effects *out);
 /* Logs the outcome of a prepared transaction (X3, X4). A timestamp of 0 means abort. */
 void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t timestamp,
@@ -278,9 +279,9 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
  * creates no versions or locks. Returns BUSY if there are too many transactions. */
 MUST_USE enum status participant_apply_prepare(struct shard *shard, const struct record *record,
                                                struct slice bytes);
-/* Applies a COMPLETE record on a backup replica or in recovery. If the transaction committed, the
- * changes in its stored PREPARE record go into the rows. The transaction is then freed. Returns END
- * or FULL if the caller must call again. */
+/* Applies a prepared transaction's outcome on a backup replica or in recovery. If the transaction
+ * committed, the changes in its stored PREPARE record go into the rows. The transaction is then
+ * freed. Returns END or FULL if the caller must call again. */
 MUST_USE enum status participant_apply_complete(struct shard *shard, struct shard_txn *txn,
                                                 uint64_t timestamp, uint64_t position);
 /* Returns the ids of all undecided prepared transactions, allocated in `arena` (D4). */
@@ -288,8 +289,8 @@ struct writer_id *participant_prepared(const struct shard *shard, struct arena *
                                        uint32_t *count_out);
 /* Appends the PREPARED checkpoint item of a transaction, unless it has been decided meanwhile. */
 void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items);
-/* Aborts the active transactions that a SQL daemon's low watermark has passed. The daemon has
- * finished them, so only a delayed request can have started them here (X5). */
+/* Aborts the active transactions that their SQL daemon reports as finished. Only a delayed request
+ * can have started them here (X5). */
 void participant_on_low_watermark(struct shard *shard, const struct low_watermark *low_watermark,
                                   struct effects *out);
 /* Aborts the unprepared transactions of a dead or disconnected SQL daemon (X10), and starts to

@@ -1,12 +1,12 @@
-/* participant_cache.c: lists locked rows in replies, and allows deferred writes. The invariants are
- * in participant_cache.h. */
+/* participant_cache.c: lets a SQL daemon cache locked rows and buffer writes to them. The
+ * invariants are in participant_cache.h. */
 #include "storage/txn/participant_cache.h"
 
 #include "row/format/stub.h"
 #include "wire/pack.h"
 
 #define DEFERRING_FILLED_PERCENT_MAX 80
-/* One transaction may defer at most this fraction of the store's memory. */
+/* A SQL daemon may buffer a transaction's writes up to this fraction of the store's memory. */
 #define MEMORY_BYTES_PER_DEFERRED_BYTE 256
 
 void locked_rows_add(struct locked_rows *rows, const struct run *run, struct shard_table *table,
@@ -32,8 +32,7 @@ void locked_rows_add(struct locked_rows *rows, const struct run *run, struct sha
         rows->bytes_max = 0; /* the list is full, so the scan stops offering rows */
         return;
     }
-    /* Only registered writers hold back DDL, so others must not defer writes
-     * (PARTICIPANT-CACHE-2). */
+    /* The SQL daemon may buffer writes only if DDL will wait for them (PARTICIPANT-CACHE-2). */
     if (locked.lock_mode == LOCK_EXCLUSIVE && txn_use_table(txn, table) != STATUS_OK)
         locked.lock_mode = LOCK_SHARED;
     pack_locked_row(&rows->packed, &locked);

@@ -1,5 +1,6 @@
-/* participant_commit.c: the shard's side of COMMIT, PREPARE and COMPLETE. Each appends a log
- * record, and takes effect when the replicas have confirmed that record.
+/* participant_commit.c: the shard's side of COMMIT, PREPARE and COMPLETE (the outcome of a prepared
+ * transaction). Each appends a log record, and takes effect when the replicas have confirmed that
+ * record.
  *
  *     COMMIT    active -> await_* -> committing --confirmed--> stamping
  *     PREPARE   active -> await_* -> preparing --confirmed--> prepared
@@ -10,11 +11,11 @@
  * lists every wait, and participant_end.c does the work after the decision.
  *
  *   (PARTICIPANT-COMMIT-1) While the redo buffer is full, a commit waits in TXN_AWAIT_LOG_SPACE. It
- *       has no timestamp yet, and can be aborted like an active transaction. Its timestamp floor
- *       stays valid, because it was read after the commit was requested (T4).
- *   (PARTICIPANT-COMMIT-2) A long transaction is logged as a series of PART records (chain.h), and
- *       other transactions commit in between. Its writes cannot change meanwhile, and inquiries
- *       about its outcome wait.
+ *       has no timestamp yet, and can be aborted like an active transaction. The lower bound for
+ *       its timestamp stays valid, because it was read after the commit was requested (T4).
+ *   (PARTICIPANT-COMMIT-2) A long transaction, one too large for a record, is logged in parts
+ *       (chain.h), and other transactions commit in between. Its writes cannot change meanwhile,
+ *       and inquiries about its outcome wait.
  *   (PARTICIPANT-COMMIT-3) The timestamp is computed in the step that appends the record (T7). From
  *       then on, readers treat the transaction's rows as prepared (T6).
  *   (PARTICIPANT-COMMIT-4) A PREPARE record lists the transaction's writes, its locks on rows that
@@ -38,13 +39,13 @@
 
 /* the most locks that are examined while one log record is built */
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX)
-/* A long transaction pauses between its PART records when the shard's log in memory exceeds this
+/* A transaction that needs several log records pauses when the shard's log in memory exceeds this
  * size. Normally 8 MiB of that are records that are already applied. */
 #define AHEAD_BYTES_MAX (16 * MIB)
 
 /* ---- building and appending the record ---- */
 
-/* The operations that are collected for one PART, COMMIT or PREPARE record. */
+/* The writes and locks that are collected for one log record of a transaction. */
 struct part_ops {
     struct buffer ops;
     uint32_t count;
@@ -74,8 +75,8 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
     return STATUS_OK;
 }
 
-/* Adds the row that a write replaces (S3). The two rows together may exceed a record, so the write
- * itself may follow in the next one. */
+/* Adds the row that a write replaces, for the binlog (S3). The two rows together may exceed a
+ * record, so the write itself may follow in the next one. */
 static enum status txn_add_before(const struct shard *shard, struct shard_txn *txn,
                                   const struct fragment_written *written, struct part_ops *part) {
     const struct record_op op = {.table_id = written->table_id,
@@ -170,7 +171,7 @@ static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct pa
     return status == STATUS_OK ? txn_add_ranges(shard, txn, part) : status;
 }
 
-/* Appends one PART record of a long transaction (PARTICIPANT-COMMIT-2). */
+/* Appends one log record of a transaction that needs several (PARTICIPANT-COMMIT-2). */
 static void txn_append_part(struct shard *shard, struct shard_txn *txn, struct record_part part,
                             struct effects *out) {
     part.first_position = txn->chain_first;
@@ -251,15 +252,15 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
     list_push_last(&shard->participants->awaiting_log, &txn->work_link);
 }
 
-/* Returns whether a long transaction must pause until the replicas have confirmed more of its PART
- * records (PARTICIPANT-COMMIT-5). It pauses only while its own last PART is unconfirmed, so other
+/* Returns whether a transaction that needs several log records must wait for the replicas
+ * (PARTICIPANT-COMMIT-5). It pauses only while its own last record is unconfirmed, so other
  * transactions cannot starve it. */
 static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
     return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
            (shard->log.tail.bytes > AHEAD_BYTES_MAX || shard->store->disks.is_own_low);
 }
 
-/* Adds the history rows to a change of the dictionary whose other writes are collected. They hold
+/* Adds DDL history rows to a change of the dictionary whose other writes are collected. They hold
  * the commit timestamp, so they and the COMMIT record are all appended in this step (T7). */
 static enum status txn_add_history(struct shard *shard, struct shard_txn *txn, struct part_ops *ops,
                                    struct effects *out) {
@@ -273,8 +274,8 @@ static enum status txn_add_history(struct shard *shard, struct shard_txn *txn, s
     return status;
 }
 
-/* Returns DISK_FULL if a replica has no space for these operations (D6). Their writes were admitted
- * earlier, so a short transaction may still use the reserve. A long one could exhaust it. */
+/* Returns DISK_FULL if a replica has no space for these operations (D6). They were admitted
+ * earlier, so one record may still use the reserved disk space. Several could exhaust it. */
 static enum status txn_check_disks(struct shard *shard, const struct shard_txn *txn,
                                    const struct part_ops *ops, enum status collected,
                                    struct effects *out) {
@@ -359,8 +360,8 @@ static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_t
     return txn->first_shard == shard->id && !has_system;
 }
 
-/* Obtains the timestamp floor and then logs the COMMIT or PREPARE. The floor is a value of the
- * snapshot counter that is read after the commit was requested (T4). */
+/* Logs the COMMIT or PREPARE once it has a lower bound (floor) for its timestamp. That is a value
+ * of the snapshot counter that is read after the commit was requested (T4). */
 static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     txn->floor = txn->reply.timestamp_seen;
@@ -404,8 +405,8 @@ static void txn_on_leader_checked(struct shard *shard, struct shard_txn *txn, st
     txn_stamp_begin(shard, txn);
 }
 
-/* Commits a transaction that wrote nothing in any shard. It needs no log record, only a leader
- * check to show that its locks were still valid (X6). */
+/* Commits a transaction that wrote nothing in any shard. It needs no log record. The backups only
+ * confirm that this is still the primary, so that its locks were valid (X6). */
 static void txn_commit_without_writes(struct shard *shard, struct shard_txn *txn,
                                       struct effects *out) {
     CHECK(writer_at(shard->writers, txn->slot)->write_count == 0);
@@ -548,7 +549,7 @@ struct run_end participant_on_complete(struct run *run) {
     uint64_t timestamp;
     if (txn == NULL) {
         (void)txn_absent_status(run->shard, id, &timestamp);
-        /* The outcome is recorded, or no longer needed. */
+        /* The transaction has already ended here, so only acknowledge its outcome. */
         participant_answer_ended(run, id, timestamp, run->shard->log.applied);
         return run_done();
     }

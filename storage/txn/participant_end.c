@@ -111,7 +111,7 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp) {
     CHECK(kind != OUTCOME_KIND_COMMITTED || timestamp > 0);
-    /* A dictionary change needs no entry: the stored revision shows whether it has committed. */
+    /* A dictionary change needs no stored outcome: the revision shows whether it has committed. */
     if (txn->dictionary != NULL || outcome_is_over(&shard->outcomes, txn->id)) return;
     if (PLANTED(FORGET_OUTCOME)) return;
     struct outcome_entry outcome = {

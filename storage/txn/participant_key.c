@@ -93,9 +93,10 @@ bool txn_lock_duplicate(struct run *run, const struct shard_table *table,
         *outcome_out = LOCK_GRANTED;
         return is_own_duplicate(run, table, key);
     }
-    /* A request with a lock_round takes its locks without waiting and may give them all back. All
-     * of them must have the same mode, so it cannot take this shared lock and is refused (X15). The
-     * SQL daemon then releases those locks, writes the earlier rows, and sends this row alone. */
+    /* A tentative request (lock_round != 0) takes its locks without waiting and may give them all
+     * back. All of them must have the same mode, so it cannot take this shared lock and is refused
+     * (X15). The SQL daemon then releases those locks, writes the earlier rows, and sends this row
+     * alone. */
     bool is_tentative = run->message->write.lock_round != 0;
     *outcome_out = is_tentative ? LOCK_REFUSED : txn_lock(run, &shared);
     if (*outcome_out != LOCK_GRANTED) return true;

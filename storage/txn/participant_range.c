@@ -98,7 +98,7 @@ static enum lock_outcome txn_wait_for_gate(struct run *run, struct lock_name gat
     return outcome;
 }
 
-/* Like range_blocks_entry, but skips inherited ranges that do not concern this write (E6). */
+/* Like range_blocks_entry, but skips range locks from other shards that do not apply here (E6). */
 static bool entry_is_blocked(const struct run *run, const struct txn_arrival *arrival,
                              const struct range_entry *entry, struct lock_name *gate_out) {
     struct shard *shard = run->shard;

@@ -4,21 +4,21 @@
  *   (PARTICIPANT-READ-1) A snapshot read first raises the shard's max read timestamp (T2), and
  *       leaves no other state.
  *   (PARTICIPANT-READ-2) A non-locking read of the newest versions is one step, waits for prepared
- *       rows (T8), and needs a leader check (T10).
- *   (PARTICIPANT-READ-3) A snapshot read needs a leader check only if its fence is above the fence
- *       of the last successful check (T9).
+ *       rows (T8), and needs a leader check, in which the backups confirm the primary (T10).
+ *   (PARTICIPANT-READ-3) A snapshot read needs a leader check only if its count of failovers
+ *       (fence) is above that of the last successful check (T9).
  *   (PARTICIPANT-READ-4) A read fails with SNAPSHOT_ENDED if this replica may lack versions for its
  *       snapshot (V1).
  *   (PARTICIPANT-READ-5) Pushed-down aggregates and top-n rows are collected up to
  *       COLLECTED_BYTES_MAX and then returned with `more`. The SQL daemon merges the partial
  *       results of one shard as it merges those of several.
- *   (PARTICIPANT-READ-6) If the read needs a long value that is stored in parts, it returns the
- *       row's stub, and the SQL daemon fetches the parts. A read of the newest versions fails
- *       instead, because it must be one step.
+ *   (PARTICIPANT-READ-6) If the read needs a long value that is stored in parts, it returns the row
+ *       without that value (a stub), and the SQL daemon fetches the parts. A read of the newest
+ *       versions fails instead, because it must be one step.
  *   (PARTICIPANT-READ-7) If the pushed-down program exceeds its work budget on a row, the row is
  *       returned as a stub without parts, and the SQL daemon evaluates it.
- *   (PARTICIPANT-READ-8) A probe only predicts the locking read that follows it. It leaves no
- *       state, so it needs no transaction, request number or leader check.
+ *   (PARTICIPANT-READ-8) A dry run (probe) only predicts the locking read that follows it. It
+ *       leaves no state, so it needs no transaction, request number or leader check.
  */
 #include "base/hash.h"
 #include "row/format/stub.h"
@@ -288,11 +288,11 @@ static enum status read_collected(struct position_scan *scan, struct read_answer
  * (PARTICIPANT-READ-3). */
 static enum answer_check read_leader_check(const struct run *run) {
     const struct read *read = &run->message->read;
-    /* A locking read needs no check, because its transaction's commit fails if the primary has
-     * changed. */
+    /* A locking read need not verify the primary, because its transaction's commit fails if the
+     * primary has changed. */
     if (read->lock_mode != LOCK_NONE) return ANSWER_NOW;
-    /* On a backup, the primary has made the check when it named the log position to apply (the read
-     * index). */
+    /* On a backup, the primary has already verified its own role when it named the log position
+     * that this read had to wait for. */
     if (read->flags & READ_AT_BACKUP) return ANSWER_NOW;
     if (read->snapshot == 0) return ANSWER_AFTER_CHECK;
     return run->message->header.fence > run->shard->times.fence_checked ? ANSWER_AFTER_CHECK

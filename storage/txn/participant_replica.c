@@ -11,9 +11,9 @@
  *   (PARTICIPANT-REPLICA-1) After a step down, large transactions are undone over several steps
  *       while the replica already works as a backup. Their writer slots wait in a list, which must
  *       be empty before the shard applies a schema change or serves again.
- *   (PARTICIPANT-REPLICA-2) That list also holds committed slots whose versions are not stamped
- *       yet. No further record is applied until they are, because later records build on those
- *       versions.
+ *   (PARTICIPANT-REPLICA-2) That list also holds committed slots whose versions lack their commit
+ *       timestamp. No further record is applied until they are, because later records build on
+ *       those versions.
  */
 #include "base/deadline.h"
 #include "base/planted.h"
@@ -285,8 +285,8 @@ static bool txn_is_restored(const struct shard *shard, const struct shard_txn *t
            writer_at(shard->writers, txn->slot)->state == WRITER_PREPARED;
 }
 
-/* Restores the versions and locks from the transaction's next PART record, or finally from its
- * PREPARE record (X6). */
+/* Restores the versions and locks from a prepared transaction's next log record, of which PREPARE
+ * is the last (X6). */
 static enum status txn_restore_part(struct shard *shard, struct shard_txn *txn) {
     enum status status = txn->slot == WRITER_NONE ? txn_give_slot(shard, txn) : STATUS_OK;
     if (status != STATUS_OK) return status;
@@ -309,7 +309,8 @@ enum status participant_take_over(struct shard *shard) {
     if (!leaving_work(shard)) return STATUS_END;
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn->machine.state != TXN_PREPARED) continue; /* an open one from a hand-over (E2) */
+        /* An unprepared transaction was received in a planned primary change (E2). */
+        if (txn->machine.state != TXN_PREPARED) continue;
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);
@@ -367,15 +368,16 @@ void participant_on_daemon_gone(struct shard *shard, uint32_t incarnation, struc
             txn->reply_kind = 0;
             participant_end(shard, txn, STATUS_ABORTED, out);
         } else if (txn->machine.state == TXN_PREPARED && shard->role.state >= SHARD_FENCING) {
-            /* Resolve it now (X4). A shard in an earlier stage of its failover must not, because
-             * the outcome may be in the unapplied part of its log. */
+            /* Ask for the prepared transaction's outcome now (X4). A shard in an earlier stage of
+             * its failover must not, because the outcome may be in the unapplied part of its
+             * log. */
             participant_finish_by(shard, txn, shard->store->now_us);
         }
     }
 }
 
-/* Returns whether the SQL daemon has finished this transaction. The exceptions are sorted and can
- * be many, so the search is binary. */
+/* Returns whether the SQL daemon has finished this transaction. Its list of unfinished ones is
+ * sorted and can be long, so the search is binary. */
 static bool low_watermark_passes(const struct low_watermark *low_watermark, uint64_t txn_number) {
     if (txn_number == 0 || txn_number >= low_watermark->low_watermark) return false;
     size_t low = 0, high = low_watermark->exceptions.size / 8;
@@ -523,14 +525,15 @@ uint64_t participant_deadline(const struct shard *shard) {
 
 void participant_turn_end(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
-    if (participants->floor_requested_us != 0) return; /* only one FETCH is in flight at a time */
+    /* Only one request for the snapshot counter is in flight at a time. */
+    if (participants->floor_requested_us != 0) return;
     /* FETCH asks the system shard for the snapshot counter. A repeated FETCH keeps its request id
      * and its list of waiting commits, so that a slow reply to the first one still counts. */
     if (list_is_empty(&participants->floor_requested)) {
         if (list_is_empty(&participants->floor_next)) return;
         list_append(&participants->floor_requested, &participants->floor_next);
-        /* FETCH uses even request ids and a new primary's FENCE an odd one, because both get the
-         * same kind of reply. */
+        /* These requests use even ids, because a new primary's announcement of its failover gets
+         * the same kind of reply and uses an odd one. */
         participants->floor_request_id += 2;
     }
     CHECK(shard->id != SHARD_SYSTEM);

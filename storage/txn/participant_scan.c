@@ -30,7 +30,7 @@
 
 #define SCAN_BATCH_ROWS 64
 /* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
- * this many times even_rows locks (RANGE-LOCK-6). */
+ * this many locks for each row of a step's work budget (RANGE-LOCK-6). */
 #define ESCALATION_STEPS 4
 /* In each shard, a transaction's shared lookups of primary keys may take one row lock per this many
  * bytes of the store's memory, and then lock the whole table instead. The row locks thus use at
@@ -335,7 +335,7 @@ static bool scan_trusts_entry(struct position_scan *scan, const struct fragment_
     return true;
 }
 
-/* Returns whether a locking scan must wait before this row, because its bucket is moving (E5). */
+/* Returns whether a locking scan must wait because the row is moving to another shard (E5). */
 static bool scan_is_held(const struct position_scan *scan, struct slice key) {
     return scan->run->scope != NULL && !scan_is_probe(scan) &&
            !bucket_use_enter(scan->run, fragment_bucket_of(scan->table->layout, key));

@@ -1,5 +1,6 @@
-/* storage/txn/participant_scan.h: the scan that READ and CHANGE share. It visits the request's
- * positions, which are keys or key ranges, and locks their rows if requested.
+/* storage/txn/participant_scan.h: the scan that reads and pushed-down UPDATEs and DELETEs (CHANGE)
+ * share. It visits the request's positions, which are keys or key ranges, and locks their rows if
+ * requested.
  *
  *   (PARTICIPANT-SCAN-1) A scan is resumable. It starts at the cursor `resume` and returns a new
  *       one, which consists of a u32 position number and the index key after which to continue.
@@ -53,8 +54,9 @@ struct position_scan {
     /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
     bool only_counts;
 
-    /* Called for each row that passes the filter: READ returns the row and CHANGE writes it. It is
-     * also called, with `is_unfiltered` set, for a row that the filter cannot evaluate. */
+    /* Called for each row that passes the filter: a read returns it, and an UPDATE or DELETE writes
+     * it. It is also called, with `is_unfiltered` set, for a row that the filter cannot
+     * evaluate. */
     enum scan_stop (*accept)(struct position_scan *scan, struct slice key, struct slice row);
     void *context;
 
@@ -70,7 +72,7 @@ struct position_scan {
     bool is_unfiltered; /* the filter needs a long value of this row, or exceeded its work budget */
     /* Whether the current key or range had a row, even one that the filter rejected. */
     bool has_met;
-    /* With READ_ONE_OF_EACH, whether the current key or range has yielded its one row. */
+    /* If one row per key or range suffices, whether the current one has yielded its row. */
     bool has_enough;
     bool has_progress; /* whether the scan has advanced in this request */
     /* Whether the scan skips a locked row without waiting if the filter rejects its last committed

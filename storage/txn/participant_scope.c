@@ -10,11 +10,12 @@
  *   (PARTICIPANT-SCOPE-1) A request runs only if the shard owns its whole scope, and it neither
  *       sees nor locks a row outside. The check follows the counting of the request (X2), and is
  *       repeated whenever a waiting request runs again.
- *   (PARTICIPANT-SCOPE-2) A request for arriving buckets is held, and refused only after
- *       ARRIVAL_US. Its sender knows of the move from the source, and has no other shard to ask.
+ *   (PARTICIPANT-SCOPE-2) A request for buckets that are moving here waits, and is refused only
+ *       after ARRIVAL_US. Its sender knows of the move from the source, and has no other shard to
+ *       ask.
  *   (PARTICIPANT-SCOPE-3) A backup checks against the log that it has applied, which may lack the
- *       latest move. It therefore answers BUSY instead of OLD_MAP, and the SQL daemon asks the
- *       primary.
+ *       latest move. It therefore answers BUSY instead of reporting a stale bucket map, and the SQL
+ *       daemon asks the primary.
  */
 #include "base/planted.h"
 #include "row/format/shard_key.h"
@@ -24,7 +25,7 @@
 
 #define ARRIVAL_US 100000
 
-/* The fields that READ and CHANGE have in common. */
+/* The fields that a read and a pushed-down UPDATE or DELETE (CHANGE) have in common. */
 struct scan_request {
     struct slice positions, buckets;
     uint8_t position_kind, flags;
@@ -87,7 +88,7 @@ static bool scope_admit(struct run *run, const struct bucket_set *scope, struct 
     return false;
 }
 
-/* ---- WRITE and BRANCH ---- */
+/* ---- writes, and reservations of XA ids ---- */
 
 /* Admits a request that locks all of its keys, and marks all their buckets as in use (E5). */
 static bool scope_admit_keys(struct run *run, const struct bucket_set *scope,
@@ -112,7 +113,7 @@ bool scope_admit_branch(struct run *run, struct run_end *end_out) {
     return scope_admit_keys(run, &scope, end_out);
 }
 
-/* ---- READ and CHANGE ---- */
+/* ---- reads, and pushed-down UPDATE and DELETE ---- */
 
 /* Adds the buckets of the request's keys to the set. Returns false if they cannot be computed. */
 static bool scope_add_points(const struct run *run, const struct shard_table *table,
@@ -181,7 +182,7 @@ bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t
     if (!shows_hidden && !scope_admit(run, scope, end_out)) return false;
     *end_out = run_held();
     if (scan_locks_ranges(run, ordinal) && !bucket_use_enter_ranges(run, scope)) return false;
-    /* A read without locks need not hash its rows if all stored rows are in its scope. */
+    /* A non-locking read need not compute each row's bucket if it may see all stored rows. */
     bool sees_all = run_has_version(run) && bucket_set_is_empty(&run->shard->ownership.hidden);
     if (run->txn != NULL || !sees_all) run->scope = scope;
     return true;

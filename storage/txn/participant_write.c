@@ -14,7 +14,8 @@
  *   (PARTICIPANT-WRITE-3) In a large table, each operation of a WRITE has a few cache misses. The
  *       locking pass prefetches, so that they overlap.
  *   (PARTICIPANT-WRITE-4) A row that fits into no log record fails its statement, because at COMMIT
- *       it would abort the whole transaction. SQL daemons split such rows into a stub and parts.
+ *       it would abort the whole transaction. SQL daemons split such rows into several smaller
+ *       ones.
  *   (PARTICIPANT-WRITE-5) A CHANGE fails with UNSUPPORTED if it needs a long value that is stored
  *       in parts, or if one row exceeds the step's work budget. The SQL daemon then reads and
  *       writes the rows itself.
@@ -305,9 +306,9 @@ static enum status write_use_table(struct run *run, uint32_t table_id,
     return status == STATUS_OK ? txn_use_table(run->txn, *table_out) : status;
 }
 
-/* Applies a deferred WRITE. The transaction's locks prove that the shard owns the rows (E5). Its
- * schema version is still valid, because the transaction has held back schema changes since it
- * locked the rows (PARTICIPANT-CACHE-2). */
+/* Applies a write that the SQL daemon has buffered and already acknowledged. The transaction's
+ * locks prove that the shard owns the rows (E5). Its schema version is still valid, because the
+ * transaction has held back schema changes since it locked the rows (PARTICIPANT-CACHE-2). */
 static enum status deferred_apply(struct run *run) {
     const struct write *write = &run->message->write;
     struct shard_table *table;
@@ -374,7 +375,7 @@ struct run_end participant_write(struct run *run) {
     return write_done(run, &written, write->commit_mode);
 }
 
-/* ---- CHANGE ---- */
+/* ---- CHANGE: pushed-down UPDATE and DELETE ---- */
 
 struct change_work {
     uint32_t matched, changed;
@@ -424,8 +425,8 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
     return stop;
 }
 
-/* Checks whether a CHANGE can process this long row now. Deleting its separately stored parts may
- * take a whole step, so the scan stops first if the budget is spent. */
+/* Checks whether an UPDATE or DELETE can process this long row now. Deleting its separately stored
+ * parts may take a whole step, so the scan stops first if the budget is spent. */
 static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
     const struct program *program = scan->program;
     if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
@@ -496,7 +497,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
         .status = STATUS_OK, .matched = work->matched, .changed = work->changed, .more = has_more};
     written.examined = position_scan_examined(scan);
     if (has_more) written.resume = position_scan_resume(scan);
-    /* Omit the rows when committing, because that reply is sent after their memory is freed. */
+    /* Send no rows to cache when committing, as that reply is sent after their memory is freed. */
     if (change->cache_bytes_max > 0 && change->commit_mode == COMMIT_NO) {
         written.locked_rows = buffer_slice(&scan->locked_rows.packed);
         written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
@@ -520,7 +521,7 @@ static enum status change_open(struct run *run, struct position_scan *scan) {
     return position_scan_open(scan, change->resume, SLICE_EMPTY);
 }
 
-/* Returns whether the CHANGE uses InnoDB's semi-consistent read. Only an UPDATE under READ
+/* Returns whether the request uses InnoDB's semi-consistent read. Only an UPDATE under READ
  * COMMITTED that scans the primary key does. A DELETE, and an UPDATE of given keys, wait for the
  * lock. */
 static bool change_is_semi_consistent(const struct change *change, uint32_t ordinal) {

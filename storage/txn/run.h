@@ -139,8 +139,8 @@ void txn_open_proxy(struct shard_txn *txn, struct writer_id id, struct inheritan
 MUST_USE enum status txn_give_slot(struct shard *shard, struct shard_txn *txn);
 /* Returns the size of the longest row change that fits into a log record. */
 size_t txn_op_bytes_max(const struct shard *shard);
-/* Logs a PART record that cancels the earlier ones, so that the replicas discard the writes that an
- * aborted transaction has logged. */
+/* Logs a record that makes the replicas discard the writes that an aborted transaction has already
+ * logged. */
 void txn_void_chain(struct shard *shard, struct shard_txn *txn, struct effects *out);
 /* Frees a transaction. It must have no waiting requests, versions or locks. */
 void txn_free(struct shard *shard, struct shard_txn *txn);
@@ -258,8 +258,8 @@ void txn_leave_gate(struct shard *shard, struct shard_txn *txn);
 
 void participant_answer_done(struct run *run, struct writer_id id, enum status status,
                              uint64_t timestamp);
-/* Replies with a successful DONE when the log is durable up to `position`. The reply lets the SQL
- * daemon's low watermark pass the transaction, so a power failure must not reopen it (D5). */
+/* Acknowledges a transaction's end when the log is durable up to `position`. The SQL daemon then
+ * lets all shards forget the outcome, so a power failure must not reopen the transaction (D5). */
 void participant_answer_ended(struct run *run, struct writer_id id, uint64_t timestamp,
                               uint64_t position);
 

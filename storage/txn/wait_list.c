@@ -1,8 +1,8 @@
 /* wait_list.c: a shard's list of its waiting requests, and the waits that a reply reports.
  *
  * SHOW PROCESSLIST asks for the list (cluster/txn/lock_wait.c). The shard builds it on demand, so a
- * wait costs no message until an administrator looks. The list needs no leader check, because no
- * decision depends on it.
+ * wait costs no message until an administrator looks. Even a deposed primary may send the list,
+ * because no decision depends on it.
  */
 #include "storage/txn/wait_list.h"
 

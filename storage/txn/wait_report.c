@@ -1,8 +1,8 @@
 /* wait_report.c: a shard's side of the deadlock detector. storage/system/deadlock.c has the design.
  *
- * Every 20 ms a round goes over the transaction slots in groups, a bounded number of waits in each
- * step. A group's list is sent only if it has changed or is due to be refreshed, so a long queue
- * that stands still costs few messages.
+ * Every 20 ms the shard goes over the transaction slots in groups, a bounded number of waits in
+ * each step. A group's list is sent only if it has changed or is due to be refreshed, so a long
+ * queue that stands still costs few messages.
  */
 #include "storage/txn/wait_report.h"
 
@@ -134,7 +134,7 @@ static struct shard_txn *find_active(const struct shard *shard, struct writer_id
 }
 
 /* Returns whether the transaction waits for range locks that `holder` took in another shard, and
- * that a proxy holds here since their buckets moved (E6). */
+ * that have moved here with their buckets (E6). */
 static bool waits_for_proxy(const struct shard *shard, const struct shard_txn *waiter,
                             struct writer_id holder) {
     uint32_t cursor = 0, slot;
