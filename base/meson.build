@@ -50,9 +50,6 @@ base_below = [
     dependency('zlib'),
     dependency('libzstd'),
 ]
-base_dep = declare_dependency(dependencies: base_below)
-if base_sources.length() > 0
-    base_lib = static_library('tessera_base', base_sources, float_powers,
-        c_args: frame_args, dependencies: base_below)
-    base_dep = declare_dependency(link_with: base_lib, dependencies: base_below)
-endif
+base_lib = static_library('tessera_base', base_sources, float_powers,
+    c_args: frame_args, dependencies: base_below)
+base_dep = declare_dependency(link_with: base_lib, dependencies: base_below)

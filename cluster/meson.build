@@ -69,9 +69,6 @@ cluster_sources = files(
 )
 
 cluster_below = [wire_dep, row_dep, base_dep]
-cluster_dep = declare_dependency(dependencies: cluster_below)
-if cluster_sources.length() > 0
-    cluster_lib = static_library('tessera_cluster', cluster_sources,
-        c_args: frame_args, dependencies: cluster_below)
-    cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: cluster_below)
-endif
+cluster_lib = static_library('tessera_cluster', cluster_sources,
+    c_args: frame_args, dependencies: cluster_below)
+cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: cluster_below)

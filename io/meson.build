@@ -47,9 +47,6 @@ io_below = [
     dependency('threads'),
     cc.find_library('backtrace'),
 ]
-io_dep = declare_dependency(dependencies: io_below)
-if io_sources.length() > 0
-    io_lib = static_library('tessera_io', io_sources,
-        c_args: frame_args, dependencies: io_below)
-    io_dep = declare_dependency(link_with: io_lib, dependencies: io_below)
-endif
+io_lib = static_library('tessera_io', io_sources,
+    c_args: frame_args, dependencies: io_below)
+io_dep = declare_dependency(link_with: io_lib, dependencies: io_below)

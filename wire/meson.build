@@ -18,8 +18,5 @@ wire_sources = files(
 )
 
 wire_below = [row_dep, base_dep]
-wire_dep = declare_dependency(dependencies: wire_below)
-if wire_sources.length() > 0
-    wire_lib = static_library('tessera_wire', wire_sources, dependencies: wire_below)
-    wire_dep = declare_dependency(link_with: wire_lib, dependencies: wire_below)
-endif
+wire_lib = static_library('tessera_wire', wire_sources, dependencies: wire_below)
+wire_dep = declare_dependency(link_with: wire_lib, dependencies: wire_below)
