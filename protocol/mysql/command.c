@@ -14,11 +14,8 @@ static void read_query(const struct protocol *protocol, struct reader *reader,
         uint64_t count = reader_lenenc(reader);
         uint64_t set_count = reader_lenenc(reader);
         if (set_count != 1 || count > STATEMENT_PARAMETERS_MAX) reader_fail(reader);
-        const uint8_t *start = reader->at;
         parameters_skip(reader, count);
         if (reader->failed) return;
-        query->attribute_count = (uint32_t)count;
-        query->attribute_bytes = slice_of(start, (size_t)(reader->at - start));
     }
     query->text = reader_take(reader, reader_left(reader));
 }

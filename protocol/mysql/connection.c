@@ -436,15 +436,6 @@ struct protocol_denial protocol_denial(const struct protocol *protocol) {
     return protocol->denial;
 }
 
-const char *protocol_compression_name(const struct protocol *protocol) {
-    switch ((enum compression)protocol->compression) {
-    case COMPRESSION_NONE: return "";
-    case COMPRESSION_ZLIB: return "zlib";
-    case COMPRESSION_ZSTD: return "zstd";
-    }
-    UNREACHABLE();
-}
-
 void protocol_set_packet_bytes_max(struct protocol *protocol, uint32_t bytes) {
     CHECK(bytes > 0 && bytes <= PACKET_BYTES_MAX);
     protocol->packet_bytes_max = bytes;

@@ -86,17 +86,6 @@ static bool attributes_check(struct slice bytes) {
     return !reader.failed;
 }
 
-bool attributes_next(struct attributes *attributes, struct slice *name_out,
-                     struct slice *value_out) {
-    if (attributes->bytes.size == 0) return false;
-    struct reader reader = reader_of(attributes->bytes);
-    *name_out = reader_lenenc_slice(&reader);
-    *value_out = reader_lenenc_slice(&reader);
-    CHECK(!reader.failed);
-    attributes->bytes = slice_of(reader.at, reader_left(&reader));
-    return true;
-}
-
 /* Reads the plugin name and the attributes, with which both the login packet and COM_CHANGE_USER
  * end. */
 static void read_tail(const struct protocol *protocol, struct reader *reader) {
@@ -108,7 +97,7 @@ static void read_tail(const struct protocol *protocol, struct reader *reader) {
         reader_fail(reader);
         return;
     }
-    exchange->login.attributes.bytes = attributes;
+    exchange->login.attributes = attributes;
 }
 
 enum status handshake_read(struct protocol *protocol, struct slice payload) {

@@ -241,23 +241,6 @@ static enum status read_values(struct parameter_reader *from, struct slice nulls
     return from->reader->failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
-enum status protocol_decode_attributes(const struct command_query *query, uint16_t collation,
-                                       struct arena *arena, struct parameter_list *list_out) {
-    struct reader reader = reader_of(query->attribute_bytes);
-    struct parameter_reader from = {&reader, arena, collation};
-    *list_out = (struct parameter_list){.count = query->attribute_count};
-    if (query->attribute_count == 0) return STATUS_OK;
-    /* The command decoder has already refused a larger count from the client (PARAMETER-1). */
-    CHECK(query->attribute_count <= STATEMENT_PARAMETERS_MAX);
-    list_out->items = arena_array(arena, struct parameter, list_out->count);
-    memset(list_out->items, 0, list_out->count * sizeof *list_out->items);
-    struct slice nulls = reader_take(&reader, NULL_MAP_SIZE(list_out->count));
-    if (reader_u8(&reader) != 1) return STATUS_CORRUPT;
-    enum status status = read_types(&reader, list_out, NAMES_SENT);
-    if (status != STATUS_OK) return status;
-    return read_values(&from, nulls, list_out);
-}
-
 /* Returns whether the packet states its number of values. */
 static bool execute_has_count(const struct protocol *protocol,
                               const struct client_command *command) {

@@ -196,23 +196,14 @@ enum protocol_effect_kind {
     PROTOCOL_CLOSE,       /* Send the unsent output, and close the socket. */
 };
 
-/* The connection attributes, which are pairs of a name and a value. Read them with attributes_next.
- */
-struct attributes {
-    struct slice bytes;
-};
-/* Reads the next pair, or returns false at the end. It cannot fail, because the bytes were
- * validated on arrival. */
-bool attributes_next(struct attributes *attributes, struct slice *name_out,
-                     struct slice *value_out);
-
 enum login_cause { LOGIN_CONNECT, LOGIN_CHANGE_USER };
 
 /* A client's request to log in. After LOGIN_CHANGE_USER, the session starts anew. */
 struct login {
     enum login_cause cause;
     struct slice user, database; /* The database may be empty. */
-    struct attributes attributes;
+    /* The connection attributes: validated pairs of a length-encoded name and value. */
+    struct slice attributes;
     uint16_t collation_id;
     /* After a full authentication, this is a quick hash of the password. The driver caches it for
      * the account, so that later logins can take the fast path of caching_sha2_password. Otherwise
@@ -229,9 +220,6 @@ struct verification {
 
 struct command_query {
     struct slice text;
-    /* Query attributes, still encoded; see protocol_decode_attributes. */
-    struct slice attribute_bytes;
-    uint32_t attribute_count;
 };
 
 /* Bits of execute.flags. */
@@ -355,8 +343,6 @@ struct protocol_denial {
     bool has_used_password;
 };
 struct protocol_denial protocol_denial(const struct protocol *protocol);
-/* Returns the value of the status variable Compression_algorithm. */
-const char *protocol_compression_name(const struct protocol *protocol);
 void protocol_set_packet_bytes_max(struct protocol *protocol, uint32_t bytes);
 /* The driver carries out COM_SET_OPTION with protocol_set_multi_statements. */
 enum multi_statements { MULTI_STATEMENTS_OFF, MULTI_STATEMENTS_ON };
@@ -405,11 +391,6 @@ bool protocol_has_input(const struct protocol *protocol);
  * well-formed. Its fields point into the input, until the next protocol_receive. */
 bool protocol_peek(const struct protocol *protocol, size_t *offset_io,
                    struct client_command *command_out);
-/* Decodes the query attributes of a COMMAND_QUERY. Their strings get `collation`. The statuses are
- * those of protocol_decode_execute. */
-MUST_USE enum status protocol_decode_attributes(const struct command_query *query,
-                                                uint16_t collation, struct arena *arena,
-                                                struct parameter_list *list_out);
 
 /* ---- Replies ---- */
 
@@ -488,17 +469,6 @@ enum row_format { ROW_TEXT, ROW_BINARY };
 MUST_USE enum status reply_row(struct protocol *protocol, enum row_format format,
                                const struct column_type *types, const struct value *values,
                                uint32_t count);
-
-/* These write a row one value at a time, for rows that go straight from their stored bytes into the
- * output. Call a begin function, one value function for each column, and reply_row_end. */
-void reply_text_begin(struct protocol *protocol);
-void reply_text_null(struct protocol *protocol);
-void reply_text_slice(struct protocol *protocol, struct slice bytes);
-void reply_text_int(struct protocol *protocol, int64_t integer);
-void reply_binary_begin(struct protocol *protocol, uint32_t column_count);
-void reply_binary_value(struct protocol *protocol, const struct column_type *type,
-                        const struct value *value);
-void reply_row_end(struct protocol *protocol);
 
 /* Requests a file for LOAD DATA LOCAL. PROTOCOL_INFILE_DATA effects follow, of which the last is
  * empty. The command's reply is written after that. The client must have CAPABILITY_LOCAL_FILES. */

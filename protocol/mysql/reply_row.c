@@ -22,12 +22,6 @@
 #define BINARY_TIME_BYTES_MAX       ((size_t)13)
 #define SHORT_ROOM_BYTES            (1 + VALUE_TEXT_BYTES_MAX)
 
-void reply_text_begin(struct protocol *protocol) { packet_begin(&protocol->output); }
-
-void reply_row_end(struct protocol *protocol) {
-    packet_end(&protocol->output, &protocol->sequence);
-}
-
 /* ---- Text ---- */
 
 static inline void text_null(struct output *output) { output_u8(output, LENENC_NULL); }
@@ -44,16 +38,6 @@ static inline void text_uint(struct output *output, uint64_t integer) {
     size_t size = uint_to_text(integer, to + 1);
     to[0] = (uint8_t)size;
     output->size += 1 + size;
-}
-
-void reply_text_null(struct protocol *protocol) { text_null(&protocol->output); }
-
-void reply_text_slice(struct protocol *protocol, struct slice bytes) {
-    output_lenenc_slice(&protocol->output, bytes);
-}
-
-void reply_text_int(struct protocol *protocol, int64_t integer) {
-    text_int(&protocol->output, integer);
 }
 
 /* Writes a value that must be formatted as a string, which has at most VALUE_TEXT_BYTES_MAX bytes.
@@ -145,10 +129,6 @@ static void binary_begin(struct protocol *protocol, uint32_t column_count) {
     size_t size = NULL_MAP_SIZE(column_count);
     memset(output_room(output, size), 0, size);
     output->size += size;
-}
-
-void reply_binary_begin(struct protocol *protocol, uint32_t column_count) {
-    binary_begin(protocol, column_count);
 }
 
 static void binary_integer(struct output *output, const struct value *value, size_t width) {
@@ -277,11 +257,6 @@ static void binary_value(struct protocol *protocol, const struct column_type *ty
         binary_null(protocol, column);
     else
         binary_present(&protocol->output, type, value);
-}
-
-void reply_binary_value(struct protocol *protocol, const struct column_type *type,
-                        const struct value *value) {
-    binary_value(protocol, type, value);
 }
 
 /* ---- Short values ----

@@ -137,7 +137,7 @@ void credential_log_in(struct connection *connection, const struct login *login)
     const struct login_request request = {.user = login->user,
                                           .capabilities = protocol_capabilities(protocol),
                                           .collation_id = login->collation_id,
-                                          .attributes = login->attributes.bytes};
+                                          .attributes = login->attributes};
     struct sql_refusal refusal;
     if (!login_open_session(connection, &connection->account, &request, &refusal)) {
         outcome_log(connection, login->database, &refusal);

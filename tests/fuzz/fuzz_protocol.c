@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 
+#include "protocol/mysql/lenenc.h"
 #include "protocol/mysql/protocol.h"
 #include "row/text/collation.h"
 #include "tests/base/chunks.h"
@@ -30,9 +31,6 @@ static void decode(struct fuzz *fuzz, const struct client_command *command) {
     if (command->kind == COMMAND_STMT_EXECUTE) {
         status =
             protocol_decode_execute(fuzz->protocol, command, &fuzz->binding, &fuzz->arena, &list);
-    } else if (command->kind == COMMAND_QUERY) {
-        status =
-            protocol_decode_attributes(&command->query, COLLATION_DEFAULT, &fuzz->arena, &list);
     }
     struct column_type type = {.kind = COLUMN_LONGTEXT};
     for (uint32_t i = 0; status == STATUS_OK && i < list.count; i++) {
@@ -55,17 +53,25 @@ static void on_command(struct fuzz *fuzz, const struct client_command *command) 
     protocol_command_done(fuzz->protocol);
 }
 
+/* Checks that the connection attributes consist of whole pairs (HANDSHAKE-2). */
+static void check_attributes(struct slice attributes) {
+    struct reader reader = reader_of(attributes);
+    while (reader_left(&reader) > 0) {
+        reader_lenenc_slice(&reader);
+        reader_lenenc_slice(&reader);
+        CHECK(!reader.failed);
+    }
+}
+
 static void on_effect(struct fuzz *fuzz, const struct protocol_effect *effect) {
     static const struct reply_ok ok = {.status = SERVER_AUTOCOMMIT};
     struct credential account = {.found = 1, .plugin = SLICE_LITERAL("caching_sha2_password")};
-    struct attributes attributes = effect->login.attributes;
-    struct slice name, value;
     switch (effect->kind) {
     case PROTOCOL_NOTHING: return;
     case PROTOCOL_START_TLS: protocol_tls_started(fuzz->protocol); return;
     case PROTOCOL_NEED_CREDENTIAL:
         if (effect->login.user.size % 2 != 0) account.stored = SLICE_LITERAL("$A$005$");
-        while (attributes_next(&attributes, &name, &value)) CHECK(name.size <= PACKET_BYTES);
+        check_attributes(effect->login.attributes);
         protocol_give_credential(fuzz->protocol, &account);
         return;
     case PROTOCOL_NEED_PUBLIC_KEY:

@@ -9,8 +9,7 @@ static struct compressed compressed_open(enum compress_method method) {
     uint32_t capability = method == COMPRESS_ZLIB ? CAPABILITY_COMPRESS : CAPABILITY_ZSTD;
     struct test_peer *peer = peer_open_with(CAPABILITY_COMPRESS | CAPABILITY_ZSTD, 64 * MIB);
     peer_login(peer, capability);
-    cr_assert_str_eq(protocol_compression_name(peer->protocol),
-                     method == COMPRESS_ZLIB ? "zlib" : "zstd");
+    cr_assert_neq(protocol_capabilities(peer->protocol) & capability, 0);
     return (struct compressed){peer, method};
 }
 
@@ -71,10 +70,10 @@ static void round_trip(enum compress_method method) {
     for (size_t i = 0; i < stream.size; i++) peer_send(peer, stream.data + i, 1);
     cr_assert_eq(peer->command.kind, COMMAND_QUERY);
     cr_assert(slice_equal(peer->command.query.text, slice_of_text(text)));
+    const struct column_type type = {.kind = COLUMN_TEXT};
+    const struct value value = value_of_string(slice_of_text(text), COLLATION_DEFAULT);
     for (int i = 0; i < 400; i++) { /* about 2 MB */
-        reply_text_begin(peer->protocol);
-        reply_text_slice(peer->protocol, slice_of_text(text));
-        reply_row_end(peer->protocol);
+        cr_assert_eq(reply_row(peer->protocol, ROW_TEXT, &type, &value, 1), STATUS_OK);
         if (i % 100 == 0) peer_drain(peer);
     }
     protocol_command_done(peer->protocol);

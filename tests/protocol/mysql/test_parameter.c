@@ -193,7 +193,7 @@ Test(parameter, a_count_below_the_placeholders_or_absurd_is_refused) {
     bench_close(bench);
 }
 
-Test(parameter, a_query_carries_attributes) {
+Test(parameter, the_attributes_of_a_query_are_skipped) {
     struct bench *bench = bench_open(CAPABILITY_QUERY_ATTRIBUTES, 0);
     static const char packet[] = "\x1D\0\0\0\3\2\1\2\1\xFE\0\1a\3\0\1n\1x select @a, 'b'";
     struct test_peer *peer = bench->peer;
@@ -202,13 +202,6 @@ Test(parameter, a_query_carries_attributes) {
     stream.data[0] = (uint8_t)(sizeof packet - 5);
     peer_send_all(peer, &stream);
     cr_assert_str_eq(peer->log, "query  select @a, 'b'; ");
-    cr_assert_eq(protocol_decode_attributes(&peer->command.query, COLLATION_BINARY, &bench->arena,
-                                            &bench->list),
-                 STATUS_OK);
-    cr_assert_eq(bench->list.count, 2);
-    cr_assert(slice_equal(bench->list.items[0].name, SLICE_LITERAL("a")));
-    cr_assert(slice_equal(value_slice(&bench->list.items[0].value), SLICE_LITERAL("x")));
-    cr_assert(value_is_null(&bench->list.items[1].value));
     protocol_command_done(peer->protocol);
     /* A parameter count that is not followed by the types is malformed. */
     put_command(&stream, COMMAND_QUERY, "\5\1select");

@@ -58,10 +58,10 @@ Test(reply, session_changes_are_sent_only_if_requested) {
     peer_close(tracking);
 }
 
-Test(reply, errors_carry_their_sqlstate_and_take_back_a_row) {
+Test(reply, errors_carry_their_sqlstate_and_take_back_an_unfinished_packet) {
     struct test_peer *peer = peer_in(0);
-    reply_text_begin(peer->protocol);
-    reply_text_int(peer->protocol, 1);
+    reply_event_begin(peer->protocol);
+    cr_assert_not(reply_event_bytes(peer->protocol, SLICE_LITERAL("unfinished")));
     reply_error(peer->protocol, ER_LOCK_DEADLOCK, SLICE_LITERAL("Deadlock"));
     reply_error_state(peer->protocol, 1644, "45000", SLICE_LITERAL("x"));
     EXPECT(peer, "\x11\0\0\1\xFF\xBD\4#40001Deadlock"
@@ -86,9 +86,9 @@ static void send_result(struct test_peer *peer) {
     reply_columns_begin(peer->protocol, 1);
     reply_column(peer->protocol, &column);
     reply_columns_end(peer->protocol, SERVER_AUTOCOMMIT, 0);
-    reply_text_begin(peer->protocol);
-    reply_text_int(peer->protocol, -42);
-    reply_row_end(peer->protocol);
+    const struct column_type type = {.kind = COLUMN_INT};
+    const struct value value = value_of_int(-42);
+    cr_assert_eq(reply_row(peer->protocol, ROW_TEXT, &type, &value, 1), STATUS_OK);
     reply_rows_end(peer->protocol, SERVER_AUTOCOMMIT, 1);
 }
 

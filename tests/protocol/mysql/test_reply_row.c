@@ -149,9 +149,9 @@ Test(reply_row, a_row_above_16_mib_is_split) {
     size_t size = 17 * MIB;
     uint8_t *text = malloc(size);
     memset(text, 'z', size);
-    reply_text_begin(peer->protocol);
-    reply_text_slice(peer->protocol, slice_of(text, size));
-    reply_row_end(peer->protocol);
+    const struct column_type type = type_of(COLUMN_LONGTEXT);
+    const struct value value = value_of_string(slice_of(text, size), COLLATION_DEFAULT);
+    while (reply_row(peer->protocol, ROW_TEXT, &type, &value, 1) == STATUS_BUSY) peer_drain(peer);
     peer_drain(peer);
     size_t at = 0;
     struct slice first = got_packet(peer, &at);
@@ -161,30 +161,6 @@ Test(reply_row, a_row_above_16_mib_is_split) {
     cr_assert_eq(got_packet(peer, &at).size, size + 9 - PACKET_PIECE_BYTES_MAX);
     cr_assert_eq(at, peer->got.size);
     free(text);
-    peer_close(peer);
-}
-
-Test(reply_row, value_by_value_gives_the_same_row) {
-    const struct column_type types[] = {type_of(COLUMN_BIGINT), type_of(COLUMN_VARCHAR),
-                                        type_of(COLUMN_BIGINT)};
-    const struct value values[] = {
-        value_of_int(5), value_of_string(SLICE_LITERAL("a"), COLLATION_DEFAULT), value_null()};
-    struct test_peer *peer = peer_open();
-    peer_login(peer, 0);
-    reply_text_begin(peer->protocol);
-    reply_text_int(peer->protocol, 5);
-    reply_text_slice(peer->protocol, SLICE_LITERAL("a"));
-    reply_text_null(peer->protocol);
-    reply_row_end(peer->protocol);
-    cr_assert_eq(reply_row(peer->protocol, ROW_TEXT, types, values, 3), STATUS_OK);
-    reply_binary_begin(peer->protocol, 3);
-    for (int i = 0; i < 3; i++) reply_binary_value(peer->protocol, &types[i], &values[i]);
-    reply_row_end(peer->protocol);
-    cr_assert_eq(reply_row(peer->protocol, ROW_BINARY, types, values, 3), STATUS_OK);
-    peer_drain(peer);
-    size_t at = 0;
-    cr_assert(slice_equal(got_packet(peer, &at), got_packet(peer, &at)));
-    cr_assert(slice_equal(got_packet(peer, &at), got_packet(peer, &at)));
     peer_close(peer);
 }
 
