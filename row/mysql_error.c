@@ -10,10 +10,10 @@
 struct mysql_error_entry {
     unsigned number;
     char sqlstate[6];
-    const char *name, *format;
+    const char *format;
 };
 
-#define E(name, number, sqlstate, text) {number, sqlstate, #name, text},
+#define E(name, number, sqlstate, text) {number, sqlstate, text},
 static const struct mysql_error_entry entries[] = {
 #include "row/mysql_error.def"
 };
@@ -41,11 +41,6 @@ const char *mysql_error_sqlstate(unsigned number) {
 const char *mysql_error_format(unsigned number) {
     const struct mysql_error_entry *entry = entry_find(number);
     return entry == NULL ? "Unknown error" : entry->format;
-}
-
-const char *mysql_error_name(unsigned number) {
-    const struct mysql_error_entry *entry = entry_find(number);
-    return entry == NULL ? "ER_UNKNOWN_ERROR" : entry->name;
 }
 
 /* Returns the length of a truncated string without the incomplete UTF-8 character at its end, if it

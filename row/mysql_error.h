@@ -24,8 +24,6 @@ enum mysql_error {
 const char *mysql_error_sqlstate(unsigned number);
 /* Returns the printf format of an error's message, or "Unknown error" for an unknown number. */
 const char *mysql_error_format(unsigned number);
-/* Returns an error's name, such as "ER_DUP_ENTRY", or "ER_UNKNOWN_ERROR" for an unknown number. */
-const char *mysql_error_name(unsigned number);
 
 /* Formats an error message into `memory` and returns it. A long message is truncated to `size` - 1
  * bytes, at a UTF-8 character boundary. The arguments must match the error's format in

@@ -15,8 +15,6 @@
  */
 #include "wire/record.h"
 
-#include <inttypes.h>
-
 #include "base/codec/crc32c.h"
 #include "wire/bucket_set.h"
 
@@ -27,13 +25,6 @@ RECORD_LIST(RECORD_CODEC)
 #undef RECORD_CODEC
 
 static_assert(RECORD_HEADER_BYTES == 4 + 4 + 1 + 1 + 2 + 4 + 8, "disk and wire format");
-
-#define CASE_NAME(number, NAME, name, FIELDS)                                                      \
-    case RECORD_##NAME: return #NAME;
-const char *record_name(uint8_t kind) {
-    switch ((enum record_kind)kind) { RECORD_LIST(CASE_NAME) }
-    return "?";
-}
 
 #define CASE_SIZE(number, NAME, name, FIELDS)                                                      \
     case RECORD_##NAME: return record_##name##_size(&record->name);
@@ -55,12 +46,6 @@ static void record_body_encode(struct writer *writer, const struct record *recor
 static bool record_body_decode(struct reader *reader, struct record *record_out) {
     switch ((enum record_kind)record_out->kind) { RECORD_LIST(CASE_DECODE) }
     return false;
-}
-
-#define CASE_PRINT(number, NAME, name, FIELDS)                                                     \
-    case RECORD_##NAME: record_##name##_print(buffer, &record->name); return;
-static void record_body_print(struct buffer *buffer, const struct record *record) {
-    switch ((enum record_kind)record->kind) { RECORD_LIST(CASE_PRINT) }
 }
 
 /* ---- validation ---- */
@@ -246,13 +231,6 @@ enum status record_next(struct slice *stream, struct slice *bytes_out, struct re
     if (bytes_out != NULL) *bytes_out = bytes;
     *stream = slice_part(*stream, size, stream->size - size);
     return STATUS_OK;
-}
-
-void record_print(struct buffer *buffer, const struct record *record) {
-    CHECK(buffer != NULL && record != NULL);
-    buffer_printf(buffer, "%s shard %u term %" PRIu32 " position %" PRIu64 ":",
-                  record_name(record->kind), record->shard, record->term, record->position);
-    record_body_print(buffer, record);
 }
 
 /* ---- operations ---- */

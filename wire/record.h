@@ -262,10 +262,6 @@ MUST_USE enum status record_decode(struct slice bytes, struct record *record_out
  * CORRUPT. If bytes_out is not NULL, it gets the encoded record. */
 MUST_USE enum status record_next(struct slice *stream, struct slice *bytes_out,
                                  struct record *record_out);
-/* Prints the record on one line, such as "COMMIT shard 2 term 5 position 17: ...". */
-void record_print(struct buffer *buffer, const struct record *record);
-/* Returns the name of a record kind, such as "COMMIT", or "?" for an unknown kind. */
-const char *record_name(uint8_t kind);
 
 /* ---- operations ----
  *

@@ -232,7 +232,6 @@ void binlog_put_gtid(struct binlog_writer *writer, const struct binlog_gtid *gti
 void binlog_put_query(struct binlog_writer *writer, const struct binlog_query *query);
 void binlog_put_xid(struct binlog_writer *writer, uint64_t xid);
 void binlog_put_xa_prepare(struct binlog_writer *writer, const struct binlog_xa_prepare *prepare);
-void binlog_put_rows_query(struct binlog_writer *writer, struct slice text);
 /* Appends the Rotate that ends a file. If writer->position is 0, it is the artificial Rotate with
  * which a source announces each file to a consumer. */
 void binlog_put_rotate(struct binlog_writer *writer, const struct binlog_place *next);

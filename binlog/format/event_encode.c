@@ -130,13 +130,6 @@ void binlog_put_xa_prepare(struct binlog_writer *writer, const struct binlog_xa_
     binlog_event_end(writer, start);
 }
 
-void binlog_put_rows_query(struct binlog_writer *writer, struct slice text) {
-    const size_t start = binlog_event_begin(writer, BINLOG_ROWS_QUERY, BINLOG_FLAG_IGNORABLE);
-    put_le(writer->out, text.size, 1); /* Readers ignore this byte, since it is too short. */
-    buffer_append(writer->out, text);
-    binlog_event_end(writer, start);
-}
-
 void binlog_put_rotate(struct binlog_writer *writer, const struct binlog_place *next) {
     /* Consumers recognise an artificial Rotate by its time of 0. */
     struct binlog_writer timed = *writer;

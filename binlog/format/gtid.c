@@ -156,10 +156,6 @@ bool gtid_set_is_subset(const struct gtid_set *part, const struct gtid_set *whol
     return true;
 }
 
-bool gtid_set_equal(const struct gtid_set *a, const struct gtid_set *b) {
-    return slice_equal(slice_of(a->ranges, a->count * sizeof *a->ranges),
-                       slice_of(b->ranges, b->count * sizeof *b->ranges));
-}
 static_assert(sizeof(struct gtid_range) == GTID_UUID_BYTES + GTID_TAG_BYTES_MAX + 16, "no padding");
 
 bool gtid_set_intersects(const struct gtid_set *a, const struct gtid_set *b) {

@@ -81,7 +81,6 @@ struct gtid_set gtid_set_subtract(const struct gtid_set *a, const struct gtid_se
 
 bool gtid_set_contains(const struct gtid_set *set, const struct gtid *gtid);
 bool gtid_set_is_subset(const struct gtid_set *part, const struct gtid_set *whole);
-bool gtid_set_equal(const struct gtid_set *a, const struct gtid_set *b);
 bool gtid_set_intersects(const struct gtid_set *a, const struct gtid_set *b);
 /* Returns the smallest number of the source, from `from` on, that the set lacks. */
 uint64_t gtid_set_next_missing(const struct gtid_set *set, const struct gtid_source *source,

@@ -483,8 +483,3 @@ struct node_shortage planner_find_shortage(struct group_planner *planner) {
     shortage.node_count -= MIN(shortage.node_count, surplus_count);
     return shortage;
 }
-
-struct node_shortage replica_plan_shortage(const struct planner_facts *facts, struct arena *arena) {
-    struct group_planner planner = planner_open(facts, arena);
-    return planner_find_shortage(&planner);
-}

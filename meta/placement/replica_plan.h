@@ -84,7 +84,5 @@ struct node_shortage {
     uint16_t small_node;   /* A spare that would help if it had more memory, or 0. */
     uint64_t small_bytes;  /* The memory that small_node would need. */
 };
-/* Counts the replicas that the groups lack even after all spares and surplus members are used. */
-struct node_shortage replica_plan_shortage(const struct planner_facts *facts, struct arena *arena);
 
 #endif

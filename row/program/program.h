@@ -263,8 +263,6 @@ struct work_budget;
  * because a shard cannot suspend. A caller on a fiber sets the budget's waiter instead, so that the
  * run yields to other fibers. */
 struct work_budget *program_work(struct program_run *run);
-/* Returns the run's row limit, or UINT64_MAX if it has none. */
-uint64_t program_limit(const struct program_run *run);
 /* Returns the number of warnings so far, such as divisions by zero and truncating casts, and stores
  * the status of the first one in *first_out. */
 uint32_t program_warnings(const struct program_run *run, enum status *first_out);

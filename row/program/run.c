@@ -501,7 +501,6 @@ void program_set_scratch(struct program_run *run, struct arena *scratch) { run->
 struct work_budget *program_work(struct program_run *run) {
     return &run->work_budget;
 }
-uint64_t program_limit(const struct program_run *run) { return run->limit; }
 uint32_t program_warnings(const struct program_run *run, enum status *first_out) {
     *first_out = run->warning_first;
     return run->warning_count;

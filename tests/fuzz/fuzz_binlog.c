@@ -2,6 +2,7 @@
  * them, and what they accept must mean the same after it is encoded and decoded again. */
 #include "binlog/format/rows.h"
 #include "tests/base/chunks.h"
+#include "tests/binlog/format/gtid_equal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

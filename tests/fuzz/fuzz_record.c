@@ -24,11 +24,10 @@ static void try_record(const uint8_t *data, size_t size, struct arena *arena) {
     store_le32(bytes + 4, crc32c(0, slice_of(bytes + 8, size - 8)));
     struct record record;
     if (record_decode(slice_of(bytes, size), &record) != STATUS_OK) return;
-    struct buffer again = buffer_of(arena), text = buffer_of(arena);
+    struct buffer again = buffer_of(arena);
     CHECK(slice_equal(record_append(&again, &record), slice_of(bytes, size)));
     if (record.kind == RECORD_COMMIT) walk_ops(record.commit.ops, record.commit.op_count);
     if (record.kind == RECORD_PREPARE) walk_ops(record.prepare.ops, record.prepare.op_count);
-    record_print(&text, &record);
 }
 
 static void try_items(struct slice items, struct arena *arena) {

@@ -2,10 +2,10 @@
 
 #include "row/mysql_error.h"
 
-#define E(name, number, sqlstate, text) {number, #name, sqlstate},
+#define E(name, number, sqlstate, text) {number, #name, sqlstate, text},
 static const struct {
     unsigned number;
-    const char *name, *sqlstate;
+    const char *name, *sqlstate, *format;
 } list[] = {
 #include "row/mysql_error.def"
 };
@@ -14,7 +14,7 @@ static const struct {
 Test(mysql_error, the_list_ascends_and_every_entry_is_found) {
     for (size_t i = 0; i < ARRAY_COUNT(list); i++) {
         if (i > 0) cr_assert_lt(list[i - 1].number, list[i].number, "%s", list[i].name);
-        cr_assert_str_eq(mysql_error_name(list[i].number), list[i].name);
+        cr_assert_str_eq(mysql_error_format(list[i].number), list[i].format);
         cr_assert_str_eq(mysql_error_sqlstate(list[i].number), list[i].sqlstate);
         cr_assert_eq(strlen(list[i].sqlstate), 5);
     }

@@ -121,6 +121,14 @@ static void put_image(struct binlog_writer *writer, const struct binlog_table *t
     cr_assert_eq(binlog_image_encode(table, columns, values, arena, writer->out), STATUS_OK);
 }
 
+/* Tessera only reads this event. Encoding it again checks the text that was decoded. */
+static void put_rows_query(struct binlog_writer *writer, struct slice text) {
+    const size_t start = binlog_event_begin(writer, BINLOG_ROWS_QUERY, BINLOG_FLAG_IGNORABLE);
+    buffer_append_byte(writer->out, (uint8_t)text.size);
+    buffer_append(writer->out, text);
+    binlog_event_end(writer, start);
+}
+
 static void put_rows(struct binlog_writer *writer, const struct binlog_table *table,
                      struct binlog_rows rows) {
     const size_t start = binlog_rows_begin(writer, &rows);
@@ -157,7 +165,7 @@ static void put_again(struct binlog_writer *writer, const struct binlog_event *e
     case BINLOG_DELETE_ROWS: put_rows(writer, table, event->rows); return;
     case BINLOG_XID: binlog_put_xid(writer, event->xid); return;
     case BINLOG_XA_PREPARE: binlog_put_xa_prepare(writer, &event->xa_prepare); return;
-    case BINLOG_ROWS_QUERY: binlog_put_rows_query(writer, event->text); return;
+    case BINLOG_ROWS_QUERY: put_rows_query(writer, event->text); return;
     case BINLOG_ROTATE: binlog_put_rotate(writer, &event->place); return;
     default: return;
     }

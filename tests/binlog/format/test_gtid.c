@@ -4,6 +4,7 @@
 #include "base/random.h"
 #include "binlog/format/gtid.h"
 #include "tests/base/chunks.h"
+#include "tests/binlog/format/gtid_equal.h"
 
 #define A "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 #define B "4d8b564f-71ca-11e1-9e33-c80aa9429562"

@@ -1,6 +1,7 @@
 /* test_replica_plan.c: tests for the planner that changes the members of node groups. */
 #include <criterion/criterion.h>
 
+#include "meta/placement/rebalance_plan.h"
 #include "meta/placement/replica_plan.h"
 #include "tests/base/chunks.h"
 
@@ -63,7 +64,7 @@ static struct replica_move plan(struct node_shortage *shortage_out) {
         .placement = &world.placement, .nodes = world.facts, .shards = &world.shard_facts};
     arena_open(&arena, &chunks.source, 0);
     replica_plan(&facts, &arena, &move);
-    *shortage_out = replica_plan_shortage(&facts, &arena);
+    *shortage_out = rebalance_plan_shrink(&facts, &arena).shortage;
     arena_close(&arena);
     return move;
 }

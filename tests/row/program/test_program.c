@@ -429,7 +429,6 @@ Test(program, the_first_rows_of_an_order_are_kept) {
     program_set_limit(&b.builder, operand_param(0));
     b.params[0] = value_of_int(3);
     bench_start(&b);
-    cr_assert_eq(program_limit(b.run), 3);
     for (uint64_t i = 0; i < 1000; i++) {
         struct slice row = bench_row(&b, i, (int64_t)(i * 7919 % 500), NULL, 0);
         cr_assert_eq(program_collect(b.run, row), STATUS_OK);

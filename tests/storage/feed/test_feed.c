@@ -122,7 +122,7 @@ static struct followed follow(struct shard_world *world, uint16_t shard) {
 static const struct record *last_of_kind(struct followed log, enum record_kind kind) {
     for (uint32_t i = log.count; i > 0; i--)
         if (log.records[i - 1].kind == kind) return &log.records[i - 1];
-    cr_assert_fail("the log has no %s", record_name((uint8_t)kind));
+    cr_assert_fail("the log has no record of kind %d", (int)kind);
     return NULL;
 }
 

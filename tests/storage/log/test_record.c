@@ -116,7 +116,7 @@ Test(record, every_kind_round_trips, .init = setup, .fini = teardown) {
             struct slice written = record_append(&bytes, &record);
             cr_assert_eq(written.size, record_size(&record));
             cr_assert_eq(record_frame(written), written.size);
-            cr_assert_eq(record_decode(written, &back), STATUS_OK, "%s", record_name(kinds[i]));
+            cr_assert_eq(record_decode(written, &back), STATUS_OK, "kind %d", (int)kinds[i]);
             cr_assert(back.kind == record.kind && back.shard == record.shard &&
                       back.term == record.term && back.position == record.position);
             cr_assert(slice_equal(written, record_append(&again, &back)));
@@ -189,15 +189,4 @@ Test(record, ops_are_iterated_in_order, .init = setup, .fini = teardown) {
     cr_assert(record_op_is_lock(&op) && slice_equal(op.key, range.key));
     cr_assert(slice_equal(op.row, range.row));
     cr_assert_not(record_op_next(&reader, &op));
-}
-
-Test(record, a_record_prints_its_kind_and_position, .init = setup, .fini = teardown) {
-    struct record record = {.kind = RECORD_ENDED, .shard = 2, .term = 5, .position = 17};
-    record.ended.incarnation = 40;
-    struct buffer text = buffer_of(&arena);
-    record_print(&text, &record);
-    buffer_append_byte(&text, 0);
-    cr_assert_str_eq((const char *)text.data,
-                     "ENDED shard 2 term 5 position 17: incarnation=40 is_forgotten=0");
-    cr_assert_str_eq(record_name(200), "?");
 }
