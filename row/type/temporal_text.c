@@ -215,7 +215,7 @@ static bool looks_like_date_time(struct slice text) {
 struct time_scan {
     struct scan scan;
     uint64_t days, hours, minutes, seconds;
-    bool negative, valid;
+    bool negative;
 };
 
 static uint64_t time_number(struct scan *scan) {

@@ -8,9 +8,6 @@
 #include "row/format/row_private.h"
 #include "row/text/collation.h"
 
-#define INT24_MIN (-8388608)
-#define INT24_MAX 8388607
-
 struct kind_info {
     const char *name;
     uint8_t mysql_type;  /* enum mysql_type */

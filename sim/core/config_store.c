@@ -283,7 +283,6 @@ void sim_config_store_perform(struct sim_config_store *store, const struct sim_e
     }
     done_out->revision = store->places[op->store].revision;
     if (takes_effect && !is_lost) return;
-    sim_counts_mutable(store->sim)->lost_answers++;
     done_out->status = op->kind == STORE_CHANGE ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
     done_out->pair_count = 0;
 }

@@ -249,11 +249,6 @@ static void perform_read(struct sim_disk *disk, const struct disk_op *op, struct
     done->bytes = slice_of(disk->read_bytes, size);
 }
 
-static void perform_sync(struct sim_disk *disk, struct file *file) {
-    sim_counts_mutable(disk->sim)->disk_syncs++;
-    file_forget_unsynced(file);
-}
-
 static void space_give(struct sim_disk *disk, uint64_t bytes) {
     if (disk->room != SIM_KEPT_FULL) disk->free_bytes += bytes;
 }
@@ -295,8 +290,7 @@ static bool perform_write(struct sim_disk *disk, const struct payload *payload,
     }
     if (file == NULL) file = file_create(disk, &op->file);
     file_write(file, op->offset, slice_of(payload->bytes, payload->byte_count));
-    sim_counts_mutable(disk->sim)->disk_writes++;
-    if (op->kind == DISK_WRITE_SYNC) perform_sync(disk, file);
+    if (op->kind == DISK_WRITE_SYNC) file_forget_unsynced(file);
     return true;
 }
 
@@ -315,11 +309,11 @@ static bool perform(struct sim_disk *disk, const struct payload *payload, struct
     case DISK_WRITE:
     case DISK_WRITE_SYNC: return perform_write(disk, payload, done);
     case DISK_SYNC:
-        if (file != NULL) perform_sync(disk, file);
+        if (file != NULL) file_forget_unsynced(file);
         return true;
     case DISK_PUBLISH:
         CHECK(file != NULL);
-        perform_sync(disk, file);
+        file_forget_unsynced(file);
         file->is_published = true;
         sim_counts_mutable(disk->sim)->checkpoints += file->name.kind == DISK_CHECKPOINT;
         return true;
@@ -355,7 +349,6 @@ static void unsynced_take_back(struct file *file, const struct unsynced *unsynce
 
 static void unsynced_tear(struct sim_disk *disk, struct file *file,
                           const struct unsynced *unsynced) {
-    sim_counts_mutable(disk->sim)->writes_torn++;
     for (uint64_t from = 0; from < unsynced->size;) {
         uint64_t size = MIN(SECTOR - (unsynced->offset + from) % SECTOR, unsynced->size - from);
         if (random_chance(sim_random(disk->sim), 0.5))
@@ -372,7 +365,6 @@ static void file_crash(struct sim_disk *disk, struct file *file) {
         if (sim_with_probability(disk->sim, sim_faults(disk->sim)->torn_rate)) {
             unsynced_tear(disk, file, unsynced);
         } else if (random_chance(sim_random(disk->sim), 0.5)) {
-            sim_counts_mutable(disk->sim)->writes_lost++;
             unsynced_take_back(file, unsynced, 0, unsynced->size);
             uint64_t end = unsynced->offset + unsynced->size;
             if (file->size == end) file->size = MIN(end, unsynced->file_size_before);

@@ -292,9 +292,7 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
         event.at_us += random_below(&sim->random, 150000);
     if (outcome_is_delayed(sim, &message->header)) {
         event.at_us += sim->outcomes_from_us - sim->now_us;
-    } else if (sim_with_probability(sim, sim->faults.reorder_rate)) {
-        sim->counts.reorders++;
-    } else {
+    } else if (!sim_with_probability(sim, sim->faults.reorder_rate)) {
         event.at_us = MAX(event.at_us, sim->last_arrival_us[from][to]);
         sim->last_arrival_us[from][to] = event.at_us;
     }

@@ -72,9 +72,8 @@ struct sim_faults {
 };
 
 struct sim_counts {
-    uint64_t events, messages, breaks, repeats, reorders, crashes, restarts, pauses, cuts;
-    uint64_t disk_writes, disk_syncs, checkpoints, writes_lost, writes_torn, lost_answers, stops,
-        death_notices;
+    uint64_t events, messages, breaks, repeats, crashes, restarts, pauses, cuts;
+    uint64_t checkpoints, stops, death_notices;
     uint64_t changes_asked, orphan_changes, full_disks, bit_flips, wipes, published_terms;
     uint64_t stalled_disks;
     /* The operations that the shared store has performed, and the writes of the own store after the

@@ -81,7 +81,6 @@ struct exec_context {
     /* the client's capability flags, of which CLIENT_FOUND_ROWS changes the count of affected rows
      */
     uint32_t capabilities;
-    uint16_t result_status; /* the session's status flags for the end of the result set */
     /* the statement runs under autocommit, so a single write request may also carry the commit */
     uint8_t is_autocommit;
     /* The statement may be undone and restarted if it meets a lock while it locks rows in batches

@@ -191,7 +191,6 @@ enum eval_mode {
     EVAL_STRICT = 1,
     EVAL_ERROR_FOR_DIVISION_BY_ZERO = 2,
     EVAL_HIGH_NOT_PRECEDENCE = 8,
-    EVAL_PAD_CHAR = 16,
     EVAL_IGNORE = 32, /* The statement has IGNORE, so errors in a row become warnings. */
 };
 

@@ -227,7 +227,6 @@ struct date_scan {
      * Monday. */
     uint32_t day_of_year, week, week_year, weekday;
     bool has_week, has_week_year, is_iso_week; /* ISO weeks start on Monday. */
-    bool has_date, has_time;
     /* `has_half` means that AM or PM was read. `is_twelve` means that the hour is on a 12-hour
      * clock. */
     bool has_half, is_afternoon, is_twelve;
@@ -308,7 +307,6 @@ static bool scan_half(struct date_scan *scan) {
 static bool scan_pattern(struct date_scan *scan, struct slice pattern);
 
 static bool scan_clock(struct date_scan *scan, uint8_t letter) {
-    scan->has_time = true;
     switch (letter) {
     case 'H':
     case 'k': return scan_number(scan, 2, &scan->t.hour);
@@ -356,19 +354,18 @@ static int is_mark(int letter) {
 
 static bool scan_letter(struct date_scan *scan, uint8_t letter) {
     switch (letter) {
-    case 'Y': scan->has_date = true; return scan_year(scan, 4, &scan->t.year);
-    case 'y': scan->has_date = true; return scan_year(scan, 2, &scan->t.year);
+    case 'Y': return scan_year(scan, 4, &scan->t.year);
+    case 'y': return scan_year(scan, 2, &scan->t.year);
     case 'm':
-    case 'c': scan->has_date = true; return scan_number(scan, 2, &scan->t.month);
+    case 'c': return scan_number(scan, 2, &scan->t.month);
     case 'M':
     case 'b':
-        scan->has_date = true;
         scan->t.month = scan_name(scan, letter == 'M' ? LOCALE_MONTHS : LOCALE_MONTHS_SHORT, 12);
         return scan->t.month != 0;
     case 'd':
-    case 'e': scan->has_date = true; return scan_number(scan, 2, &scan->t.day);
-    case 'D': scan->has_date = true; return scan_ordinal(scan);
-    case 'j': scan->has_date = true; return scan_number(scan, 3, &scan->day_of_year);
+    case 'e': return scan_number(scan, 2, &scan->t.day);
+    case 'D': return scan_ordinal(scan);
+    case 'j': return scan_number(scan, 3, &scan->day_of_year);
     case 'a':
     case 'W':
     case 'w':
@@ -377,7 +374,7 @@ static bool scan_letter(struct date_scan *scan, uint8_t letter) {
     case 'V':
     case 'v':
     case 'X':
-    case 'x': scan->has_date = true; return scan_week(scan, letter);
+    case 'x': return scan_week(scan, letter);
     case '.': skip_while(scan, is_mark); return true;
     case '@': skip_while(scan, is_letter); return true;
     case '#': skip_while(scan, is_digit); return true;

@@ -85,7 +85,7 @@ struct parser {
     struct slice channel;
     bool has_replaced, retain_current;
     struct slice replaced;
-    bool show_full, show_extended, show_has_like;
+    bool show_full, show_has_like;
     struct slice show_schema, show_like;
     struct ast_expr *show_where;
 };
@@ -424,8 +424,7 @@ struct ast_alter *build_alter_flag(struct parser *p, int kind, struct slice name
 void build_alter_rename(struct parser *p, int kind, struct slice from, struct slice to);
 void build_alter_convert(struct parser *p, struct slice charset, struct slice collation);
 void build_alter_partitioning(struct parser *p, struct ast_partitioning *partitioning);
-struct ast_drop *build_drop(struct parser *p, const struct ast_names *names, int if_exists,
-                            int behaviour);
+struct ast_drop *build_drop(struct parser *p, const struct ast_names *names, int if_exists);
 struct ast_rename *build_rename(struct parser *p, struct ast_rename *list,
                                 const struct ast_name *from, const struct ast_name *to);
 void build_create_index(struct parser *p, struct ast_key *key, const struct ast_name *table,

@@ -6,10 +6,7 @@
 struct ast_account *build_account(struct parser *p, struct slice user, const struct token *host) {
     struct ast_account *account = build_new(p, struct ast_account);
     account->user = user;
-    if (host != NULL) {
-        account->host = build_at_name(p, host);
-        account->has_host = true;
-    }
+    if (host != NULL) account->host = build_at_name(p, host);
     return account;
 }
 
@@ -358,7 +355,6 @@ struct ast_show *build_show(struct parser *p, int kind) {
 
 struct ast_show *build_show_flags(struct parser *p, struct ast_show *show) {
     show->is_full = p->show_full;
-    show->is_extended = p->show_extended;
     return show;
 }
 

@@ -296,12 +296,10 @@ void build_alter_partitioning(struct parser *p, struct ast_partitioning *partiti
     build_alter(p, AST_ALTER_PARTITION_BY)->partitioning = partitioning;
 }
 
-struct ast_drop *build_drop(struct parser *p, const struct ast_names *names, int if_exists,
-                            int behaviour) {
+struct ast_drop *build_drop(struct parser *p, const struct ast_names *names, int if_exists) {
     struct ast_drop *drop = build_new(p, struct ast_drop);
     drop->names = *names;
     drop->if_exists = if_exists;
-    drop->behaviour = (enum ast_drop_behaviour)behaviour;
     return drop;
 }
 

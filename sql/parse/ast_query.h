@@ -197,7 +197,7 @@ struct ast_body {
             /* The operands, combined from left to right. INTERSECT has higher precedence, so it
              * forms a nested body. */
             struct ast_set_arm *arms;
-            uint32_t arm_count, arm_capacity;
+            uint32_t arm_count;
         } set;
     };
 };

@@ -195,7 +195,7 @@ enum ast_show_kind { AST_SHOW_LIST(AST_SHOW_ENUM) };
 
 struct ast_show {
     enum ast_show_kind kind;
-    bool is_full, is_extended;
+    bool is_full;
     bool if_not_exists;   /* As in SHOW CREATE DATABASE IF NOT EXISTS. */
     bool has_old_names;   /* Set for SHOW SLAVE STATUS. */
     enum ast_scope scope; /* The scope of SHOW STATUS and SHOW VARIABLES. */
@@ -227,7 +227,7 @@ struct ast_describe {
     struct slice like;
     /* The options FULL and EXTENDED, as in SHOW COLUMNS. The grammar never sets them for DESCRIBE,
      * because MySQL 8.4 rejects EXPLAIN EXTENDED. */
-    bool is_full, is_extended;
+    bool is_full;
 };
 
 enum ast_explain_format {

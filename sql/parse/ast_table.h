@@ -306,13 +306,10 @@ struct ast_alter_table {
     enum ast_tristate validation;
 };
 
-enum ast_drop_behaviour { AST_DROP_UNSET, AST_DROP_RESTRICT, AST_DROP_CASCADE };
-
 /* A DROP TABLE, DROP VIEW or TRUNCATE TABLE statement. */
 struct ast_drop {
     bool is_temporary, if_exists;
     struct ast_names names;
-    enum ast_drop_behaviour behaviour;
 };
 
 struct ast_rename {
@@ -335,7 +332,7 @@ struct ast_drop_index {
  * CURRENT_USER. */
 struct ast_account {
     struct slice user, host;
-    bool has_host, is_current;
+    bool is_current;
 };
 
 struct ast_accounts {

@@ -101,7 +101,6 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .sink = session->frame->sink,
         .eval = eval,
         .capabilities = session->capabilities,
-        .result_status = session_status_flags(session),
         .is_autocommit = session->transaction->is_single,
         .may_restart = attempt->may_restart,
         .id_memo = session->transaction->id_memo,

@@ -424,7 +424,6 @@ enum status transaction_span_begin(struct session *session, struct transaction_s
         transaction_open(session, TXN_EXPLICIT, AST_ACCESS_UNSET);
         transaction->is_explicit = 1;
     }
-    span->has_savepoint = 1;
     span->savepoint = txn_savepoint(transaction->txn);
     /* Count this as a statement, so that the next one is not retried in a new transaction, which
      * would lack the savepoint (TRANSACTION-3). */

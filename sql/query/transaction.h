@@ -160,7 +160,6 @@ struct transaction_span {
     /* Autocommit is on and transaction_span_begin opened the transaction, so transaction_span_end
      * ends it. */
     uint8_t is_own;
-    uint8_t has_savepoint;
     uint32_t savepoint;
 };
 MUST_USE enum status transaction_span_begin(struct session *session, struct transaction_span *span);

@@ -196,7 +196,6 @@ static void settings_load(struct session *session) {
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;
     settings->safe_updates = number_of(session, VARIABLE_sql_safe_updates) != 0;
     settings->checks_foreign_keys = number_of(session, VARIABLE_foreign_key_checks) != 0;
-    settings->notes = number_of(session, VARIABLE_sql_notes) != 0;
     settings->quote_names = number_of(session, VARIABLE_sql_quote_show_create) != 0;
     settings->require_primary_key = number_of(session, VARIABLE_sql_require_primary_key) != 0;
     settings->week_format = (uint8_t)number_of(session, VARIABLE_default_week_format);

@@ -26,7 +26,7 @@ struct settings {
     uint8_t client_charset, results_charset; /* enum charset_id. BINARY means no conversion. */
     uint8_t is_autocommit, isolation, is_read_only, completion;
     uint8_t null_is_inserted_id; /* sql_auto_is_null */
-    uint8_t safe_updates, notes, quote_names, require_primary_key, checks_foreign_keys;
+    uint8_t safe_updates, quote_names, require_primary_key, checks_foreign_keys;
     uint8_t division_scale, week_format;
     uint8_t cipher_mode, cipher_key_bytes; /* block_encryption_mode */
     uint8_t tracks_schema, tracks_state, tracks_transaction;

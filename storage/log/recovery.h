@@ -74,9 +74,7 @@ bool recovery_met_other_format(const struct recovery *recovery);
 
 struct recovery_totals {
     uint64_t item_count, record_count; /* checkpoint items and log records given to the shards */
-    /* The bytes that were read, and an upper bound on the bytes that were discarded as an
-     * incomplete write at the end of the log. */
-    uint64_t read_bytes, cut_bytes;
+    uint64_t read_bytes;
     uint64_t file_bytes; /* the size of all checkpoints and log files that were found */
     uint32_t checkpoints_damaged;
 };

@@ -93,7 +93,6 @@ static bool proves_damage(struct recovery *recovery, struct slice bytes) {
         CHECK(batch.lsn % BATCH_SECTOR_BYTES == 0);
         recovery->epoch_max = MAX(recovery->epoch_max, batch.epoch);
         if (batch.synced_lsn > recovery->end_lsn) return true;
-        if (batch.lsn >= recovery->end_lsn) recovery->totals.cut_bytes += batch_bytes(&batch);
     }
     return false;
 }

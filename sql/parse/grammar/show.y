@@ -78,8 +78,8 @@ show(A) ::= PROFILE profile_types profile_query(Q) limit_opt(L). {
 show(A) ::= PARSE_TREE explainable. { A = build_show_tree(p); }
 
 show_flags ::= FULL. { p->show_full = true; }
-show_flags ::= EXTENDED. { p->show_extended = true; }
-show_flags ::= EXTENDED FULL. { p->show_full = p->show_extended = true; }
+show_flags ::= EXTENDED.
+show_flags ::= EXTENDED FULL. { p->show_full = true; }
 from_word ::= FROM.
 from_word ::= IN.
 show_from ::= .

@@ -408,9 +408,9 @@ rename_word ::= EQ.
 column_place ::= . { p->is_first = false; p->after = SLICE_EMPTY; }
 column_place ::= FIRST. { p->is_first = true; p->after = SLICE_EMPTY; }
 column_place ::= AFTER ident(N). { p->is_first = false; p->after = N; }
-drop_behaviour(A) ::= . { A = AST_DROP_UNSET; }
-drop_behaviour(A) ::= RESTRICT. { A = AST_DROP_RESTRICT; }
-drop_behaviour(A) ::= CASCADE. { A = AST_DROP_CASCADE; }
+drop_behaviour ::= .
+drop_behaviour ::= RESTRICT.
+drop_behaviour ::= CASCADE.
 %type alter_default {struct ast_expr *}
 alter_default(A) ::= signed_literal(A).
 alter_default(A) ::= LP(T) expr(E) RP. { A = build_parens(p, &T, E); }
@@ -431,14 +431,14 @@ binlog_opt(A) ::= . { A = 0; }
 binlog_opt(A) ::= NO_WRITE_TO_BINLOG. { A = 1; }
 binlog_opt(A) ::= LOCAL. { A = 1; }
 
-statement ::= DROP temporary(T) table_word if_exists(I) table_names(N) drop_behaviour(B). {
-    struct ast_drop *drop = build_drop(p, N, I, B);
+statement ::= DROP temporary(T) table_word if_exists(I) table_names(N) drop_behaviour. {
+    struct ast_drop *drop = build_drop(p, N, I);
     drop->is_temporary = T;
     build_statement(p, AST_DROP_TABLE, drop); }
 table_word ::= TABLE.
 table_word ::= TABLES.
 statement ::= TRUNCATE table_opt table_name(N). {
-    build_statement(p, AST_TRUNCATE, build_drop(p, build_names(p, NULL, N), 0, 0)); }
+    build_statement(p, AST_TRUNCATE, build_drop(p, build_names(p, NULL, N), 0)); }
 table_opt ::= .
 table_opt ::= TABLE.
 statement ::= RENAME table_word rename_list(R). { build_statement(p, AST_RENAME_TABLE, R); }
@@ -496,8 +496,8 @@ view_check(A) ::= . { A = AST_VIEW_CHECK_NONE; }
 view_check(A) ::= WITH CHECK OPTION. { A = AST_VIEW_CHECK_CASCADED; }
 view_check(A) ::= WITH CASCADED CHECK OPTION. { A = AST_VIEW_CHECK_CASCADED; }
 view_check(A) ::= WITH LOCAL CHECK OPTION. { A = AST_VIEW_CHECK_LOCAL; }
-statement ::= DROP VIEW if_exists(I) table_names(N) drop_behaviour(B). {
-    build_statement(p, AST_DROP_VIEW, build_drop(p, N, I, B)); }
+statement ::= DROP VIEW if_exists(I) table_names(N) drop_behaviour. {
+    build_statement(p, AST_DROP_VIEW, build_drop(p, N, I)); }
 
 statement ::= CREATE DATABASE if_not_exists(I) ident(N) database_options(O). {
     build_statement(p, AST_CREATE_DATABASE, build_database(p, N, O, I)); }

@@ -104,7 +104,6 @@ static struct ast_account take_account(struct steps_parser *r) {
     account.user = r->token.kind == TOKEN_TEXT_STRING ? steps_take_text(r) : steps_take_name(r);
     account.host = SLICE_LITERAL("%");
     if (steps_is_failed(r) || r->token.kind != TOKEN_AT_NAME) return account;
-    account.has_host = true;
     account.host = build_at_name(r->p, &r->token);
     steps_next(r);
     return account;

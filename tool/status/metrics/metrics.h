@@ -19,7 +19,7 @@ struct slice metrics_text(struct status_report *report);
 struct metrics_sample {
     uint64_t statement_count, error_count, connection_count;
     uint64_t memory_used_bytes, memory_limit_bytes; /* The memory for rows and indexes. */
-    uint64_t resident_bytes, cpu_us, uptime_s;
+    uint64_t cpu_us;
     uint64_t started_wall_us; /* It differs between two samples if the daemon has restarted. */
     struct histogram statement_times;
 };

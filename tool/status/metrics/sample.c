@@ -13,9 +13,7 @@ struct metrics_sample metrics_sample_of(const struct node_state *node) {
         .connection_count = json_as_number(json_get(sql, "connections")),
         .memory_used_bytes = node_store_number(node, "memory_used"),
         .memory_limit_bytes = node_store_number(node, "memory_bytes"),
-        .resident_bytes = node_number(node, "resident_bytes"),
         .cpu_us = node_number(node, "cpu_us"),
-        .uptime_s = node_number(node, "uptime_seconds"),
         .started_wall_us = node_number(node, "started_wall_us"),
     };
     for (uint32_t i = 0; i < member_count(times); i++)
