@@ -40,12 +40,11 @@
 #define KEY_BYTES_MAX        3072 /* The values of one key, before they are encoded. */
 /* In the worst case, the key encoding escapes every byte and so doubles the size. */
 #define KEY_ENCODED_BYTES_MAX (2 * KEY_BYTES_MAX + 4 * KEY_PARTS_MAX)
-#define COMMENT_CHARS_MAX     2048
-#define ENUM_MEMBERS_MAX      65535
-#define SET_MEMBERS_MAX       64
-#define DECIMAL_DIGITS_MAX    65
+#define ENUM_MEMBER_COUNT_MAX 65535
+#define SET_MEMBER_COUNT_MAX  64
+#define DECIMAL_PRECISION_MAX 65
 #define DECIMAL_SCALE_MAX     30
-#define FRACTION_DIGITS_MAX   6 /* Digits in the fraction of a second. */
+#define FSP_MAX               6 /* Digits in the fraction of a second. */
 #define USER_CHARS_MAX        32
 #define HOST_CHARS_MAX        255
 
@@ -64,7 +63,6 @@
 /* Connections of one SQL daemon. This is also MySQL's largest max_connections. */
 #define CONNECTIONS_MAX          100000
 #define STATEMENT_PARAMETERS_MAX 65535
-#define PREPARED_STATEMENTS_MAX  4194304
 
 /* Bounds on the work that is done without letting other work run. */
 /* The most work that a pushed-down program (a filter or aggregation that runs on the storage node)
@@ -73,9 +71,6 @@
 #define STEP_WORK_MAX (512 * KIB)
 /* The most rows that a shard processes in one step (one call of its state machine). */
 #define STEP_ROWS_MAX 1000
-#define STEP_US_MAX   200
-/* A query operator lets other fibers run after it has run this long. */
-#define FIBER_SLICE_US_MAX 1000
 /* The depth of a bound expression, including implicit casts and expanded views. */
 #define EXPRESSION_DEPTH_MAX 500
 #define JOIN_TABLES_MAX      61

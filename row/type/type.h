@@ -68,15 +68,11 @@ enum geometry_type {
     GEOMETRY_COLLECTION = 7,
 };
 
-#define DECIMAL_PRECISION_MAX 65
-#define FSP_MAX               6 /* the most fractional digits of a second */
 /* The scale of a FLOAT or DOUBLE without (M,D), which prints in its shortest form. */
-#define SCALE_NOT_FIXED       31
-#define CHAR_LENGTH_MAX       255 /* characters for CHAR, bytes for BINARY */
-#define VARCHAR_LENGTH_MAX    65535
-#define ENUM_MEMBER_COUNT_MAX 65535
-#define SET_MEMBER_COUNT_MAX  64
-#define BIT_LENGTH_MAX        64
+#define SCALE_NOT_FIXED    31
+#define CHAR_LENGTH_MAX    255 /* characters for CHAR, bytes for BINARY */
+#define VARCHAR_LENGTH_MAX 65535
+#define BIT_LENGTH_MAX     64
 
 struct column_type {
     uint8_t kind;  /* enum column_kind */

@@ -156,7 +156,7 @@ LIMITS = (
         1688,
     ),
     Limit(
-        "ENUM_MEMBERS_MAX",
+        "ENUM_MEMBER_COUNT_MAX",
         "members of an ENUM",
         lambda n: f"CREATE TABLE x (e ENUM({many(chr(39) + 'm#' + chr(39))(n)})); "
         f"INSERT INTO x VALUES ({n}); SELECT e + 0 FROM x; DROP TABLE x",
@@ -164,7 +164,7 @@ LIMITS = (
         size,
     ),
     Limit(
-        "SET_MEMBERS_MAX",
+        "SET_MEMBER_COUNT_MAX",
         "members of a SET",
         lambda n: f"CREATE TABLE x (s SET({many(chr(39) + 'm#' + chr(39))(n)})); "
         f"INSERT INTO x VALUES ('m{n - 1}'); SELECT s + 0 FROM x; DROP TABLE x",
@@ -179,7 +179,7 @@ LIMITS = (
         one,
     ),
     Limit(
-        "DECIMAL_DIGITS_MAX",
+        "DECIMAL_PRECISION_MAX",
         "digits of a DECIMAL",
         lambda n: f"CREATE TABLE x (d DECIMAL({n})); INSERT INTO x VALUES ({'9' * n}); "
         f"SELECT LENGTH(d) FROM x WHERE d = {'9' * n}; DROP TABLE x",
@@ -198,7 +198,7 @@ LIMITS = (
         "DECIMAL_SCALE_MAX", "scale of a CAST", lambda n: f"SELECT LENGTH(CAST(0.5 AS DECIMAL(40,{n}))) - 2", 1425, size
     ),
     Limit(
-        "FRACTION_DIGITS_MAX",
+        "FSP_MAX",
         "digits of a second",
         lambda n: f"CREATE TABLE x (d DATETIME({n}) DEFAULT NOW({n})); DROP TABLE x",
         1426,
@@ -321,7 +321,7 @@ LIMITS = (
 # a test. test_hostile_clients.py covers those of the protocol, and test_yielding.py the expression depth.
 ELSEWHERE = set(
     """NODES_MAX HOST_STORAGE_NODES_MAX REPLICAS_MAX GROUP_NODES_MAX NODE_GROUPS_MAX SHARDS_MAX SHARDS_TOTAL_MAX SQL_NODES_MAX META_NODES_MAX KEY_ENCODED_BYTES_MAX
-COMMENT_CHARS_MAX IDENTIFIER_BYTES_MAX VALUE_BYTES_MAX PACKET_BYTES_MAX PACKET_PIECE_BYTES_MAX PRELOGIN_BYTES_MAX MESSAGE_BYTES_MAX
-CONNECTIONS_MAX STATEMENT_PARAMETERS_MAX PREPARED_STATEMENTS_MAX STEP_ROWS_MAX STEP_US_MAX FIBER_SLICE_US_MAX
+IDENTIFIER_BYTES_MAX VALUE_BYTES_MAX PACKET_BYTES_MAX PACKET_PIECE_BYTES_MAX PRELOGIN_BYTES_MAX MESSAGE_BYTES_MAX
+CONNECTIONS_MAX STATEMENT_PARAMETERS_MAX STEP_ROWS_MAX
 EXPRESSION_DEPTH_MAX""".split()
 )
