@@ -225,9 +225,6 @@ struct ast_describe {
     struct ast_name table;
     bool has_like; /* Set for DESCRIBE t 'pattern' and DESCRIBE t column. */
     struct slice like;
-    /* The options FULL and EXTENDED, as in SHOW COLUMNS. The grammar never sets them for DESCRIBE,
-     * because MySQL 8.4 rejects EXPLAIN EXTENDED. */
-    bool is_full;
 };
 
 enum ast_explain_format {

@@ -430,7 +430,6 @@ enum status show_list_run(struct session *session, const struct ast_show *ast,
 enum status describe_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_describe *describe = statement->describe;
     const struct ast_show show = {.kind = AST_SHOW_COLUMNS,
-                                  .is_full = describe->is_full,
                                   .name = describe->table,
                                   .has_like = describe->has_like,
                                   .like = describe->like};
