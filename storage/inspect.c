@@ -79,7 +79,8 @@ static void count_parts(const struct fragment *fragment, struct arena *scratch,
         for (struct stub_part part = {0}; stub_next_part(&stub, &part); key.size = 0) {
             stub_part_key(&stub, row_key(anchor), &part, &key);
             const struct slice name = buffer_slice(&key);
-            /* Replicas free the parts of dropped columns at their own pace (STUB-4). */
+            /* Skip pieces of dropped columns' long values, which replicas free independently
+             * (STUB-4). */
             if (stub_part_is_dropped(fragment->schema->row, name)) continue;
             uint32_t row = fragment_row_find(fragment, name, hash_bytes(name));
             counts->named_part_count++;
@@ -393,7 +394,8 @@ static bool shard_is_whole(const struct shard *shard) {
            backup_replica_copy_stage(shard) == COPY_CHECKPOINTING;
 }
 
-/* Counts the in-sync replicas whose removal this replica has not proposed. */
+/* Counts the in-sync replicas, except those that this replica has asked the controller to
+ * remove. */
 static uint32_t staying_count(const struct shard *shard) {
     uint32_t count = shard->configured.replica_count;
     for (uint32_t i = 0; i < shard->replication->peer_count; i++) {

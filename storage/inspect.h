@@ -58,7 +58,7 @@ struct inspect_shard {
     uint64_t applied, appended; /* log positions */
     /* hash of all tables and rows; replicas with equal `applied` must agree on it */
     uint64_t digest;
-    /* dropped tables that are not freed yet, plus running backfills and reclaiming passes */
+    /* tables with background work: a drop, an index backfill, or freeing dropped columns */
     uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
@@ -84,7 +84,7 @@ struct inspect_store {
     uint64_t garbage_bytes; /* bytes in superseded row versions */
     uint64_t backup_reads;  /* reads that this store has served as a backup replica (T11) */
     uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
-    uint64_t commits_held;  /* how often commits were delayed so that a learner could catch up */
+    uint64_t commits_held;  /* times that commits were delayed to let a new replica catch up */
 };
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);
@@ -101,7 +101,7 @@ uint64_t inspect_position_sum(const struct store *store, enum inspect_position w
  * primaries (enum copy_stage in storage/replica/copy.h). */
 enum inspect_copy { INSPECT_NONE, INSPECT_TAKING, INSPECT_FILLING, INSPECT_KEEPING };
 enum inspect_copy inspect_copy_of(const struct store *store);
-/* The most advanced hand-over among the store's shards (storage/shard/hand_over.h). */
+/* The shards' most advanced planned change of primary (storage/shard/hand_over.h). */
 #define INSPECT_HAND_OVER_LAST 7
 struct inspect_hand_over {
     uint8_t state; /* enum hand_over_state, from 0 to INSPECT_HAND_OVER_LAST */
@@ -118,7 +118,7 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
  * the store's next step. */
 struct inspect_buckets {
     uint16_t shard;
-    uint32_t version; /* the ownership version; `owned` is valid only if this is not 0 */
+    uint32_t version; /* counts changes of bucket ownership; 0 if `owned` is unknown */
     bool is_primary, is_in_sync;
     bool is_moving; /* It takes part in a move, or stores rows of buckets that it does not own. */
     uint64_t max_read_timestamp;
@@ -128,7 +128,8 @@ struct inspect_buckets {
 /* Describes the store's replica at index `place`. Returns false if there is no such replica. */
 bool inspect_buckets_at(const struct store *store, uint32_t place,
                         struct inspect_buckets *buckets_out);
-/* Returns why the shard is still needed and must not have been retired, or NULL if it is not. */
+/* Returns why it would be a bug to have removed the shard from the cluster, or NULL if it is
+ * safe. */
 const char *inspect_retired_need(const struct store *store, uint16_t shard_id);
 /* Returns whether the primary of `shard_id` in `store` is waiting for the outcome of a transaction
  * that the replica of `other_id` in `other` has committed. */

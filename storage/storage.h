@@ -47,11 +47,11 @@ struct store_options {
     uint32_t log_segment_bytes; /* size of a redo log segment */
     uint32_t tail_bytes;        /* applied log that each shard keeps in memory for lagging peers */
     /* The size in bytes of three kinds of piece: a message of a shard's copy to a learner, a block
-     * of a checkpoint, and a PART record of a long transaction. */
+     * of a checkpoint, and a log record with early writes of a large transaction. */
     uint32_t part_bytes;
     uint64_t checkpoint_log_bytes; /* minimum amount of log between two checkpoints */
     uint64_t log_held_bytes; /* maximum log that is retained on disk for peers that catch up */
-    uint32_t pace_look_us;   /* interval at which the progress of learners is measured */
+    uint32_t pace_look_us;   /* how often the lag of catching-up replicas is measured */
     /* A replica that has missed more log bytes than this gets a full copy of the shard instead. 0
      * means no limit. */
     uint64_t log_gap_bytes;
@@ -78,9 +78,9 @@ void store_step(struct store *store, const struct event *event, struct effects *
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);
-/* Makes the store hand over its primaries and leave the in-sync sets, in the following steps. A
- * further call can only shorten the time. The process may exit as soon as store_is_drained returns
- * true, which it does in the first step from `until_us` on at the latest. */
+/* Makes the store pass its primary roles to backups and leave the in-sync sets, in the following
+ * steps. A further call can only shorten the time. The process may exit as soon as store_is_drained
+ * returns true, which it does in the first step from `until_us` on at the latest. */
 void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct effects *out);
 bool store_is_drained(const struct store *store);
 /* Returns whether the store is ready for an announced rolling restart: it has no primary left. */

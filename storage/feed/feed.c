@@ -1,5 +1,6 @@
-/* feed.c: answers the LOG_FETCH and LOG_COVER requests of stream nodes. The invariants are in
- * feed.h.
+/* feed.c: serves the stream nodes, which build the binlog. They ask for log records (LOG_FETCH), or
+ * for the log position that includes all commits up to a timestamp (LOG_COVER). The invariants are
+ * in feed.h.
  *
  *     positions:  | trimmed | only in the redo log | in the in-memory tail | not durable yet |
  *     a fetch:     NOT_FOUND      feed_disk.c          answered at once        is held
@@ -18,7 +19,7 @@
 #include "storage/system/system_shard.h"
 #include "storage/txn/participant.h"
 
-/* A stream node is WAITING while its fetch awaits a new durable record or a disk read. */
+/* A binlog reader is WAITING while its request awaits a new durable record or a disk read. */
 enum consumer_state { CONSUMER_IDLE, CONSUMER_WAITING };
 
 static const struct machine_state states[] = {
@@ -26,10 +27,10 @@ static const struct machine_state states[] = {
     [CONSUMER_WAITING] = {"waiting", TO(CONSUMER_IDLE)},
 };
 
-/* One stream node that reads from this replica. */
+/* One stream node, which reads this replica's log to build the binlog. */
 struct consumer {
     struct machine machine; /* enum consumer_state */
-    struct message request; /* its last LOG_FETCH; it has no pointers, so a plain copy is safe */
+    struct message request; /* its last request; it has no pointers, so a plain copy is safe */
     uint64_t asked_us;
     struct feed_disk disk;
 };
@@ -234,7 +235,7 @@ void feed_on_cover(struct shard *shard, const struct message *message, struct ef
     struct message answer;
     shard_answer_open(shard, message, MESSAGE_LOG_COVERED, &answer);
     answer.log_covered = (struct log_covered){STATUS_OK, snapshot, shard->log.appended};
-    /* The reply needs a leader check, because a deposed primary would miss newer commits (T10). */
+    /* The backups must confirm that we still lead, or the reply could miss newer commits (T10). */
     bool is_unchecked = PLANTED(COVER_UNCHECKED);
     durable_send(shard, &answer, shard->log.appended,
                  is_unchecked ? ANSWER_NOW : ANSWER_AFTER_CHECK, out);

@@ -16,7 +16,7 @@
 
 struct json_builder;
 
-/* ---- switch.c: the BINLOG records ---- */
+/* ---- switch.c: turning the binlog on and off ---- */
 
 /* Logs the BINLOG records that turn the binlog on or off as the configuration demands. A new
  * primary must call it before any request, so that no commit lacks before-images (LOG-FEED-2). */
@@ -28,14 +28,14 @@ MUST_USE enum status feed_apply_item(struct shard *shard, const struct item_binl
 /* Adds the shard's part in the binlog to a JSON object, unless the binlog is off. */
 void feed_describe(const struct shard *shard, struct json_builder *json);
 
-/* ---- feed.c: the requests of stream nodes ---- */
+/* ---- feed.c: the requests of stream nodes, which build the binlog from the shards' logs ---- */
 
-/* Frees the feed's memory. A shard has no feed until it gets its first LOG_FETCH. */
+/* Frees shard->feed, which exists only once a stream node has asked for log records. */
 void feed_close(struct shard *shard);
-/* Refuses the held requests, because this replica steps down as the primary. */
+/* Refuses the waiting requests for log records, because this replica stops being the primary. */
 void feed_step_down(struct shard *shard, struct effects *out);
 void feed_on_fetch(struct shard *shard, const struct message *message, struct effects *out);
-/* Handles LOG_COVER on a primary. It forces later transactions to commit above the given timestamp,
+/* On a primary, forces later transactions to commit above the given timestamp,
  * and replies with the end of the log, up to which the stream node must read (S2). */
 void feed_on_cover(struct shard *shard, const struct message *message, struct effects *out);
 /* The following functions require that shard->feed is not NULL. feed_serve answers the held

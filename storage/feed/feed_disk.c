@@ -1,4 +1,4 @@
-/* feed_disk.c: reads the redo log for a stream node whose next records are no longer in memory.
+/* feed_disk.c: reads the redo log for a binlog node whose next records are no longer in memory.
  *
  *     closed --> open <--> reading
  *        ^--------'-----------'      the node has caught up, or asks for another position

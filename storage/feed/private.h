@@ -1,4 +1,4 @@
-/* storage/feed/private.h: reads log records from disk for a stream node that lags. */
+/* storage/feed/private.h: reads log records from disk for a binlog (stream) node that lags. */
 #ifndef STORAGE_FEED_PRIVATE_H
 #define STORAGE_FEED_PRIVATE_H
 

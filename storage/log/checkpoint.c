@@ -9,7 +9,7 @@
  *
  *     scanning:   collects one block of items per step, with a few block writes in flight
  *     settling:   waits until the log is durable up to the newest change in the items
- *     finishing:  writes the last block, which holds TAIL
+ *     finishing:  writes the last block, which holds end_lsn
  *     publishing: syncs the file and renames it
  *
  *   (CHECKPOINT-1) start_lsn is taken before the first item. Every change that the items lack is
@@ -33,9 +33,11 @@
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
 
-#define KEPT_MAX            2    /* complete checkpoints kept on disk */
-#define OBSOLETE_MAX        2048 /* the most obsolete files that are remembered for removal */
-#define RETAINED_LOG_FACTOR 2    /* log to retain, in multiples of the checkpoint's size */
+#define KEPT_MAX     2    /* complete checkpoints kept on disk */
+#define OBSOLETE_MAX 2048 /* the most obsolete files that are remembered for removal */
+/* Log of at least this multiple of the checkpoint's size is kept, within the segment limit, so that
+ * a returning replica can catch up without a full copy of the shard. */
+#define RETAINED_LOG_FACTOR 2
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
 
@@ -83,7 +85,7 @@ struct checkpoint {
     uint64_t last_begin_lsn, last_bytes;
     uint64_t published_count;
     uint64_t failed_count;       /* checkpoints that did not fit on the disk */
-    uint64_t reserve_kept_bytes; /* the part of the disk's reserve that blocks must leave */
+    uint64_t reserve_kept_bytes; /* preallocated disk space that must remain for the log */
     uint64_t obsolete_bytes;
     struct kept_checkpoint kept[KEPT_MAX]; /* newest first */
     uint32_t kept_count, obsolete_count;
@@ -182,7 +184,7 @@ static bool is_settled(const struct checkpoint *checkpoint) {
         const struct redo_slot *slot = &redo->slots[i];
         if (slot->synced < checkpoint->settle_positions[i]) return false;
         bool is_note_open = slot->floor_lsn > 0 && slot->floor_lsn >= redo->synced_lsn;
-        /* The checkpoint refers to the shard's last RESET record, which is not durable yet. */
+        /* The checkpoint refers to an unsynced record that voided the shard's earlier log. */
         if (is_note_open) return false;
     }
     return true;

@@ -35,8 +35,8 @@ struct json_builder;
     F(u16, shard)                                                                                  \
     F(u64, lsn) F(u64, reset_number) F(u64, reset_follows) F(u32, term) F(u64, position)
 /* SHARD begins the items of a shard. term and position belong to the last record that was applied
- * when the scan began. decided is the max commit timestamp. history is the history start, below
- * which old row versions may be missing (V1). */
+ * when the scan began. decided is the max commit timestamp. history is the oldest readable snapshot
+ * (V1). */
 #define ITEM_SHARD_FIELDS(F)                                                                       \
     F(u16, shard) F(u32, term) F(u64, position) F(u64, decided) F(u64, history) F(u8, durability)
 /* SHARD_END ends the items of a shard. position belongs to the last record that was applied when
@@ -50,8 +50,8 @@ struct json_builder;
     F(u32, table_id) F(u32, term) F(u64, position) F(u64, timestamp) F(bytes, key) F(bytes, row)
 /* PREPARED holds the whole PREPARE record of a transaction whose outcome is not known yet. */
 #define ITEM_PREPARED_FIELDS(F) F(bytes, record)
-/* PART holds a PART record of a long transaction that is still undecided. The parts of a prepared
- * transaction precede its PREPARED item. */
+/* PART holds writes that a large, still undecided transaction has logged ahead of its commit. The
+ * parts of a prepared transaction precede its PREPARED item. */
 #define ITEM_PART_FIELDS(F) F(bytes, record)
 /* An OUTCOME item holds a transaction's outcome that another shard may still ask for (X5).
  * Timestamp 0 means that the transaction aborted. position is the log position of the record that
@@ -72,7 +72,8 @@ struct json_builder;
 #define ITEM_INHERITED_RANGES_FIELDS(F)                                                            \
     F(u32, ownership_version) F(u16, source) F(bytes, buckets) F(bytes, ranges)
 /* MOVE holds a shard's bucket ownership and unfinished moves (storage/move/ledger.c), if it has
- * ever taken part in one. `cession` is the CEDE record of an unacknowledged transfer, or empty. */
+ * ever taken part in one. `cession` is the record that gave buckets away, until it is
+ * acknowledged. */
 #define ITEM_MOVE_FIELDS(F)                                                                        \
     F(u32, ownership_version)                                                                      \
     F(bytes, owned)                                                                                \
@@ -87,7 +88,7 @@ struct json_builder;
  * REVISION log record. It belongs to the store and not to a shard, so it stands outside every pair
  * of SHARD and SHARD_END items. */
 #define ITEM_REVISION_FIELDS(F) F(u64, revision) F(bytes, configuration)
-/* An IDENTITY item repeats the store's last IDENTITY log record, and stands beside REVISION. */
+/* An IDENTITY item names the cluster, node and daemon run that the files belong to. */
 #define ITEM_IDENTITY_FIELDS(F) RECORD_IDENTITY_FIELDS(F)
 
 /* Lists each item kind as (number, NAME, member of struct item, FIELDS). The numbers are stored on

@@ -46,7 +46,7 @@ MUST_USE enum status block_unpack(const struct block *block, struct slice bytes,
 
 /* ---- called by recovery ---- */
 
-/* Registers the checkpoint that recovery loaded, given its HEAD item and its file size. */
+/* Registers the checkpoint that recovery loaded, given its header and its file size. */
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes);
 /* Registers an obsolete file, which is removed when the next checkpoint is published. If the file
  * is a checkpoint, new checkpoints get higher numbers than it has. */
@@ -69,7 +69,7 @@ struct checkpoint_usage {
 struct checkpoint_usage checkpoint_usage(const struct checkpoint *checkpoint);
 /* Removes all files that recovery from the newest checkpoint and the log's readers do not need. */
 void checkpoint_release_spare(struct checkpoint *checkpoint, struct effects *out);
-/* Sets how much of the disk's reserve a checkpoint must leave to the log. */
+/* Sets how much of the preallocated disk space a checkpoint must leave to the log. */
 void checkpoint_keep_reserve(struct checkpoint *checkpoint, uint64_t bytes);
 
 #endif

@@ -31,12 +31,12 @@ struct recovery_sink {
     /* Discards everything that was applied to any shard. Recovery calls it when a checkpoint turns
      * out to be damaged, before it tries an older one. */
     void (*forget)(void *context);
-    /* Applies a checkpoint item other than HEAD, FLOOR and TAIL. This callback and apply_record
-     * return CORRUPT for inconsistent input. They return FULL, BUSY or TOO_LARGE if the input
-     * exceeds a limit of this store, and recovery then ends with RECOVERY_REFUSED. */
+    /* Applies a checkpoint item other than those that only bound the log replay. This callback and
+     * apply_record return CORRUPT for inconsistent input. They return FULL, BUSY or TOO_LARGE if
+     * the input exceeds a limit of this store, and recovery then ends with RECOVERY_REFUSED. */
     enum status (*apply_item)(void *context, uint16_t shard, const struct item *item);
-    /* Applies a log record. `bytes` is the encoded record, or empty for a local record, and is
-     * valid only during the call. */
+    /* Applies a log record. `bytes` is the encoded record, or empty for a record that is not
+     * replicated, and is valid only during the call. */
     enum status (*apply_record)(void *context, const struct record *record, struct slice bytes);
 };
 

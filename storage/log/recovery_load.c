@@ -114,7 +114,7 @@ static enum status take_head(struct recovery *recovery, const struct item_head *
 static enum status take_item(struct recovery *recovery, const struct item *item) {
     const struct recovery_sink *sink = &recovery->options.sink;
     if (item->kind == ITEM_HEAD) return take_head(recovery, &item->head);
-    /* No item may precede HEAD or follow TAIL (RECOVERY-LOAD-1). */
+    /* Every item must lie between the checkpoint's header and trailer (RECOVERY-LOAD-1). */
     if (recovery->head.number == 0 || recovery->tail.end_lsn != 0) return STATUS_CORRUPT;
     CHECK(item->kind != 0);
     enum status status = STATUS_OK;

@@ -46,8 +46,8 @@ struct recovery {
     /* Loading the checkpoint. */
     uint32_t checkpoint_file; /* index in `files`, or file_count if there is none */
     uint32_t block_index;
-    struct item_head head; /* head.number is 0 until HEAD is read */
-    struct item_tail tail; /* tail.end_lsn is 0 until TAIL is read */
+    struct item_head head; /* the checkpoint's first item; head.number is 0 until it is read */
+    struct item_tail tail; /* its last item; tail.end_lsn is 0 until it is read */
     uint16_t shard;        /* the shard whose items are being read */
     bool is_in_shard;
     /* Replaying the log. */
@@ -61,11 +61,10 @@ struct recovery {
      */
     uint32_t search_file;
     const char *reason;
-    enum status refusal; /* the argument of recovery_refuse */
+    enum status refusal; /* which limit was exceeded, or UNSUPPORTED for another format */
     struct recovery_totals totals;
 };
 
-/* Requests the read that recovery->place describes. */
 void recovery_read(struct recovery *recovery, struct effects *out);
 /* Ends recovery as damaged. The reason is `text` plus the file and offset in recovery->place. */
 void recovery_damaged(struct recovery *recovery, const char *text);
@@ -83,7 +82,6 @@ static inline bool recovery_is_refusal(enum status status) {
 void recovery_load(struct recovery *recovery, struct effects *out);
 void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);
-/* Starts replaying the log at recovery->lsn. */
 void recovery_replay(struct recovery *recovery, struct effects *out);
 void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);

@@ -10,7 +10,7 @@
  *       the previous batch, and is not from an earlier epoch than that batch (REDO-BATCH-1,
  *       REDO-BATCH-2).
  *   (RECOVERY-REPLAY-2) The log is damaged if there is evidence that more of it was once durable.
- *       The evidence is the checkpoint's TAIL item, or the synced_lsn in any batch header past the
+ *       The evidence is the checkpoint's end_lsn, or the synced_lsn in any batch header past the
  *       end (REDO-BATCH-3). The search reads every sector past the end in the last segment and in
  *       later segments, and all log files whose segment is unknown.
  *   (RECOVERY-REPLAY-3) Without such evidence, the bytes past the end count as a torn tail that was

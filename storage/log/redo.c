@@ -21,12 +21,12 @@
  *       Each shard's slot remembers its position from when the write or the sync began.
  *   (REDO-3) An epoch is one run of the store. Its first batch (OPENED) is synced before a second
  *       one is written, so that leftovers of an earlier run are recognized (REDO-BATCH-1).
- *   (REDO-4) CUT and RESET remove the records that they void from the buffer. Any void records on
- *       disk therefore lie in earlier batches.
+ *   (REDO-4) Truncating (CUT) or discarding (RESET) a shard's log removes the records that it voids
+ *       from the buffer. Any void records on disk therefore lie in earlier batches.
  *   (REDO-5) A SCHEMA record counts as stored only once it is synced, in every durability mode. The
  *       dictionary refers to the change from then on, and a shard that lost it could not serve the
- *       table. The same holds for a COMMIT that changes the dictionary (V7), and for a MOVE
- *       record, on which another shard relies (E5).
+ *       table. The same holds for a COMMIT that changes the dictionary (V7), and for a bucket
+ *       move's record, on which another shard relies (E5).
  *   (REDO-6) At most REDO_SYNC_US worth of records are written but not synced (D5). A background
  *       sync begins shortly before that limit. If it has not completed at the limit, the next batch
  *       waits for it. A background sync begins earlier if redo_sync_early has asked for one.
@@ -80,8 +80,8 @@ static void fill_give(struct redo *redo, struct redo_fill *fill) {
     fill->bytes = NULL;
 }
 
-/* Grows the active buffer to fit `more` bytes plus local records and padding. Returns where the
- * next record goes. */
+/* Grows the active buffer to fit `more` bytes plus notes of applied positions and padding. Returns
+ * where the next record goes. */
 static uint8_t *fill_reserve(struct redo *redo, size_t more) {
     struct redo_fill *fill = &redo->fills[redo->filling];
     size_t needed = fill->size + more + FILL_SPARE_BYTES + REDO_PAGE_BYTES;
@@ -267,7 +267,7 @@ enum status redo_append(struct redo *redo, struct slice record) {
     memcpy(to, record.data, record.size);
     fill->size += record.size;
     fill->record_count++;
-    /* No commit waits for a PART record, which holds early changes of a long transaction. It is
+    /* No commit waits for a PART record, which holds early changes of a large transaction. It is
      * therefore synced with a later record, or within REDO_SYNC_US. */
     bool is_waited_for = slot->durability == DURABILITY_SYNC && kind != RECORD_PART;
     bool must_sync = record_must_sync(kind, record);

@@ -16,7 +16,8 @@
  *
  * Each shard has its own durability mode. A batch that holds a record of a shard in DURABILITY_SYNC
  * is written and synced in one operation. Other batches are written at once and synced within
- * REDO_SYNC_US. COUNTER records (T1) and SCHEMA records are always synced at once.
+ * REDO_SYNC_US. Records of the timestamp counter (T1) and of schema changes are always synced at
+ * once.
  *
  * The name of a file is durable too, because the disk driver syncs the directory when a write
  * creates a file.
@@ -203,7 +204,6 @@ struct redo_piece {
  * it while handling the same event, because the records are freed afterwards. */
 bool redo_reader_take(struct redo *redo, uint32_t reader, struct redo_piece *piece_out);
 
-/* Appends the log's status as members of a JSON object. */
 void redo_describe(const struct redo *redo, struct json_builder *json);
 
 #endif

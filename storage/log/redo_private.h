@@ -32,12 +32,12 @@ struct redo_slot {
     uint8_t durability; /* enum durability */
     uint32_t term;      /* term of the record at `appended` */
     uint64_t appended, writing, written, syncing, synced;
-    /* The positions of the first and last SCHEMA record that may be unsynced. Such a record counts
+    /* The positions of the first and last schema change that may be unsynced. Such a record counts
      * as stored only once it is synced, in every durability mode (REDO-5). */
     uint64_t strict_first, strict_last;
     /* The first and last position for which an early sync was requested and may be pending. */
     uint64_t urgent_first, urgent_last;
-    uint64_t applied, noted; /* `noted` is the position in the last CONFIRMED record */
+    uint64_t applied, noted; /* `noted` is the last value of `applied` that was logged */
     uint64_t readable_from;  /* first position that the log still holds */
     /* Readers of this shard may not start below this LSN, because the map has forgotten a
      * truncation there and could not skip the void records. */
@@ -65,7 +65,7 @@ struct redo_slot {
 struct redo_fill {
     uint8_t *bytes;
     size_t capacity, size; /* `size` includes the header space */
-    /* counts truncation (CUT) and RESET records, but not CONFIRMED records */
+    /* includes truncations and resets, but not the notes of applied positions */
     uint32_t record_count;
     bool must_sync;
     bool is_awaited; /* a commit waits for the write alone (`replicated` durability) */
@@ -88,22 +88,22 @@ struct redo {
     struct redo_slot slots[REDO_SLOTS_MAX];
     uint32_t slot_count;
     uint8_t slot_hints[256]; /* where the slot of a shard probably is, by the low byte of its id */
-    /* Whether some shard may have applied records since its last CONFIRMED record. */
+    /* Whether some shard's applied position may have advanced since it was last logged. */
     bool has_applied;
     struct redo_fill fills[2];
     uint32_t filling; /* index of the active buffer; the other may be being written */
     uint32_t epoch;
     uint64_t now_us;
     uint64_t append_lsn;        /* where the next batch begins, if its segment has room */
-    uint64_t last_batch_lsn;    /* start of the newest batch, or of the opening batch to come */
+    uint64_t last_batch_lsn;    /* start of the newest batch, or of this run's first one */
     uint64_t writing_lsn;       /* end of the batch that is being written */
     uint64_t written_lsn;       /* everything below was handed to the operating system */
     uint64_t synced_lsn;        /* everything below is durable */
     uint64_t syncing_lsn;       /* what the background sync covers; 0 if none is in flight */
     uint64_t header_synced_lsn; /* synced_lsn in the header of the last batch */
-    uint64_t record_lsn;        /* end of the last batch that held more than CONFIRMED records */
+    uint64_t record_lsn;        /* end of the last batch that held more than applied positions */
     uint64_t trim_lsn;
-    uint64_t reset_number;     /* number of the last RESET record */
+    uint64_t reset_number;     /* number of the last record that voided a shard's whole log */
     uint64_t write_us;         /* when the last batch was written */
     uint64_t unsynced_us;      /* when the oldest unsynced batch was written */
     uint64_t syncing_us;       /* when the background sync began */
@@ -159,7 +159,6 @@ void redo_space_remove(struct redo *redo, uint64_t file_number, struct effects *
 uint64_t redo_choose_start(struct redo *redo);
 /* Returns the LSN below which segments may go, if no checkpoint needs the log below `lsn`. */
 uint64_t redo_trim_limit(struct redo *redo, uint64_t lsn);
-/* Handles the completion of a reader's disk read. */
 void redo_reader_on_read(struct redo *redo, uint32_t reader_index, const struct disk_done *done,
                          struct effects *out);
 /* Returns the lowest LSN that a reader needs, or UINT64_MAX if there is no reader. Marks the
@@ -178,7 +177,7 @@ void redo_settle(struct redo *redo, struct effects *out);
 
 /* Reports that the batch at `lsn` is about to be replayed, so that the sparse index is rebuilt. */
 void redo_recovered_batch(struct redo *redo, uint64_t lsn);
-/* The location of a record: its own LSN, the LSN of its batch, and that batch's `follows` field. */
+/* The LSNs of a record, of its batch, and of the end of the preceding batch. */
 struct redo_place {
     uint64_t lsn, batch_lsn, follows;
 };
@@ -192,14 +191,14 @@ MUST_USE enum status redo_recovered_record(struct redo *redo, const struct redo_
  * change in the checkpoint. Those changes are known to be confirmed by all replicas, but the
  * replayed log may lack the record that says so. Returns false if none is needed. */
 bool redo_recovered_confirmed(struct redo *redo, uint32_t slot, struct record *note_out);
-/* Registers a shard from a checkpoint's SHARD item. All of its records up to `position` are
+/* Registers a shard that a checkpoint contains. All of its records up to `position` are
  * applied. */
 MUST_USE enum status redo_recovered_shard(struct redo *redo, uint16_t shard, uint32_t term,
                                           uint64_t position);
 /* Records that the checkpoint holds changes of the shard up to `position`, which the replay must
  * therefore reach. */
 MUST_USE enum status redo_recovered_reach(struct redo *redo, uint16_t shard, uint64_t position);
-/* Records where the shard's replay begins, from a checkpoint's FLOOR item. */
+/* Records the LSN at which the checkpoint says that the shard's replay begins. */
 MUST_USE enum status redo_recovered_floor(struct redo *redo, const struct item_floor *floor);
 /* Returns whether the replay has reached, in every shard, the newest change that the checkpoint
  * holds. */

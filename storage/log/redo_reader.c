@@ -1,5 +1,5 @@
 /* redo_reader.c: reads a shard's old records from the redo log for a replica that is catching up,
- * or for a stream node.
+ * or for the binlog.
  *
  * A reader starts at the index entry before its first position, scans the batches, and returns its
  * shard's records in order. Recent batches usually come from the operating system's page cache.
@@ -23,7 +23,7 @@ static uint64_t reader_first_lsn(const struct redo *redo, const struct redo_slot
     uint64_t lsn = redo->append_lsn; /* the position has not been written yet */
     if (position <= slot->writing)
         lsn = redo_map_find(&redo->map, (uint32_t)(slot - redo->slots), position);
-    /* Recovery has not seen the truncations before replay_lsn, so records there may be void. */
+    /* Records before replay_lsn may have been truncated away without recovery seeing that. */
     lsn = MAX(lsn, slot->replay_lsn);
     return lsn < slot->readable_lsn ? UINT64_MAX : lsn;
 }
@@ -91,7 +91,7 @@ void redo_reader_on_cut(struct redo *redo, uint32_t slot, uint64_t position) {
     for (uint32_t i = 0; i < REDO_READERS_MAX; i++) {
         struct redo_reader *reader = &redo->readers[i];
         CHECK(reader->is_open || !reader->is_piece_ready);
-        /* The reader may have returned records that are now void (REDO-READER-2). */
+        /* The reader may have returned records that are now truncated (REDO-READER-2). */
         if (reader->slot == slot && reader->from > position + 1) reader->is_lost = true;
     }
 }

@@ -5,14 +5,14 @@
  * this file. They check that the records are consecutive and decide which ones must be applied.
  *
  *   (REDO-START-1) The base of a shard is the position that its checkpoint holds. The shard's first
- *       replayed record may be older, and an old CUT may go below the base. Only the records above
- *       the base are applied. After the replay, every shard must have reached at least its
- *       checkpoint.
+ *       replayed record may be older, and an old truncation (CUT) may go below the base. Only the
+ *       records above the base are applied. After the replay, every shard must have reached at
+ *       least its checkpoint.
  *   (REDO-START-2) A checkpoint names, for each shard, the batch at which that shard's replay
  *       begins. There the shard's positions continue from the base or from below it. Earlier
- *       batches may hold records that a CUT or RESET voided before the checkpoint began. In the
- *       batch with the last such RESET, the shard's records up to the RESET are skipped, because
- *       the checkpoint holds the copy that replaced them.
+ *       batches may hold records that a CUT or a RESET (which discards the shard's log) voided
+ *       before the checkpoint began. In the batch with the last such RESET, the shard's records up
+ *       to the RESET are skipped, because the checkpoint holds the copy that replaced them.
  *   (REDO-START-3) If only the process crashed, the log that recovery read may exist only in the
  *       page cache. No position is reported as synced until the last segment and the opening batch
  *       are synced.
@@ -117,8 +117,8 @@ static enum status slot_on_reset(struct redo *redo, struct redo_slot *slot,
     slot->readable_from = note->position + 1;
     slot->is_floor_ahead = false;
     CHECK(slot->applied <= slot->appended);
-    /* Do not apply this RESET, because the checkpoint already holds the full copy of the shard that
-     * followed it (REDO-START-2). */
+    /* Do not discard the shard's data, because the checkpoint already holds the full copy of the
+     * shard that followed it (REDO-START-2). */
     if (is_floor) return STATUS_END;
     slot->base = note->position;
     slot->base_term = note->term;

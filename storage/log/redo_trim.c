@@ -1,8 +1,8 @@
 /* redo_trim.c: decides where the replay of a checkpoint begins, and trims the redo log below that.
  *
- * The records that stream nodes still need are kept by an earlier start of the replay (S6).
- * Recovery applies none of them, but it learns their places and truncations, so readers find them
- * again.
+ * The records that the binlog's stream nodes still need are kept by an earlier start of the replay
+ * (S6). Recovery applies none of them, but it learns their places and truncations, so readers find
+ * them again.
  *
  *     | trimmed | kept for stream nodes | needed to recover the rows |
  *               ^ start_lsn

@@ -8,7 +8,7 @@
  *
  *     available space below    consequence
  *     C + 3 R                  spare files are removed, and the disk is compacted
- *     C + 2 R                  DISK_SHORT
+ *     C + 2 R                  DISK_SHORT, which refuses inserts and updates
  *     C + R / 4                DISK_SCARCE, which keeps large deletes from the checkpoint's room
  *     R / 4                    DISK_EXHAUSTED, which leaves the rest to DDL and failovers
  *
@@ -34,7 +34,7 @@
 
 #define MEASURE_US      200000
 #define MEASURE_IDLE_US 2000000
-/* A compaction waits this long for the records in the old segment to be applied. */
+/* A checkpoint that is to free disk space waits this long for the old segment to be applied. */
 #define SWITCH_US 1000000
 /* The backoff after a checkpoint ran out of disk space: short if the next may fit, else long. */
 #define BACKOFF_US_MIN  500000
@@ -130,7 +130,7 @@ static uint64_t available_bytes(const struct space *space) {
 
 static enum disk_level level_of(const struct space *space) {
     uint64_t reserve = space->options.reserve_bytes, available = available_bytes(space);
-    /* Writes resume at a higher mark than they stop, so that the level does not flap. */
+    /* Writes resume only with more free space than stopped them, to avoid flapping. */
     uint64_t margin = space->level == DISK_AMPLE ? reserve : reserve + reserve / 4;
     if (available < reserve / 4) return DISK_EXHAUSTED;
     if (available < space->needed_bytes + reserve / 4) return DISK_SCARCE;
@@ -144,7 +144,7 @@ static uint64_t shrunk_share(const struct space *space, uint64_t before) {
     return space->memory_bytes < before ? (before - space->memory_bytes) * 256 / before : 0;
 }
 
-/* Returns whether a compaction is likely to free space (SPACE-3). */
+/* Returns whether a new log segment and checkpoint are likely to free disk space (SPACE-3). */
 static bool compaction_gains(const struct space *space) {
     const struct checkpoint_usage *usage = &space->usage;
     uint64_t reserve = space->options.reserve_bytes;
@@ -225,7 +225,7 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
         checkpoint_release_spare(checkpoint, out);
         space->due_us = event->now_us;
     }
-    /* Do not decide on a compaction from a measurement that was taken during a checkpoint. */
+    /* Do not plan a checkpoint to free space from a measurement taken during another one. */
     bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
                    space->usage.written_bytes == 0 &&
                    space->options.redo->writer.state >= REDO_IDLE;

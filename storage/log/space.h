@@ -13,23 +13,22 @@ struct space;
 struct space_options {
     struct redo *redo;
     struct checkpoint *checkpoint;
-    uint64_t reserve_bytes; /* the reserve for the log; with 0, the level is always DISK_AMPLE */
+    uint64_t reserve_bytes; /* disk space to preallocate for the log; 0 disables all checks */
 };
 struct space *space_open(struct arena *arena, const struct space_options *options);
 
 /* What the store knows about the size of its next checkpoint. */
 struct space_rows {
     uint64_t memory_bytes; /* the memory that all rows and indexes use */
-    bool has_unlogged;     /* a shard is being copied, so its rows are not in the log */
+    bool has_unlogged;     /* rows are being copied from a primary, and bypass the log */
 };
 /* Returns whether space_measure should be called now. Ask at the end of each turn. The module has
  * no deadline of its own, because the store's heartbeats are frequent enough. */
 bool space_is_due(const struct space *space, uint64_t now_us);
-/* Starts to measure the free space and to resize the reserve. */
+/* Starts to measure the free disk space, and to resize the space that is held in reserve. */
 void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
                    struct effects *out);
-/* Handles an EVENT_DISK_DONE that is tagged DISK_TAG_SPACE. The level may have changed afterwards.
- */
+/* Handles a finished measurement of the disk, which may change which writes are refused. */
 void space_on_measured(struct space *space, const struct event *event, struct effects *out);
 /* Returns how much log the next checkpoint may retain for the binlog (S6). That is half of the
  * space available to the log, or 0 if the checkpoint's purpose is to free disk space. */

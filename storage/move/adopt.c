@@ -1,15 +1,16 @@
-/* adopt.c: the target's side of the transfer of ownership, from READY to OWN (E4a).
+/* adopt.c: the target's side of the two-phase transfer of buckets (E4a). The target logs its vote
+ * (READY). It then logs OWN if the source has given the buckets up (CEDE), or else RESUME.
  *
  *     idle -> asking --yes--> fetching --counter--> owning --OWN is applied--> idle
  *               '-----no----> refused --RESUME is applied--> idle
  *
- * The machine follows the ledger's READY record, so a new primary continues a round of its
+ * The machine follows the logged vote, so a new primary continues a transfer of its
  * predecessor in the same way.
  *
  *   (ADOPT-1) A READY target neither serves nor drops the rows until the source has decided.
  *   (ADOPT-2) The target reads the snapshot counter after it has learned of CEDE. Every snapshot
  *       that the source has served is below that value, so no later commit is visible to it (T2).
- *   (ADOPT-3) The target confirms a cession only from a log that has passed the round's READY. A
+ *   (ADOPT-3) The target acknowledges a CEDE only from a log that has passed the round's READY. A
  *       deposed primary may know nothing of the round, and must not let the source forget it.
  */
 #include "base/planted.h"
@@ -19,7 +20,7 @@
 #include "storage/txn/inherited_range.h"
 
 #define FETCH_RETRY_US 20000
-/* Requests for the snapshot counter use ids from here on, to differ from those of commits. */
+/* Reads of the cluster's timestamp counter use ids from here on, apart from those of commits. */
 #define FETCH_ID_FIRST ((uint64_t)1 << 63)
 
 static const struct machine_state states[] = {
@@ -53,7 +54,7 @@ static void adopt_confirm(struct shard *shard, uint16_t source, uint64_t round,
 }
 
 /* Aligns the state machine with the applied MOVE records: ends a transfer round that they have
- * decided, and begins to wait for the source's decision after a new READY vote. */
+ * decided, and begins to wait for the source's decision after a new vote to take buckets. */
 static void adopt_follow_ledger(struct shard *shard, struct effects *out) {
     struct move_adopt *adopt = &shard->move->adopt;
     const struct move_ledger *ledger = &shard->move->ledger;
@@ -94,7 +95,7 @@ void adopt_on_cession(struct shard *shard, const struct cession *cession, struct
     machine_move(&adopt->machine, cession->is_ceded ? ADOPT_FETCHING : ADOPT_REFUSED);
     adopt->cession = *cession;
     adopt->cession.ranges = arena_copy(&adopt->cession_arena, cession->ranges);
-    adopt->request_id += 2; /* stays even, because odd ids mark FENCE requests */
+    adopt->request_id += 2; /* stays even, because odd ids mark a new primary's reads */
     adopt->ask_us = 0;
 }
 
@@ -138,7 +139,7 @@ static void adopt_fetch(struct shard *shard, struct effects *out) {
 
 static void adopt_ask(struct shard *shard, struct effects *out) {
     struct move_adopt *adopt = &shard->move->adopt;
-    /* A shard cannot retire with an unacknowledged transfer, so a retired source has aborted. */
+    /* A shard is removed only after its transfers are acknowledged, so this one was aborted. */
     if (configuration_shard_is_retired(shard->store->configuration, adopt->source)) {
         machine_move(&adopt->machine, ADOPT_REFUSED);
         return;

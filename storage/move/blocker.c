@@ -1,4 +1,4 @@
-/* blocker.c: lists the transactions and snapshots for which a move or a retirement waits.
+/* blocker.c: lists the transactions and snapshots for which a bucket move or shard removal waits.
  *
  * Any account can keep a transaction open, so an operator must be able to find it. A shard knows
  * only its number. The `tessera` tool passes the list to the SQL daemons, which know the sessions.
@@ -50,7 +50,7 @@ static void txn_describe(const struct shard_txn *txn, struct json_builder *list)
     json_add(list, NULL, &json.value);
 }
 
-/* Lists the transactions that block the move of the `stalled` buckets, or else a retirement. */
+/* Lists the transactions that block the move of the `stalled` buckets, or the shard's removal. */
 static void txns_describe(const struct shard *shard, const struct bucket_set *stalled,
                           struct json_builder *list) {
     const bool is_stalled = !bucket_set_is_empty(stalled);

@@ -4,16 +4,18 @@
  *                                      ^                                                |
  *                                      '------------------ next round ------------------'
  *
- * This is a two-phase commit in which the source coordinates. The target's READY is its vote, and
- * CEDE is the decision. A round without a CEDE record counts as given up, as with presumed abort
- * (Mohan, Lindsay and Obermarck, "Transaction Management in the R* Distributed Database Management
- * System", TODS 1986). Each round takes the buckets that are free, and leaves the others for later.
+ * This is a two-phase commit in which the source coordinates. The target's READY is its vote, CEDE
+ * is the decision, and SETTLE logs the acknowledgement. Requests for a closed bucket wait. A round
+ * without a CEDE record counts as given up, as with presumed abort (Mohan, Lindsay and Obermarck,
+ * "Transaction Management in the R* Distributed Database Management System", TODS 1986). Each round
+ * takes the buckets that are free, and leaves the others for later.
  *
  *   (CUT-OVER-1) READY follows the last change of the closed buckets in the stream. A transaction
- *       uses a bucket until its versions are stamped (BUCKET-USE-1), which is when they are queued.
+ *       uses a bucket until its versions get their commit timestamp (BUCKET-USE-1), which is when
+ *       they are queued.
  *   (CUT-OVER-2) The source says no to a round only if no primary can ever confirm a CEDE for it.
  *       Either this primary has given the round up itself, or the round is of an earlier term and
- *       this primary's TERM record is durable without that CEDE before it.
+ *       this primary's first log record is durable without that CEDE before it.
  *   (CUT-OVER-3) Buckets stay closed for at most PROMISE_US before CEDE. That time doubles only
  *       after it has repeatedly been too short, so that a move also succeeds on slow disks.
  *   (CUT-OVER-4) No bucket is closed while the target waits for a schema change, because that
@@ -35,7 +37,7 @@
 #define BACKOFF_US     100000u
 #define BACKOFF_US_MAX (16 * BACKOFF_US)
 #define POLL_US        10000
-/* Old snapshots are reported as an obstacle after this long; the GC horizon normally lags less. */
+/* Old snapshots are reported as blocking a move only after this long, since most end sooner. */
 #define AGING_QUIET_US 500000
 
 /* ---- waiting for old snapshots and open transactions ---- */
@@ -228,7 +230,7 @@ static void cession_send(struct shard *shard, struct effects *out) {
 void cut_over_announce(struct shard *shard, struct effects *out) {
     struct move_export *export = &shard->move->export;
     const struct record_move *cede = &shard->move->ledger.cession;
-    /* A target cannot retire while it is in doubt, so a retired one has taken the buckets. */
+    /* A target is never removed while in doubt, so a removed one has taken the buckets. */
     if (export->taken_round == cede->round ||
         configuration_shard_is_retired(shard->store->configuration, cede->peer)) {
         if (!ledger_may_append(shard)) return;
@@ -255,8 +257,8 @@ void cut_over_on_query(struct shard *shard, const struct query_cession *query,
     }
     bool is_open = export->machine.state >= EXPORT_PROMISING && query->round == export->round;
     bool is_later = query->round >> 32 > shard->term;
-    /* Presume abort only once our TERM record is durable. Until then, a failover could still bring
-     * back an earlier primary's commit of this round (CUT-OVER-2). */
+    /* Presume abort only once our term's first record is durable. Until then, a failover could
+     * still bring back an earlier primary's commit of this round (CUT-OVER-2). */
     if (!is_open && !is_later && durable_covers(shard, shard->term_position))
         round_refuse(shard, query->from_shard, query->round, out);
 }

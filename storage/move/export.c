@@ -5,8 +5,9 @@
  * every change that it commits from the beginning of that scan. cut_over.c then transfers the
  * ownership.
  *
- *   (EXPORT-1) Nothing of a move is logged in the source before CEDE, so a failover or any doubt
- *       simply ends it. The controller repeats its order, and the portion starts again.
+ *   (EXPORT-1) Nothing of a move is logged in the source before it gives the buckets up, so a
+ *       failover or any doubt simply ends it. The controller repeats its order, and the portion
+ *       starts again.
  *   (EXPORT-2) Each portion costs one pass over the shard's keys. It is as large as its share of
  *       the memory allows, so an order of any size takes about twenty passes at most.
  *   (EXPORT-3) The size of a portion is estimated from an average bucket. If the copy outgrows its

@@ -1,10 +1,10 @@
-/* import.c: the target's primary, which logs the steps of a move in their order (E4).
+/* import.c: the target's primary, which logs the messages (steps) of a bucket move in order (E4).
  *
  * A shard imports from one source at a time. It acknowledges a step when it has applied the step's
  * record, so the source's window also bounds the log that the target keeps in memory.
  *
  *   (IMPORT-1) The position in the stream is not logged. A new primary abandons the import of its
- *       predecessor, after any round that is READY has been decided.
+ *       predecessor, after any transfer for which that one voted has been decided.
  *   (IMPORT-2) A logged record must not fail on any replica, so the primary checks each row first.
  *       The two shards may have different table definitions. The target takes every row that it can
  *       read, and lets the source wait with the others until the schema change has reached both.
@@ -35,7 +35,7 @@ void import_close(struct shard *shard) {
     import_release(shard, UINT64_MAX);
 }
 
-/* Acknowledges to the source which of its IMPORT messages are logged and which are applied. */
+/* Tells the move's source which of its numbered messages are logged and which are applied. */
 static void import_reply(struct shard *shard, uint16_t source, uint64_t move_id, enum status status,
                          struct effects *out) {
     const struct move_import *import = &shard->move->import;
@@ -62,7 +62,7 @@ static void import_accept(struct shard *shard, size_t bytes) {
     import->pending_bytes += bytes;
 }
 
-/* ---- BEGIN ---- */
+/* ---- accepting an offer of buckets ---- */
 
 /* Returns how many buckets of this size the node has room for. */
 static uint64_t import_room(const struct shard *shard, uint64_t bucket_bytes) {
@@ -127,7 +127,7 @@ static enum status import_begin(struct shard *shard, const struct import *begin,
     return STATUS_OK;
 }
 
-/* ---- ROWS (IMPORT-2) ---- */
+/* ---- checking and logging received rows (IMPORT-2) ---- */
 
 static enum status import_check_row(struct shard *shard, const struct record_row *row,
                                     struct buffer *key) {
@@ -184,7 +184,7 @@ static enum status import_rows(struct shard *shard, struct slice rows, struct ef
     return STATUS_OK;
 }
 
-/* ---- READY ---- */
+/* ---- voting to take the buckets ---- */
 
 static enum status import_ready(struct shard *shard, const struct import *ready,
                                 struct effects *out) {

@@ -3,11 +3,14 @@
  *     target:  BEGIN  IMPORT ..  READY  IMPORT ..  OWN or RESUME  (READY ..)*  ABANDON?
  *     source:                           CEDE                      SETTLE
  *
- * Every replica applies these records from their bytes, including the primary. An import ends with
- * the OWN of its last buckets, or with ABANDON.
+ * Every replica applies these records from their bytes, including the primary. IMPORT holds rows,
+ * and READY is the vote to take buckets. CEDE gives them up, OWN takes them, and SETTLE notes the
+ * acknowledgement. RESUME follows an aborted transfer. An import ends with the OWN of its last
+ * buckets, or with ABANDON.
  *
  *   (LEDGER-1) Every MOVE record lists all owned buckets. A shard thus stops depending on the
- *       map with its first record, also during recovery, when it has no configuration.
+ *       controller's bucket map with its first record, also during recovery, when it has no
+ *       configuration.
  *   (LEDGER-2) An imported version keeps its commit timestamp, and gets the position of its IMPORT
  *       record. The versions of a row arrive in order, so the later one wins a tie (T5).
  */
@@ -59,7 +62,7 @@ void ledger_append(struct shard *shard, struct record_move step, const struct bu
 
 /* ---- applying ---- */
 
-/* Keeps a copy of a CEDE record, or none if `bytes` is empty. */
+/* Keeps a copy of the log record that gave buckets away, or none if `bytes` is empty. */
 static enum status ledger_keep_cession(struct move_ledger *ledger, struct slice bytes) {
     arena_close(&ledger->cession_arena);
     ledger->cession_bytes = SLICE_EMPTY;

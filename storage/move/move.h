@@ -8,8 +8,9 @@
  *       others.
  *   (STORAGE-MOVE-2) A primary appends a MOVE record only after it has applied the previous one. So
  *       it decides from the same state as the replicas that apply the record.
- *   (STORAGE-MOVE-3) A bucket has at most one owner. The target logs OWN only for a CEDE that the
- *       source has applied, and the source remembers that CEDE until the target has applied OWN.
+ *   (STORAGE-MOVE-3) A bucket has at most one owner. The target logs that it takes the bucket (OWN)
+ *       only after the source has applied the record that gives it up (CEDE). The source remembers
+ *       that CEDE until the target has applied OWN.
  *   (STORAGE-MOVE-4) The rows that a replica has of an importing bucket all come from the present
  *       move.
  */
@@ -37,35 +38,35 @@ enum export_state {
     EXPORT_AGING,     /* Waits for the end of all snapshots that are older than the copy. */
     EXPORT_FOLLOWING, /* Streams changes until the next attempt to transfer ownership. */
     EXPORT_DRAINING,  /* Blocks new transactions on the buckets, so that they become unused. */
-    EXPORT_PROMISING, /* Blocks the unused buckets, and waits for the target's READY vote. */
+    EXPORT_PROMISING, /* Blocks the unused buckets until the target votes to take them. */
     EXPORT_CEDING,    /* Has logged the transfer (CEDE), and waits until that is applied. */
 };
 
 /* The states of the target's primary during one attempt (a round) to transfer bucket ownership. */
 enum adopt_state {
     ADOPT_IDLE,
-    ADOPT_ASKING,   /* Has voted READY, and waits for the source's decision. */
+    ADOPT_ASKING,   /* Has voted to take the buckets, and waits for the source's decision. */
     ADOPT_REFUSED,  /* The source has aborted the transfer, which is not logged here yet. */
-    ADOPT_FETCHING, /* The source has committed the transfer. Waits for the snapshot counter. */
-    ADOPT_OWNING,   /* Has the counter, and waits until its OWN record is applied. */
+    ADOPT_FETCHING, /* The source has committed. Waits to read the cluster's timestamp counter. */
+    ADOPT_OWNING,   /* Has read the counter, and waits until its new ownership is logged. */
 };
 
 /* ---- move.c: events and reports ---- */
 
 void move_open(struct shard *shard);
 void move_close(struct shard *shard);
-/* Discards the state built from MOVE records, before the shard's rows are replaced. */
+/* Forgets the logged progress of bucket moves, before the shard's rows are replaced. */
 void move_forget(struct shard *shard);
 void move_step_down(struct shard *shard, struct effects *out);
 /* Handles the messages of wire/bucket_move.h and wire/bucket_transfer.h. Only a serving primary
  * acts on them. */
 void move_on_message(struct shard *shard, const struct message *message, struct effects *out);
-/* Handles the system shard's reply (FENCED) with the snapshot counter. Returns false if another
+/* Handles the system shard's reply with the cluster's timestamp counter. Returns false if another
  * module sent the request. */
 bool move_on_counter(struct shard *shard, const struct message *message);
 /* Does a bounded amount of all work that is due. Every replica calls it at the end of a turn. */
 void move_work(struct shard *shard, struct effects *out);
-/* Measures the latency of the log. A primary calls it when the confirmed position has advanced. */
+/* Measures commit latency, to throttle moves. Call it when all replicas have stored more log. */
 void move_on_confirmed(struct shard *shard);
 /* Returns whether the shard takes no part in a move now (SCHEDULE-2). */
 bool move_is_quiescent(const struct shard *shard);

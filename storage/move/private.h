@@ -11,13 +11,13 @@
 #define MOVE_REPEAT_US 100000
 /* Either shard aborts a move when the other has been silent for this long. */
 #define MOVE_SILENCE_US 3000000
-/* The send window: the most IMPORT messages (steps) that may be unacknowledged. */
+/* The send window: the most messages to a move's target that may be unacknowledged. */
 #define MOVE_WINDOW_STEPS 64
-/* The buckets that move together take at most 1/16 of a node's memory, unless it is one (E4). */
+/* Several buckets move together only if they take at most 1/16 of a node's memory (E4). */
 #define MOVE_MEMORY_SHARE 16
 
-/* The state from the MOVE records. It is the same on all replicas at one log position. The owned
- * buckets are in shard->ownership. */
+/* The logged progress of bucket moves. It is the same on all replicas at one log position. The
+ * owned buckets are in shard->ownership. */
 struct move_ledger {
     uint16_t source; /* the shard from which `importing` comes, or 0 if that set is empty */
     struct bucket_set importing;
@@ -47,14 +47,14 @@ struct move_purge {
 };
 
 struct move_throttle {
-    /* The log position whose confirmation is being timed, or 0, and when the timing began. */
+    /* The log position whose replication is being timed, or 0, and when the timing began. */
     uint64_t sample_position, sample_us;
     uint64_t latency_us, latency_us_min; /* the last and the lowest log latency measured, or 0 */
     uint32_t row_pause_us; /* the pause for each copied row while clients are served */
     uint64_t adjust_us;    /* when row_pause_us may change again */
 };
 
-/* The source's queue of numbered IMPORT messages (steps) that the target has not stored yet. */
+/* The numbered messages (steps) with rows or commands that a move's target has not stored yet. */
 struct move_stream {
     struct list steps; /* struct stream_step, in the order of their numbers */
     size_t queued_bytes;
@@ -70,7 +70,7 @@ struct move_stream {
     uint64_t refused;
     enum status failure; /* If it is not OK, the stream is incomplete and the move must end. */
     enum move_pressure pressure; /* the client load that the target last reported */
-    uint64_t ready_position;     /* of the READY record in the target's log, or 0 if it voted no */
+    uint64_t ready_position;     /* log position of the target's vote to take the buckets, or 0 */
 };
 
 struct move_export {
@@ -94,18 +94,19 @@ struct move_export {
     struct move_walk walk;
     uint64_t copied_bytes;
     uint32_t copied_rows;   /* rows sent by the current chunk of the scan */
-    uint64_t history_start; /* the max commit timestamp at the end of the copy */
+    uint64_t history_start; /* newest commit when the copy ended; older snapshots must end first */
     uint32_t ceded_count;
     uint64_t advanced_us; /* when the copy or the last transfer finished; detects stalls */
-    /* The current round, which is one attempt to transfer the ownership of `closed`. */
-    uint64_t round, ready_step; /* its id, and the sequence number of its READY message */
+    /* The current round, which is one attempt to give the blocked buckets `closed` to the
+     * target. */
+    uint64_t round, ready_step; /* its id, and the number of the message that asks for a vote */
     struct bucket_set closed;
     uint64_t since_us; /* when the wait for snapshots, transactions or the vote began */
     uint64_t drain_us; /* when new transactions may next be blocked to free busy buckets */
     uint32_t drain_failure_count, promise_failure_count;
     /* The delivery of the commit decision (ledger.cession) to the target. */
     uint64_t announce_us; /* when it is sent again, or 0 if it has not been sent */
-    uint64_t taken_round; /* the last round that the target has confirmed */
+    uint64_t taken_round; /* the last ownership transfer that the target has acknowledged */
 };
 
 struct move_import {
@@ -114,7 +115,7 @@ struct move_import {
     uint64_t move_id;
     bool is_open;
     struct bucket_set buckets;
-    uint64_t accepted, stored; /* the last IMPORT message that is logged, and applied */
+    uint64_t accepted, stored; /* numbers of the source's last logged and last applied message */
     /* The log position and size of each unapplied IMPORT message, by sequence number. */
     struct {
         uint64_t position;
@@ -122,7 +123,7 @@ struct move_import {
     } steps[MOVE_WINDOW_STEPS];
     size_t pending_bytes;    /* the sum of those sizes */
     uint64_t reserved_bytes; /* this move's part of store->import_reserved_bytes */
-    uint64_t ready_position; /* the log position of the last READY vote, or 0 after a no */
+    uint64_t ready_position; /* log position of the last vote to take buckets, or 0 after a no */
     uint64_t heard_us;
 };
 
@@ -147,7 +148,7 @@ struct move {
     struct move_adopt adopt;
     struct move_throttle throttle;
     uint32_t reported_version;
-    uint64_t report_us;        /* when to resend the ownership version to the controller */
+    uint64_t report_us;        /* when to report the owned buckets to the controller again */
     uint64_t checked_revision; /* a configuration revision that already shows reported_version */
     uint64_t bucket_bytes, measured_us; /* the last result of move_bucket_bytes, and its time */
 };
@@ -169,7 +170,8 @@ uint64_t move_free_bytes(const struct shard *shard);
 void ledger_open(struct shard *shard);
 void ledger_forget(struct shard *shard);
 /* Returns whether the primary may append a MOVE record: the previous one is applied
- * (STORAGE-MOVE-2), and no hand-over has paused the shard. move_work runs when that changes. */
+ * (STORAGE-MOVE-2), and no change of primary has paused the shard. move_work runs when that
+ * changes. */
 bool ledger_may_append(const struct shard *shard);
 /* Appends `step` as a MOVE record, adding `buckets` and the resulting set of owned buckets. */
 void ledger_append(struct shard *shard, struct record_move step, const struct bucket_set *buckets,
@@ -217,13 +219,12 @@ void stream_reset(struct shard *shard);
 /* Queues the buffered rows and then the message `step`. Returns its sequence number. */
 uint64_t stream_add_step(struct shard *shard, const struct import *step);
 void stream_add_row(struct shard *shard, const struct record_row *row);
-/* Returns whether the copy may add more rows. */
+/* Returns whether the send queue has room for more of the moving buckets' existing rows. */
 bool stream_has_room(const struct move_stream *stream);
 /* Returns whether the backlog is so small that the target would store a new message promptly. */
 bool stream_is_short(const struct move_stream *stream);
 void stream_on_imported(struct shard *shard, const struct imported *reply);
 void stream_send(struct shard *shard, struct effects *out);
-/* Tells the target that the move has ended. */
 void stream_send_end(struct shard *shard, struct effects *out);
 
 /* ---- export.c ---- */
@@ -243,7 +244,7 @@ uint64_t export_next_id(struct shard *shard);
 
 /* Advances the transfer of ownership, which follows the copy (EXPORT_AGING and later states). */
 void cut_over_work(struct shard *shard, struct effects *out);
-/* Resends the commit decision until the target confirms it, and then logs SETTLE to forget it. */
+/* Repeats to the target that the buckets are now its own, and logs its acknowledgement. */
 void cut_over_announce(struct shard *shard, struct effects *out);
 void cut_over_on_query(struct shard *shard, const struct query_cession *query, struct effects *out);
 

@@ -1,11 +1,11 @@
-/* purge.c: the removal of rows whose buckets the shard has ceded or has stopped importing.
+/* purge.c: the removal of rows whose buckets the shard gave away or has stopped importing.
  *
  *     clean -> waiting -> passing -> clean, or waiting if more buckets have become stale
  *
  * No reader sees these rows, so each replica removes them by itself and logs nothing. A pass reads
  * all keys of the shard. It therefore waits briefly, so that one pass covers several transfers.
  *
- *   (PURGE-1) A replica finishes the purge of a bucket before it applies a BEGIN for it
+ *   (PURGE-1) A replica finishes the purge of a bucket before it imports it again
  *       (STORAGE-MOVE-4). The primary accepts only buckets that it has purged itself, so backups
  *       rarely wait.
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
@@ -46,7 +46,7 @@ void purge_forget(struct shard *shard) {
 
 static void purge_wait(struct shard *shard) {
     machine_move(&shard->move->purge.machine, PURGE_WAITING);
-    /* The planted fault needs buckets that return before their purge. */
+    /* Tests that inject this bug need a moved bucket to return before its old rows are deleted. */
     uint64_t factor = PLANTED(KEEP_CEDED_ROWS) ? 20 : 1;
     shard->move->purge.resume_us = shard->store->now_us + factor * PURGE_DELAY_US;
     store_want_turn_end(shard->store);
@@ -100,7 +100,7 @@ static enum status purge_chunk(struct shard *shard) {
     return STATUS_OK;
 }
 
-/* The purge waits while this replica receives a full copy, which may bring more stale rows. */
+/* Deletion waits while the primary copies the shard here, which may bring more rows to delete. */
 static bool purge_may_work(const struct shard *shard) {
     return move_has_stale_rows(shard) && backup_replica_follows_log(shard);
 }

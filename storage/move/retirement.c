@@ -40,7 +40,7 @@ struct retirement *retirement_open(struct shard *shard) {
 /* ---- the shard's own state ---- */
 
 /* Returns whether the shard remembers a commit of this SQL daemon whose outcome may still be asked
- * for, because the daemon is dead or its low watermark has not passed the transaction. */
+ * for, because the daemon is dead or has not reported the transaction as finished. */
 static bool daemon_has_commit(const struct shard *shard, const struct outcome_daemon *daemon) {
     LIST_EACH(link, &daemon->outcomes) {
         const struct outcome_entry *entry = CONTAINER_OF(link, struct outcome_entry, link);
@@ -194,8 +194,8 @@ void retirement_on_query(struct shard *shard, const struct message *message, str
         .header =
             shard_header(shard, MESSAGE_UNDECIDED, message->header.from_node, query->from_shard),
         .undecided = {query->query_id, first.incarnation, first.txn_number}};
-    /* Reply after a sync and a leader check. A power failure could make omitted transactions
-     * undecided again, and a deposed primary would not know those of the new primary. */
+    /* Reply once the log is synced and the backups confirm that we still lead. A power failure
+     * could make omitted transactions undecided again, and a deposed primary misses newer ones. */
     durable_send(shard, &answer, shard->log.applied, ANSWER_AFTER_CHECK, out);
 }
 

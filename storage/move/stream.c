@@ -122,8 +122,9 @@ bool stream_is_short(const struct move_stream *stream) {
 
 /* ---- replies ---- */
 
-/* Removes the rows of the tables that this shard has dropped from a step. The target refuses rows
- * of a table that it lacks, because it cannot know whether that is dropped or not created yet. */
+/* Removes the rows of the tables that this shard has dropped from a message. The target refuses
+ * rows of a table that it lacks, because it cannot know whether that is dropped or not created
+ * yet. */
 static void step_omit_dropped(struct shard *shard, struct stream_step *step) {
     struct reader rows = reader_of(step->import.rows);
     size_t size = 0;

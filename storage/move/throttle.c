@@ -1,4 +1,4 @@
-/* throttle.c: the speed of a copy, which yields to the clients of both shards.
+/* throttle.c: slows the copying of buckets to another shard while either one serves clients.
  *
  * Each primary rates the pressure on it by its node's load and by the time in which its log is
  * confirmed. It compares that time with the fastest that it has seen, as LEDBAT does with the delay

@@ -1,4 +1,4 @@
-/* walk.c: a scan of all sharded tables, for the copy and the purge.
+/* walk.c: a scan of all sharded tables, to copy or delete the rows of moving buckets.
  *
  * It resumes by table id and key, so tables may be created, altered and dropped meanwhile.
  */

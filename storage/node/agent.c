@@ -99,7 +99,7 @@ static void agent_wait(struct agent *agent, const struct registered *registered,
     effects_log(out, LOG_LEVEL_WARNING, arena_copy(out->arena, reason));
 }
 
-/* Handles a registration reply that says to wait, to log the incarnation, or to serve (AGENT-6). */
+/* Obeys the controller's reply: waits, logs this run's number, or begins to serve (AGENT-6). */
 static void agent_on_action(struct store *store, const struct registered *registered,
                             struct effects *out) {
     struct agent *agent = &store->agent;
@@ -130,7 +130,7 @@ static void agent_on_registered(struct store *store, const struct registered *re
     case NODE_ACTION_RECORD:
     case NODE_ACTION_WAIT: agent_on_action(store, registered, out); return;
     case NODE_ACTION_REBUILD:
-        /* The reply may be a late one, if the daemon has been admitted since. */
+        /* Ignore a late order to delete the files if the daemon has been admitted since. */
         if (store->directory.identity_position == 0)
             agent_stop(store, STOP_REBUILD, registered->reason);
         return;
@@ -301,7 +301,7 @@ static void agent_beat(struct store *store, struct effects *out) {
     store_on_beat(store, out);
 }
 
-/* ---- commands of the tool ---- */
+/* ---- commands of the `tessera` tool ---- */
 
 /* A lower memory limit is accepted only if the rows fill less than this percentage of it. */
 #define LIMIT_FILLED_PERCENT 80

@@ -6,7 +6,8 @@
  *   (AGENT-1) After recovery, the daemon registers and describes its directory. It repeats that
  *       every second until it is admitted. It also registers whenever its connection to the
  *       controller reopens, so that a restarted controller learns where to send configurations. The
- *       nonce stays the same, so the controller answers with the same incarnation.
+ *       nonce stays the same, so the controller answers with the same incarnation, the number that
+ *       identifies this run of the daemon.
  *   (AGENT-2) The daemon accepts a configuration only if its revision is higher than the previous
  *       one. It then writes the revision to the redo log (R6).
  *   (AGENT-3) If a configuration gives this node a later incarnation than its own, another process
@@ -81,7 +82,7 @@ bool agent_follow_leader(struct store *store, const struct message *message, str
 void agent_on_message(struct store *store, const struct message *message, struct effects *out);
 void agent_on_deadline(struct store *store, struct effects *out);
 uint64_t agent_deadline(const struct store *store);
-/* Continues the registration if the redo log has synced the new incarnation (AGENT-6). */
+/* Continues the registration once this run's number (incarnation) is synced to disk (AGENT-6). */
 void agent_on_log_moved(struct store *store, struct effects *out);
 /* Emits a message from this node itself to another node. */
 struct message *agent_message(struct store *store, enum message_kind kind, uint16_t to_node,

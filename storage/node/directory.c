@@ -130,8 +130,8 @@ void directory_describe(const struct store *store, struct register_node *request
     struct buffer logs = buffer_of(arena);
     for (uint32_t i = 0; i < store->shard_count && !request->is_damaged; i++) {
         const struct shard *shard = store->shards[i];
-        /* A replica with an incomplete copy reports zeros, like one with a new disk, so that it is
-         * not chosen as primary. */
+        /* A replica that is still copying the shard reports zeros, like one with a new disk, so
+         * that it is not chosen as primary. */
         uint64_t position = backup_replica_is_complete(shard) ? shard->log.appended : 0;
         pack_u16(&logs, shard->id);
         pack_u32(&logs, position == 0 ? 0 : shard_log_term(shard, position));

@@ -1,8 +1,9 @@
 /* storage/node/directory.h: the identity of a storage daemon's data directory (N4).
  *
- * The identity of a directory is its cluster, its node, and the last incarnation that served from
- * it. It is a record of the redo log and an item of each checkpoint, and not a file of its own. An
- * old or foreign redo/ folder therefore brings its own identity, and cannot hide beside a new one.
+ * The identity of a directory is its cluster, its node, and the last incarnation (numbered run of
+ * the daemon) that served from it. It is a record of the redo log and an item of each checkpoint,
+ * and not a file of its own. An old or foreign redo/ folder therefore brings its own identity, and
+ * cannot hide beside a new one.
  *
  *   (DIRECTORY-1) The daemon records an incarnation only when the controller tells it to, and takes
  *       part in no shard before that record is synced. Until then it appends no record of its own,
@@ -21,7 +22,8 @@ struct store;
 
 struct directory {
     struct record_identity identity; /* all zeros if the files are new */
-    uint64_t identity_position;      /* the position of the record that this process appended */
+    /* log position of the identity that this process has logged, or 0 */
+    uint64_t identity_position;
     /* The newest configuration that the daemon has accepted. */
     uint64_t revision;
     struct slice configuration;
@@ -42,7 +44,7 @@ void directory_take_configuration(struct directory *directory, uint64_t revision
 /* Appends the identity and the configuration to the items of a checkpoint. */
 void directory_append_items(const struct directory *directory, struct buffer *items);
 
-/* Logs the store's incarnation. Returns false if the redo buffer has no room. */
+/* Logs the number of this run of the daemon. Returns false if the redo buffer has no room. */
 bool directory_record(struct store *store, uint64_t cluster_id, struct effects *out);
 /* Returns whether the record that directory_record has appended is synced. */
 bool directory_is_recorded(const struct store *store);

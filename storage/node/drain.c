@@ -8,13 +8,13 @@
 #define LOOK_US 5000
 /* The exit waits this long after requests were redirected, so that the replies get sent. */
 #define LINGER_US 20000
-/* This long before the exit deadline, hand-overs stop waiting for large transactions and old
- * snapshots. At least half of the available time is spent waiting. */
+/* This long before the exit deadline, changes of primary stop waiting for large transactions and
+ * old snapshots. At least half of the available time is spent waiting. */
 #define URGENT_US 2000000
 /* How long a stopping daemon waits for a silent controller to be replaced (DRAIN-1). */
 #define ELECTION_US 2000000
 
-/* Lists the backups to which a primary could hand over, and returns their number. */
+/* Lists the backups that could take over from this primary, and returns their number. */
 static uint32_t successors_of(const struct shard *shard,
                               struct configuration_replica successors_out[GROUP_NODES_MAX]) {
     uint32_t count = 0;
@@ -36,9 +36,9 @@ static bool shard_is_drained(const struct shard *shard) {
     struct configuration_replica successors[GROUP_NODES_MAX];
     if (!hand_over_is_idle(shard)) return false;
     /* The new primary's first message has overtaken the configuration. Wait for that, because it
-     * says whether this replica is still in sync and must resign. */
+     * says whether this replica is still in sync and must leave the in-sync set. */
     if (shard->term > shard->configured.term) return false;
-    /* The shard cannot log a hand-over on a full disk. */
+    /* A planned change of primary must be logged, which fails on a full disk. */
     if (shard_leads(shard))
         return successors_of(shard, successors) == 0 || shard->store->disks.is_any_full;
     return !shard_can_resign(shard);
@@ -49,7 +49,7 @@ static void shard_hand_over(struct shard *shard, enum hand_over_urgency urgency,
     struct configuration_replica successors[GROUP_NODES_MAX];
     uint32_t count = shard_is_primary(shard) ? successors_of(shard, successors) : 0;
     if (count == 0) return;
-    /* The shards prefer different successors, and each attempt tries the next one. */
+    /* Spread the shards over the possible new primaries, and try the next on each retry. */
     hand_over_begin(shard, &successors[(shard->id + shard->hand_over->count) % count], urgency,
                     out);
 }
@@ -103,7 +103,7 @@ bool store_is_drained(const struct store *store) {
         return true;
     for (uint32_t i = 0; i < store->shard_count; i++) {
         const struct shard *shard = store->shards[i];
-        /* A hand-over still has queued requests. Wait for them even without a controller. */
+        /* A change of primary still holds requests. Wait for them even without a controller. */
         if (shard->hand_over->machine.state >= HAND_OVER_PROPOSING) return false;
         uint64_t returned_us = shard->hand_over->returned_us;
         if (returned_us != 0 && store->common.now_us < returned_us + LINGER_US) return false;

@@ -22,13 +22,13 @@
 struct store;
 
 struct drain {
-    uint64_t urgent_us;  /* when hand-overs stop waiting for large transactions (DRAIN-2) */
+    uint64_t urgent_us;  /* when changes of primary stop waiting for large transactions (DRAIN-2) */
     uint64_t until_us;   /* when the daemon exits in any case */
     uint64_t next_us;    /* when to poll the shards' progress next */
     bool has_controller; /* whether the connection to the controller is open */
 };
 
-/* Handles the notice of a rolling restart: hands primaries over but keeps running (DRAIN-4). */
+/* Before a rolling restart, passes primary roles to backups but keeps running (DRAIN-4). */
 void drain_on_restart(struct store *store, const struct message *message);
 uint64_t drain_deadline(const struct store *store);
 void drain_on_deadline(struct store *store, struct effects *out);

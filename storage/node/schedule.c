@@ -42,8 +42,8 @@ void schedule_enter_all(struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) schedule_enter(store, store->shards[i]);
 }
 
-/* Consumes a store_want_turn_end request. Its caller is unknown, so every shard that ran in this
- * step stays active until the end of the turn. */
+/* Consumes a request for a callback at the end of the event loop's iteration. The requester is
+ * unknown, so every shard that handled this event stays scheduled until then. */
 static void schedule_take_turn_end_request(struct store *store) {
     if (!store->common.is_turn_end_wanted) return;
     store->common.is_turn_end_wanted = false;

@@ -30,12 +30,11 @@ struct schedule {
 
 void schedule_open(struct schedule *schedule, struct chunk_source *source);
 void schedule_close(struct schedule *schedule);
-/* These make one shard or all shards active, and let them take part in this step (SCHEDULE-1). */
+/* These mark one or all shards as having work. Call them before shard code runs (SCHEDULE-1). */
 void schedule_enter(struct store *store, struct shard *shard);
 void schedule_enter_all(struct store *store);
-/* Calls shard_on_deadline for the shards whose deadline has come. */
 void schedule_on_deadline(struct store *store, struct effects *out);
-/* Calls shard_turn_end for the active shards. */
+/* Lets the shards with pending work send their batches, at the end of an event loop iteration. */
 void schedule_turn_end(struct store *store, struct effects *out);
 /* Finishes the step for the shards that have taken part, and adds the next deadline to `out`. */
 void schedule_end_step(struct store *store, struct effects *out);

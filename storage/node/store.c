@@ -43,7 +43,7 @@ struct checkpoint_scan {
     struct arena scan_arena;
     struct shard_items *items; /* the scan of the current shard */
     uint32_t shard_index;
-    bool is_head_done; /* the store's own items are written */
+    bool is_head_done; /* the node's identity and configuration are written */
     bool is_open;
 };
 
@@ -239,7 +239,7 @@ static bool store_has_in_sync(const struct store *store, uint16_t node) {
 }
 
 /* Limits row memory to that of the smallest node in the group, because each stores all rows
- * (ROWS-MEMORY-8). A learner that is already too small is ignored, so that it cannot stop
+ * (ROWS-MEMORY-8). A joining node that is too small is ignored, so that it cannot stop
  * writes. */
 static void store_limit_rows(struct store *store) {
     struct memory *memory = &store->common.memory;
@@ -451,7 +451,7 @@ static bool message_is_for_client(const struct message *message) {
            kind == MESSAGE_APPEND;
 }
 
-/* Gives the GC horizon to all shards, but does not wake a quiescent one without garbage. */
+/* Tells all shards which snapshots are still in use, but wakes no idle shard without garbage. */
 static void store_on_horizon(struct store *store, const struct message *message) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
@@ -551,7 +551,7 @@ static void store_on_disk_done(struct store *store, const struct event *event,
     }
 }
 
-/* Runs the timers that are due and, at the end of a turn, flushes the log (STORE-1). */
+/* Runs the due timers, and flushes the log at the end of an event loop iteration (STORE-1). */
 static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
     bool is_turn_end = store->schedule.is_turn_end_due;
     agent_on_deadline(store, out);
@@ -586,7 +586,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
     store_end_step(store, out);
 }
 
-/* Steps a store whose recovery has failed. Only its agent runs. */
+/* Handles an event after recovery has failed. Only registration and heartbeats still run. */
 static void store_step_damaged(struct store *store, const struct event *event,
                                struct effects *out) {
     if (event->kind == EVENT_DEADLINE) agent_on_deadline(store, out);

@@ -183,7 +183,7 @@ void backup_replica_on_applied(struct shard *shard) {
     following->copy_checkpoint = store_checkpoint_next(shard->store);
 }
 
-/* Returns whether this JOINED is the first reply to the latest JOIN (BACKUP-5). */
+/* Returns whether this is the first reply to the latest request to catch up (BACKUP-5). */
 static bool backup_awaits(const struct shard *shard, const struct message *joined) {
     const struct following *following = shard->following;
     uint64_t request_id = joined->header.request_id;
@@ -266,7 +266,7 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
         uint32_t term = reader_u32(&history);
         if (reader_u64(&history) <= confirmed) primary_term = term;
     }
-    /* Term 0 means that the entry has been dropped from the history, so nothing is known. */
+    /* Term 0 means that the list of past terms no longer reaches back that far. */
     return own_term != 0 && primary_term != 0 && own_term != primary_term;
 }
 

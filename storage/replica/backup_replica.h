@@ -1,5 +1,7 @@
 /* storage/replica/backup_replica.h: the receiving side of replication. A backup or learner stores
- * the primary's log records, and applies those that the primary reports as confirmed (R3).
+ * the primary's log records, and applies those that the primary reports as confirmed, which means
+ * stored by all in-sync replicas (R3). A learner is a replica that is catching up, which it
+ * requests with JOIN.
  *
  *   (BACKUP-1) A replica refuses an APPEND of an older term with OLD_TERM (R2). If its log does not
  *       contain the record that precedes the APPEND, it answers CORRUPT with the last position at
@@ -32,7 +34,7 @@
 #include "storage/state/state.h"
 #include "wire/step.h"
 
-#define BACKUP_JOIN_US 300000 /* a learner repeats JOIN after this much silence */
+#define BACKUP_JOIN_US 300000 /* silence after which a request to catch up is repeated */
 /* A backup with more log than this in memory acknowledges only the records that it has applied,
  * which slows the primary down (BACKUP-3). */
 #define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20)
@@ -49,7 +51,7 @@ struct following {
      * confirm that it knows no newer primary (T10). */
     uint64_t round;
     bool is_confirm_owed;
-    /* when JOIN was last sent, which is also its request id; 0 means that one is due */
+    /* when the request to catch up (JOIN) was last sent, which is also its id; 0 if one is due */
     uint64_t join_sent_us;
     uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-5) */
     enum copy_stage copy_stage;
@@ -82,7 +84,7 @@ void backup_replica_rejoin(struct shard *shard);
  * changed (REPLICA-6). */
 void backup_replica_join_again(struct shard *shard);
 
-/* Returns whether an APPEND or JOINED message carries a later term that this replica must adopt.
+/* Returns whether a message from a primary carries a later term that this replica must adopt.
  * The caller raises the term before it handles the message (R2). */
 bool backup_replica_message_has_newer_term(const struct shard *shard,
                                            const struct message *message);
@@ -90,8 +92,8 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
                               struct effects *out);
 void backup_replica_on_joined(struct shard *shard, const struct message *message,
                               struct effects *out);
-/* Returns whether this COPY message is the next expected part. If so, the caller applies its items
- * and reports the result to backup_replica_on_part. A part that is out of order is answered
+/* Returns whether this is the next expected part of the shard's copy. If so, the caller applies its
+ * items and reports the result to backup_replica_on_part. A part that is out of order is answered
  * here. */
 bool backup_replica_wants_part(struct shard *shard, const struct message *message,
                                struct effects *out);
@@ -100,7 +102,7 @@ void backup_replica_on_part(struct shard *shard, const struct message *message, 
 /* While a full copy of the shard is being received, moves on to checkpointing it once the log is
  * applied up to the newest copied row. */
 void backup_replica_on_applied(struct shard *shard);
-/* Sends a CONFIRM to the primary if the local disk has stored more of the log. */
+/* Acknowledges to the primary any further log records that the local disk has stored. */
 void backup_replica_on_kept(struct shard *shard, struct effects *out);
 /* Marks a received copy of the shard as complete if the checkpoint that makes it durable has been
  * published (BACKUP-4). */

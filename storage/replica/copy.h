@@ -21,8 +21,8 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 
-/* The learner's side of a copy, in the order of the stages. The replica's data is usable only in
- * COPY_COMPLETE. */
+/* The stages, in order, of a replica that receives a full copy of the shard. The replica's data is
+ * usable only in COPY_COMPLETE. */
 enum copy_stage {
     COPY_COMPLETE,
     COPY_DISCARDING,
@@ -34,7 +34,7 @@ enum copy_stage {
 
 struct shard_items;
 
-/* The primary's side of a copy, while the peer is REPLICA_COPYING. */
+/* The primary's state while it sends a full copy of the shard to a peer (REPLICA_COPYING). */
 struct replica_copy {
     struct arena *arena;      /* freed when the copy ends; NULL if there is no copy */
     struct shard_items *scan; /* the scan over the shard, or NULL before the first part */

@@ -65,7 +65,7 @@ static void message_copy_list(struct message *message, struct arena *arena) {
 
 static void durable_refuse(struct shard *shard, const struct message *message, enum status status,
                            struct effects *out) {
-    /* A participant that gets no COMPLETE asks for the outcome (X4). */
+    /* A commit decision may be dropped, because the participant then asks for it (X4). */
     if (message->header.kind != MESSAGE_COMPLETE)
         leader_check_refuse(shard, &message->header, status, out);
 }

@@ -12,8 +12,9 @@
  *       synced every record that may have been reported as durable.
  *   (DURABLE-3) Only messages wait. The confirmed position advances as before, so a commit in one
  *       shard never waits behind such a record.
- *   (DURABLE-4) A learner applies only durable records. R5 ignores its log after a power failure,
- *       so it would otherwise hold commits that the shard has lost, and need a copy (BACKUP-7).
+ *   (DURABLE-4) A learner applies only durable records. The choice of a primary (R5) ignores its
+ *       log after a power failure, so it would otherwise hold commits that the shard has lost, and
+ *       need a copy (BACKUP-7).
  */
 #ifndef STORAGE_REPLICA_DURABLE_H
 #define STORAGE_REPLICA_DURABLE_H
@@ -29,8 +30,8 @@ bool durable_covers(const struct shard *shard, uint64_t position);
 /* Makes all replicas sync the records appended so far at once, instead of within 10 ms. The request
  * travels with the last record, so call this in the step that appends it. */
 void durable_sync_early(struct shard *shard);
-/* Passes a copy of the message to leader_check_answer when the log is durable up to `position`. If
- * too many messages wait, a reply is replaced by a refusal with BUSY, and a COMPLETE is dropped. */
+/* Sends a copy of the message once the log is durable up to `position`. If too many wait, a reply
+ * becomes a BUSY refusal, and a commit decision for another shard (COMPLETE) is dropped. */
 void durable_send(struct shard *shard, const struct message *message, uint64_t position,
                   enum answer_check check, struct effects *out);
 /* Sends the waiting messages whose records have become durable. */

@@ -95,7 +95,7 @@ void replica_on_configuration(struct shard *shard, struct effects *out) {
     store_want_turn_end(shard->store);
 }
 
-/* ---- proposals ---- */
+/* ---- asking the controller to change the in-sync set ---- */
 
 static void replica_send_proposal(struct shard *shard, const struct replica_peer *peer,
                                   enum proposal_kind kind, struct effects *out) {
@@ -157,15 +157,15 @@ static bool replica_is_near(const struct shard *shard, const struct replica_peer
     return reaches + REPLICA_LAG_MAX >= shard->log.appended;
 }
 
-/* Returns whether a learner that replaces a healthy replica must wait, because the stream nodes
- * need records from before its log begins (S6). A shard that lacks a replica never waits. */
+/* Returns whether a learner that replaces a healthy replica must wait, because the binlog needs
+ * records from before its log begins (S6). A shard that lacks a replica never waits. */
 static bool replica_awaits_binlog(const struct shard *shard, const struct replica_peer *peer) {
     uint64_t needed = shard_binlog_needed_position(shard);
     if (needed > peer->joined_at) return false;
     if (shard->configured.replica_count < shard->store->configuration->replicas_wanted)
         return false;
-    /* A live stream node will catch up or end the binlog, so wait for it. Wait for a dead one only
-     * as long as the redo log still has the records that it needs. */
+    /* A live binlog reader will catch up or end the binlog, so wait for it. Wait for a dead one
+     * only as long as the redo log still has the records that it needs. */
     return shard_binlog_has_live_member(shard) ||
            redo_has_position(shard->store->redo, shard->id, needed);
 }
@@ -197,7 +197,7 @@ void replica_promote(struct shard *shard, struct replica_peer *peer, struct effe
      * in-sync set (REPLICA-1). */
     machine_move(&peer->machine, REPLICA_REQUIRED);
     peer->proposed_us = 0;
-    /* A leader check in progress now needs this peer's confirmation too (REPLICA-3). */
+    /* This peer too must now confirm a running check that we still lead (REPLICA-3). */
     peer->round_sent = peer->round_confirmed;
     store_want_turn_end(shard->store);
     replica_propose(shard, peer, out);
@@ -270,7 +270,7 @@ static void replica_copy_begin(struct shard *shard, struct replica_peer *peer) {
     store_want_turn_end(shard->store);
 }
 
-/* Removes the earlier incarnations of a node that has restarted. */
+/* Removes the peers that stand for earlier processes of a node that has restarted. */
 static void replica_leave_older(struct shard *shard, uint16_t node, uint32_t incarnation,
                                 struct effects *out) {
     struct replication *replication = shard->replication;
@@ -313,11 +313,11 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     uint16_t node = message->header.from_node;
     uint32_t incarnation = message->header.from_incarnation;
     if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
-    /* If our configuration is outdated, its retry succeeds. */
+    /* Ignore a node outside the shard's group. It retries, in case our configuration is old. */
     if (node_is_outsider(shard, node)) return;
     replica_leave_older(shard, node, incarnation, out);
     replica_forget_gone(shard);
-    /* Its disk is full or stalled; it will retry (R10). */
+    /* Ignore a node whose disk is full or stalled. It will ask again (R10). */
     if (!replica_disk_can_learn(shard, node, incarnation)) return;
     struct replica_peer *peer = replica_find(shard, node, incarnation);
     if (peer != NULL && peer->machine.state != REPLICA_COPYING &&
@@ -325,7 +325,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
         return; /* commits already wait for this peer, so it already receives the log */
     if (peer == NULL) peer = replica_add(shard, node, incarnation, REPLICA_CATCHING);
     if (peer == NULL) return;
-    /* A duplicate JOIN must not start a second copy, whose parts would mix with the first. */
+    /* A repeated request must not start a second copy of the shard, or their parts would mix. */
     if (peer->join_id != 0 && peer->join_id == message->header.request_id) return;
     peer->join_id = message->header.request_id;
     uint64_t common = shard_log_common(shard, join->term_history, join->last_position);
@@ -333,9 +333,9 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     bool is_in_sync = configuration_replica_find(&shard->configured, node) != NULL;
     bool is_too_early = is_in_sync && (needs_copy || common < shard->log.confirmed);
     if (is_too_early || (needs_copy && !gap_open(shard, peer, shard->log.applied))) {
-        /* Ignore this JOIN, which the learner will repeat. Either the node's previous process is
-         * still in the in-sync set (REPLICA-6), or the log that must follow a copy cannot be
-         * retained (REPLICA-GAP-2). */
+        /* Ignore this request to catch up, which the learner will repeat. Either the node's
+         * previous process is still in the in-sync set (REPLICA-6), or the log that must follow a
+         * copy cannot be retained (REPLICA-GAP-2). */
         replica_lose(shard, peer);
         return;
     }

@@ -4,9 +4,10 @@
  *
  *   (LEADER-CHECK-1) A reply that is held while round n is in progress waits for round n + 1,
  *       because a confirmation counts only if it was requested after the request arrived.
- *   (LEADER-CHECK-2) The fence that is known when a round begins counts as checked when the round
- *       ends (T9). That holds although later rounds have begun, which they always have while reads
- *       arrive more often than a round trip to the backups takes.
+ *   (LEADER-CHECK-2) The fence (the cluster's count of failovers) that is known when a round begins
+ *       counts as checked when the round ends (T9). That holds although later rounds have begun,
+ *       which they always have while reads arrive more often than a round trip to the backups
+ *       takes.
  *   (LEADER-CHECK-3) Replies pile up while a backup is silent. When the queue reaches its limit in
  *       number or bytes, further requests get BUSY at once, and their senders retry.
  *   (LEADER-CHECK-4) A requester that checks the in-sync backups itself needs no round. The
@@ -135,8 +136,8 @@ void leader_check_publish_term(struct shard *shard, struct effects *out) {
     uint32_t term = term_confirmed(shard);
     if (term == shard->published_term) return;
     if (term == 0 && PLANTED(KEEP_PUBLISHED_TERM)) return;
-    /* The shared page is a file, so a store into it would block on a stalled disk. A backup that
-     * has left the in-sync set still knows no later term, so its withdrawal can wait. */
+    /* The term is published in a mapped file, so a write would block on a stalled disk. A backup
+     * that has left the in-sync set still knows no later term, so clearing it can wait. */
     bool is_still_true = shard->role.state == SHARD_LEARNER && shard->published_term == shard->term;
     if (is_still_true && shard->store->disks.own.waited_beats > 0) return;
     shard->published_term = term;

@@ -14,7 +14,7 @@
 
 struct leader_check;
 
-/* The commit of a transaction that wrote nothing, while it waits for a leader check (X6). */
+/* A read-only commit that waits for the backups to confirm that this primary still leads (X6). */
 struct leader_check_waiter {
     struct list_link link;
     /* The number of the leader check that it waits for, or 0 until that check begins. */
@@ -26,15 +26,14 @@ void leader_check_close(struct leader_check *leader_check);
 /* Returns whether a leader check succeeds without any message, because the primary is the only
  * replica that commits wait for. */
 bool leader_check_is_trivial(struct shard *shard);
-/* Whether leader_check_answer sends a reply at once, or after the next successful leader check
- * (T10). */
+/* Whether a reply goes out at once, or after the backups confirm that we still lead (T10). */
 enum answer_check { ANSWER_NOW, ANSWER_AFTER_CHECK };
 void leader_check_answer(struct shard *shard, const struct message *answer,
                          enum answer_check leader_check, struct effects *out);
 /* Sends a refusal in place of the reply with this header. */
 void leader_check_refuse(struct shard *shard, const struct message_header *answer,
                          enum status status, struct effects *out);
-/* On a backup replica, answers a SQL daemon that performs the leader check itself
+/* On a backup replica, answers a SQL daemon that asks whether the primary is still current
  * (cluster/rpc/leader_check.h). */
 void leader_check_on_request(struct shard *shard, const struct message *message,
                              struct effects *out);

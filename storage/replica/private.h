@@ -17,7 +17,7 @@ bool replica_is_in_tail(const struct shard *shard, const struct replica_peer *pe
 /* Returns whether more records may be sent: the logs must match, and few enough records must be in
  * flight. */
 bool replica_takes_records(const struct replica_peer *peer);
-/* Emits an APPEND that continues after peer->sent. The caller may add records to it. */
+/* Emits a log shipping message that continues after peer->sent. The caller may add records. */
 struct append *replica_begin_append(struct shard *shard, struct replica_peer *peer,
                                     struct effects *out);
 /* Gives up on a peer that needs records which the primary no longer has (REPLICA-2). */

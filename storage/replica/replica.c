@@ -161,7 +161,7 @@ static void replica_raise_durable(struct shard *shard, uint64_t position) {
     struct replication *replication = shard->replication;
     if (position <= replication->durable) return;
     replication->durable = position;
-    /* A learner may now apply more of its log (DURABLE-4). */
+    /* Replicas that are catching up apply only durable records, so tell them (DURABLE-4). */
     if (replication->peer_count > 0 && replication->tell_us == 0)
         replication->tell_us = shard->store->now_us + REPLICA_TELL_US;
 }
@@ -180,7 +180,7 @@ void replica_advance(struct shard *shard) {
         round = MIN(round, peer->round_confirmed);
     }
     replica_raise_durable(shard, synced);
-    /* Records of an earlier term are confirmed only together with this term's TERM record (R4), as
+    /* Records of an earlier term are confirmed only together with this term's first record (R4), as
      * in Raft's commit rule. */
     bool is_term_kept = shard->term_position != 0 && position >= shard->term_position;
     if (is_term_kept && position > shard->log.confirmed && pace_admits(shard)) {
@@ -342,7 +342,7 @@ static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer
     }
     bool may_resend = peer->asked_us != 0 && now_us >= peer->asked_us + REPLICA_RESEND_US &&
                       now_us >= peer->resent_us + REPLICA_RESEND_US;
-    /* Copy parts are not resent, because the learner joins again instead. */
+    /* Parts of a shard's copy are not resent, because the receiver asks for a new copy. */
     bool is_copying = peer->machine.state == REPLICA_COPYING;
     if (may_resend) peer->resent_us = now_us;
     if (may_resend && !is_copying) {

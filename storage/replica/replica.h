@@ -35,10 +35,10 @@
 #include "wire/record.h"
 #include "wire/step.h"
 
-#define REPLICA_PEERS_MAX      (2 * GROUP_NODES_MAX) /* an old and a new incarnation of each node */
+#define REPLICA_PEERS_MAX      (2 * GROUP_NODES_MAX) /* an old and a new process of each node */
 #define REPLICA_APPEND_BYTES   ((size_t)1 << 20)     /* approximate size limit of one APPEND */
 #define REPLICA_FLIGHT_RECORDS 32768 /* limit of unconfirmed records sent to a required peer */
-/* an idle primary announces a new confirmed position after this delay */
+/* an idle primary tells its backups after this delay that more records have committed */
 #define REPLICA_TELL_US   5000
 #define REPLICA_RESEND_US 100000 /* unanswered records are sent again after this time */
 #define REPLICA_LEAVE_US  500000 /* after this much silence, the peer's removal is proposed */
@@ -51,9 +51,9 @@
 enum replica_peer_state {
     REPLICA_COPYING,  /* receives a full copy, while the primary retains the log that follows it */
     REPLICA_CATCHING, /* receives the log, but commits do not wait for it */
-    REPLICA_REQUIRED, /* commits wait for it, and it is proposed for the in-sync set */
+    REPLICA_REQUIRED, /* commits wait for it; the controller is asked to declare it in sync */
     REPLICA_IN_SYNC,
-    REPLICA_LEAVING, /* its removal is proposed, and commits still wait for it */
+    REPLICA_LEAVING, /* the controller is asked to remove it; commits still wait for it */
     REPLICA_GONE,
 };
 
@@ -75,8 +75,8 @@ struct replica_pace {
 };
 
 struct replica_peer {
-    /* The request id of the JOIN that is being served, so that a duplicate is ignored (BACKUP-5).
-     */
+    /* The id of the peer's current request to catch up, so that a duplicate is ignored
+     * (BACKUP-5). */
     uint64_t join_id;
     struct machine machine; /* enum replica_peer_state */
     uint16_t node;
@@ -90,7 +90,7 @@ struct replica_peer {
     uint64_t held;
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;
-    uint64_t base;      /* the position at which the peer joined, or that of its copy */
+    uint64_t base;      /* the log position from which the peer began to catch up */
     uint64_t joined_at; /* a learner's own log is known to have all records after this position */
     uint64_t told;      /* the last confirmed position that was announced to the peer */
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
@@ -110,7 +110,7 @@ struct replica_peer {
 struct replication {
     struct replica_peer peers[REPLICA_PEERS_MAX];
     uint32_t peer_count;
-    uint64_t round;         /* the last leader check round that has begun */
+    uint64_t round;         /* the latest leader check, in which peers confirm that we lead */
     uint64_t round_checked; /* the last leader check that all required replicas have confirmed */
     /* The last position that all required replicas have synced, and the last one that they were
      * asked to sync at once (durable.h). */
@@ -134,7 +134,7 @@ void replication_close(struct shard *shard);
 uint64_t replica_append(struct shard *shard, struct record *record, struct effects *out);
 void replica_on_confirm(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_join(struct shard *shard, const struct message *message, struct effects *out);
-/* Proposes the removal of a backup replica that is about to stop. */
+/* Asks the controller to remove a backup that is about to stop from the in-sync set. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
 /* A learner may not become in sync while the binlog still needs records that it lacks (S6). The
@@ -164,7 +164,7 @@ void replica_advance(struct shard *shard);
 struct replica_copy *replica_copy_next(struct shard *shard, const struct replica_copy *copy);
 size_t replica_copy_part_bytes(const struct shard *shard);
 void replica_copy_give(struct replica_copy *copy, struct slice part, enum status status);
-/* Sends the records that were appended in this turn, and begins a leader check if one is wanted. */
+/* Sends the newly appended records. If needed, asks the peers to confirm that we still lead. */
 void replica_turn_end(struct shard *shard, struct effects *out);
 void replica_on_deadline(struct shard *shard, struct effects *out);
 /* Returns whether all peers of a primary are in sync, and have been sent its whole log. */
@@ -173,8 +173,7 @@ uint64_t replica_deadline(const struct shard *shard);
 /* Returns the other nodes that commits must wait for (the required set), with bit n % 64 set for
  * node n. */
 uint64_t replica_required(const struct shard *shard);
-/* Returns whether no other replica is required, so that commits and leader checks need no message.
- */
+/* Returns whether this primary waits for no other replica, so that commits need no message. */
 bool replica_is_alone(const struct shard *shard);
 /* Returns whether every peer that commits wait for is in the current configuration's in-sync set.
  */

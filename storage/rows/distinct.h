@@ -12,7 +12,6 @@ struct distinct {
     uint64_t smallest[DISTINCT_KEPT]; /* the smallest hashes seen, in ascending order */
 };
 
-/* Adds the 64-bit hash of an inserted key to the sketch. */
 void distinct_add(struct distinct *distinct, uint64_t hash);
 /* Returns the estimated number of distinct keys ever added, including removed ones. It is exact
  * below DISTINCT_KEPT keys, and has a standard error of about 13% above that. */

@@ -385,7 +385,7 @@ void fragment_read_group_ahead(const struct fragment *fragment, const uint64_t *
     }
     for (uint32_t i = 0; i < found; i++) {
         if (anchors[i]->newest == MEMORY_NONE) continue;
-        /* The version's size is not in the CPU cache yet, so guess it from the inline space. */
+        /* The version's size is not cached yet, so guess it from the row's own allocation. */
         const uint8_t *version = memory_at(memory, anchors[i]->newest);
         const uint32_t size =
             MIN(row_inline_bytes(anchors[i]), (uint32_t)VERSION_FETCHED_BYTES_MAX);

@@ -54,12 +54,11 @@ struct fragments_options {
 struct fragments *fragments_open(const struct fragments_options *options);
 /* Frees all fragments at once, when the shard stops or leaves the node. */
 void fragments_close(struct fragments *fragments);
-/* Returns the shard's table of writing transactions. */
 struct writers *fragments_writers(struct fragments *fragments);
 /* Frees up to `budget` allocations that were retired (unlinked, but possibly still read) during the
  * step. Call it at the end of each step. Returns true if none is left. */
 bool fragments_step_end(struct fragments *fragments, uint32_t budget);
-/* Frees all retired allocations, without a budget. */
+/* Frees all unlinked rows and versions whose freeing was deferred, without a budget. */
 void fragments_free_retired(struct fragments *fragments);
 /* Returns whether the shard has a fragment slot for one more table. A sixteenth of the slots is
  * reserved. A table that replaces another one, as in TRUNCATE (need is MEMORY_APPLY), may use half
@@ -79,10 +78,10 @@ bool fragments_have_room(const struct fragments *fragments, enum memory_need nee
 uint64_t fragments_garbage_bytes(const struct fragments *fragments);
 /* Returns whether any old row version or tombstone waits to be collected. */
 bool fragments_has_garbage(const struct fragments *fragments);
-/* Returns whether some garbage waits only for the GC horizon to advance, so that memory will be
- * freed soon. */
+/* Returns whether some garbage waits only for a newer list of the live snapshots, so that memory
+ * will be freed soon. */
 bool fragments_is_freeing(const struct fragments *fragments);
-/* Returns whether fragment_collect has work to do at the GC horizon `complete_below`. */
+/* Returns whether garbage can be collected if all live snapshots to `complete_below` are known. */
 bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_below);
 /* Returns an estimate of the garbage bytes that live snapshots keep from being collected. */
 uint64_t fragments_held_bytes(const struct fragments *fragments);
@@ -230,7 +229,8 @@ struct fragment_written {
     const struct version *below; /* the row's newest committed version, or NULL */
 };
 /* Returns the committed row that the write replaces or deletes (S3). It is empty if there is none,
- * and also for an entry of an index table or a part of a long row, which no binlog shows. */
+ * and also for an entry of a unique or global index or a piece of a long row, which no binlog
+ * shows. */
 struct slice fragment_written_before(const struct fragment_written *written);
 struct fragment_written_cursor {
     uint32_t chunk, index; /* both 0 at the start */
@@ -264,8 +264,8 @@ MUST_USE bool fragment_commit(struct fragments *fragments, uint32_t writer, uint
 MUST_USE bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statement,
                             uint32_t budget);
 /* Returns whether the next write that fragment_undo would remove is an insert into a key without a
- * row, or the writer's first change of an entry of an index table. If so, it stores that key's
- * table and hash. */
+ * row, or the writer's first change of an entry of a unique or global index. If so, it stores that
+ * key's table and hash. */
 bool fragment_undo_unlocks(const struct fragments *fragments, uint32_t writer, uint32_t statement,
                            uint32_t *table_id_out, uint64_t *key_hash_out);
 
@@ -275,8 +275,8 @@ struct fragment_image {
     struct fragment_key key;
     struct slice row; /* copied; ignored when is_delete */
     bool is_delete;
-    /* The image replaces a version with the same timestamp and position. An IMPORT record needs
-     * this, because it may hold several versions of a row under its one position (T5). */
+    /* The image replaces a version with the same timestamp and position. A bucket move needs this,
+     * because it may log several versions of a row in one record (T5). */
     bool wins_tie;
     uint64_t timestamp, position;
 };
@@ -298,8 +298,8 @@ bool fragment_has_undecided(const struct fragment *fragment);
 
 /* ---- moves of buckets (fragment_move.c) ---- */
 
-/* Receives committed versions of the rows in some buckets, including the parts of long rows. An
- * image has no position, and its slices are valid only during the call. */
+/* Receives committed versions of the rows in some buckets, including the parts of long rows. A
+ * version comes without a log position, and its slices are valid only during the call. */
 struct fragment_listener {
     const struct bucket_set *buckets;
     void *context;
@@ -316,8 +316,8 @@ struct fragment_walk {
     struct buffer resume; /* the last key that is done, or empty */
     uint32_t keys_left;   /* the budget, from which each call subtracts its work */
 };
-/* Passes the newest decided version of the next rows to `listener`. Returns END after the last row,
- * and OK when the budget is used up. */
+/* Passes the newest committed version of the next rows to `listener`. Returns END after the last
+ * row, and OK when the budget is used up. */
 MUST_USE enum status fragment_copy(const struct fragment *fragment,
                                    const struct fragment_listener *listener,
                                    struct fragment_walk *walk);
@@ -326,7 +326,7 @@ MUST_USE enum status fragment_copy(const struct fragment *fragment,
  * version, a later call continues with that row. */
 MUST_USE enum status fragment_purge(struct fragment *fragment, const struct bucket_set *buckets,
                                     uint64_t position, struct fragment_walk *walk);
-/* Returns whether the fragment has no row, no part and no tombstone. */
+/* Returns whether the fragment has no row, no piece of a long row and no tombstone. */
 bool fragment_is_empty(const struct fragment *fragment);
 /* Returns the used_bytes of the statistics, without the cost of the estimates. */
 uint64_t fragment_used_bytes(const struct fragment *fragment);
@@ -482,7 +482,7 @@ void fragment_set_count_scan(struct fragment *fragment, struct fragment_count_sc
 /* Counts up to `budget` more rows, and returns whether the scan is complete. The schema must be
  * loaded. */
 bool fragment_count_scan_advance(struct fragment *fragment, uint32_t budget);
-/* Appends evenly spaced sample keys of each index, in the format of STATISTICS_REPLY. */
+/* Appends evenly spaced sample keys of each index, encoded for the planner (STATISTICS_REPLY). */
 void fragment_sample(const struct fragment *fragment, struct buffer *out);
 /* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.
  */

@@ -7,12 +7,12 @@
  *     parked[s]:   row -> row           the live snapshot s still needs a version of these rows
  *
  * A committed version is visible to the snapshots from its own timestamp up to, but excluding, that
- * of the next newer version. It is freed when the newer timestamp is at or below the GC horizon and
- * no live snapshot lies in that interval (V1). One old snapshot therefore retains at most one
- * version per row. This is interval garbage collection (Lee et al., "Hybrid Garbage Collection for
- * Multi-Version Concurrency Control in SAP HANA", SIGMOD 2016). When a snapshot ends, its parked
- * rows move to the front of the queue. A tombstone that is a row's only version is freed together
- * with the row.
+ * of the next newer version. It is freed when the newer timestamp is at or below the GC horizon, up
+ * to which all live snapshots are known, and no live snapshot lies in that interval (V1). One old
+ * snapshot therefore retains at most one version per row. This is interval garbage collection (Lee
+ * et al., "Hybrid Garbage Collection for Multi-Version Concurrency Control in SAP HANA", SIGMOD
+ * 2016). When a snapshot ends, its parked rows move to the front of the queue. A tombstone that is
+ * a row's only version is freed together with the row.
  *
  *   (FRAGMENT-COLLECT-1) A row has at most one queued entry and one parked entry, which two flags
  *       in its anchor record. A row with either flag is never removed, so no entry is stale. An
@@ -301,7 +301,7 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
         entry_set_timestamp(&fragments->garbage, entry, leftover->timestamp);
         queue_push(fragments, &fragments->garbage.queue, handle);
     } else {
-        /* A parked entry is due as soon as its snapshot ends, regardless of the GC horizon. */
+        /* An entry that waits for a snapshot is due when that ends, whatever its timestamp. */
         entry->is_parked = true;
         struct garbage_parked *parked = parked_find(fragments, leftover->snapshot);
         queue_push(fragments, &parked->queue, handle);

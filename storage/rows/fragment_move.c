@@ -1,4 +1,4 @@
-/* fragment_move.c: copying, following and purging the rows of some buckets (E4).
+/* fragment_move.c: reads the rows and later changes of moving buckets, and purges them (E4).
  *
  * No index orders the rows by bucket, so the copy and the purge pass over the whole primary index.
  * They compute the bucket from the key in the leaf, and touch only the rows that they want.
@@ -47,7 +47,7 @@ static enum walk_found walk_find(const struct fragment *fragment, const struct b
     return WALK_PAUSE;
 }
 
-/* ---- copying and following ---- */
+/* ---- reading existing rows and later commits ---- */
 
 static void listener_give(const struct fragment *fragment, const struct fragment_listener *listener,
                           struct slice key, const struct version_read *read) {

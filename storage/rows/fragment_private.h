@@ -15,7 +15,7 @@ enum { GARBAGE_PARKED_MAX = 64 };
  * row. */
 enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
 
-/* ---- the inline version, which is stored in the same allocation as the row's anchor ---- */
+/* ---- the inline version, which is stored in the same allocation as the row's key ---- */
 
 enum {
     ROW_INLINE_UNITS_MASK = 0x07ff, /* the size bits of row_anchor.inline_units */
@@ -187,7 +187,7 @@ static inline struct memory *fragment_memory(const struct fragment *fragment) {
  * FULL or TOO_LARGE, no row was created. */
 MUST_USE enum status row_make(struct fragment *fragment, const struct fragment_key *key,
                               size_t size, enum memory_need need, uint32_t *row_out);
-/* Allocates only the anchor of a row, with the same space as row_make, and adds it to no index. */
+/* Like row_make, but adds the row to no index. */
 MUST_USE enum status row_allocate(struct fragment *fragment, struct slice key, size_t size,
                                   enum memory_need need, uint32_t *row_out);
 /* Returns the memory that a row occupies if its only version has `size` bytes. */
@@ -278,11 +278,11 @@ bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct 
 
 /* ---- fragment_reclaim.c: the space of dropped columns ---- */
 
-/* Removes the dropped columns from a row with ROW_RECLAIM_DUE, unless it is still in use. The row
- * may move or disappear. Returns the work done, in rows. */
+/* Removes the dropped columns from a row that the background scan had to skip, unless it is still
+ * in use. The row may move or disappear. Returns the work done, in rows. */
 uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);
-/* Returns what a fragment needs to keep of a stored row, stub or part. That is a shorter form in
- * `scratch`, the same bytes, or nothing for a part of a dropped column. */
+/* Strips dropped columns from a row or a piece of a long row. Returns a shorter form in `scratch`,
+ * the same bytes, or nothing for a piece of a dropped column's value. */
 struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
                                  struct slice stored, struct arena *scratch);
 
@@ -297,14 +297,14 @@ void fragment_tell_listener(const struct fragment *fragment, uint32_t row,
 /* Frees up to STEP_ROWS_MAX versions below the row's newest one, which must be committed, whichever
  * snapshots could see them. Returns how many it has freed. */
 uint32_t row_drop_history(struct fragment *fragment, uint32_t row);
-/* Allocates a queue entry for a later garbage_note. Returns FULL if there is no memory. */
+/* Preallocates an entry of the garbage queue. Returns FULL if there is no memory. */
 MUST_USE enum status garbage_take(struct fragments *fragments, enum memory_need need,
                                   uint32_t *entry_out);
 void garbage_give(struct fragments *fragments, uint32_t entry);
 /* Queues the row for collection once the GC horizon reaches `timestamp`. Takes ownership of
  * `entry`, and frees it if the row is already queued. */
 void garbage_note(struct fragment *fragment, uint32_t row, uint64_t timestamp, uint32_t entry);
-/* Frees all queued and parked entries without collecting their rows. */
+/* Frees the entries of all garbage queues without collecting their rows. */
 void garbage_abandon(struct fragments *fragments);
 
 #endif

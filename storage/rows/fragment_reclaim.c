@@ -97,7 +97,7 @@ static enum status row_move(struct fragment *fragment, uint32_t row, struct slic
 }
 
 /* Shrinks a row that has one committed version. A row that was updated after the drop has no
- * dropped columns, but its anchor may still have the space for them. */
+ * dropped columns, but its original allocation may still have the space for them. */
 static enum status row_reclaim(struct fragment *fragment, uint32_t row, uint32_t *work_io) {
     struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
@@ -124,7 +124,7 @@ uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row) {
     uint32_t work = 0;
     /* Skip a row that is in use. Also wait while another DROP COLUMN may still be rolled back. */
     if (!fragment->schema->may_reclaim || !row_is_settled(memory, row_at(memory, row))) return 0;
-    /* Without memory the row keeps its mark, so the collection after its next write tries again. */
+    /* Without memory the row stays flagged, so garbage collection retries after its next write. */
     return row_reclaim(fragment, row, &work) == STATUS_OK ? work : 0;
 }
 
@@ -132,7 +132,7 @@ enum status fragment_reclaim(struct fragment *fragment, uint32_t budget, struct 
     CHECK(fragment->schema->may_reclaim);
     const struct memory *memory = fragment_memory(fragment);
     for (uint32_t work = 0; work < budget; work++) {
-        /* Seek again for each row, because removing a part changes the tree. */
+        /* Seek again for each row, because removing a piece of a long row changes the tree. */
         const struct ordered_point from = ordered_point_of(
             buffer_slice(resume), resume->size == 0 ? ORDERED_BEFORE : ORDERED_AFTER);
         struct ordered_cursor cursor;

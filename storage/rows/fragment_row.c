@@ -73,7 +73,7 @@ void fragments_free_retired(struct fragments *fragments) {
 
 /* ---- rows ---- */
 
-/* Returns the size of the allocation for an anchor and, unless it is too large, one version. */
+/* Returns the bytes to allocate for a row's header, key and, unless too large, one version. */
 static size_t anchor_allocation_bytes(size_t key_size, size_t size) {
     size_t bytes = (size_t)row_anchor_units((uint32_t)key_size) * MEMORY_UNIT_BYTES;
     return memory_class_bytes(bytes + (size <= INLINE_BYTES_MAX ? VERSION_HEADER_BYTES + size : 0));

@@ -22,7 +22,7 @@ struct row_hash_index {
     uint32_t root_capacity;
 };
 
-/* Creates an empty index with one segment. If this returns FULL, nothing was allocated. */
+/* Creates an empty index with 64 buckets. If this returns FULL, nothing was allocated. */
 MUST_USE enum status hash_index_open(struct row_hash_index *index, struct memory *memory,
                                      enum memory_need need);
 /* Frees up to `budget` segments with their entries, but not the rows. Returns true when the whole

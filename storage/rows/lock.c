@@ -231,7 +231,6 @@ static enum status lock_expand(struct lock_table *table, const struct lock_reque
     return STATUS_OK;
 }
 
-/* Frees a lock that has no holder and no waiter left. */
 static void lock_forget(struct lock_table *table, uint32_t lock) {
     *lock_link(table, lock) = lock_at(table, lock)->next;
     table->lock_count--;

@@ -18,12 +18,12 @@
  *   - Grants are queued in the order in which they happen. The shard fetches them with
  *     lock_grant_next and resumes the requests. The order never depends on memory addresses.
  *   - A statement that is rolled back keeps its locks, as in InnoDB, except those on the rows that
- *     it inserted and on the entries of index tables that it changed.
- *   - A statement may lock rows in rounds. The locks and ranges of an owner's latest round are
- *     tentative, and lock_retract releases them (X15). They are the newest in the owner's lists, so
- *     making them final costs nothing.
- *   - No table has id 0. Locks with that id are the gate locks through which transactions wait for
- *     range locks (range_lock.h).
+ *     it inserted and on the entries of unique or global indexes that it changed.
+ *   - A statement may lock rows in rounds, each of which is one attempt to lock a batch of rows.
+ *     The locks and ranges of an owner's latest round are tentative, and lock_retract releases them
+ *     (X15). They are the newest in the owner's lists, so making them final costs nothing.
+ *   - No table has id 0. Locks with that id each stand for all range locks of one transaction, so
+ *     that writers can wait for them (range_lock.h).
  */
 #ifndef STORAGE_ROWS_LOCK_H
 #define STORAGE_ROWS_LOCK_H
@@ -55,7 +55,7 @@ struct lock_request {
     uint64_t cookie;      /* returned with the grant or the timeout */
     /* how much of the memory reserve to allow; at least MEMORY_SHRINK is used */
     enum memory_need need;
-    uint32_t weight; /* the transaction's weight, for choosing a deadlock victim */
+    uint32_t weight; /* the transaction's work so far; a deadlock aborts the lightest */
 };
 
 /* Identifies a wait that ended with a grant or a timeout. */
@@ -66,10 +66,10 @@ struct lock_ended {
 };
 
 /* Creates a lock table in `arena`. The locks themselves are allocated in `memory`. `owner_count` is
- * the number of writer slots. */
+ * the number of transaction slots. */
 struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                    uint32_t owner_count);
-/* Adds owners up to `owner_count`. Locks and waits stay as they are. */
+/* Makes room for `owner_count` transactions. Locks and waits stay as they are. */
 void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count);
 /* Releases all locks and frees their memory. */
 void lock_table_close(struct lock_table *table);

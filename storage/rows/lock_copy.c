@@ -1,7 +1,8 @@
 /* lock_copy.c: lists the locks of one owner with their history, and recreates them for another.
  *
- * Gate locks are not copied, because their names have a meaning only in one lock table. The new
- * owner gets a gate of its own with its first range (RANGE-LOCK-2).
+ * The gate, the lock on which writers wait for an owner's ranges, is not copied. Its name has a
+ * meaning only in one lock table. The new owner gets a gate of its own with its first range
+ * (RANGE-LOCK-2).
  */
 #include "storage/rows/lock_copy.h"
 

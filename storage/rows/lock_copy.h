@@ -11,7 +11,7 @@
 struct lock_copy {
     struct lock_name name;
     enum lock_mode mode;
-    uint32_t lock_round; /* the batch of tentative locks that it belongs to, or 0 if it is final */
+    uint32_t lock_round; /* the batch of locks that may be given back together, or 0 if none */
     uint16_t history;    /* how the lock was acquired, in a form that only this module reads */
 };
 struct range_copy {
@@ -22,7 +22,7 @@ struct lock_copies {
     struct range_copy *ranges;
     struct lock_copy *locks;
     uint32_t range_count, lock_count;
-    uint32_t lock_round; /* the owner's current batch of tentative locks, or 0 (X15) */
+    uint32_t lock_round; /* the current batch of locks that may still be given back, or 0 (X15) */
 };
 
 /* Lists the ranges and row locks that the owner holds, each oldest first, in `arena`. The keys of

@@ -72,7 +72,7 @@ struct lock_owner {
     uint32_t first;   /* the newest held lock: a granted entry or an inline lock */
     uint32_t count;   /* number of held locks */
     uint32_t waiting; /* the waiting entry, or MEMORY_NONE */
-    uint32_t weight;  /* deadlock weight from the waiting request */
+    uint32_t weight;  /* the transaction's work so far; a deadlock aborts the lightest */
     /* The last deadlock search that reached this owner, and the waiter from which it came
      * (wait_graph.c). */
     uint32_t mark, reached_from;

@@ -218,7 +218,7 @@ uint64_t memory_page_bytes_used(const struct memory *memory) {
     return (uint64_t)(memory->page_count - memory->page_free_count) * MEMORY_PAGE_BYTES;
 }
 
-/* ---- the partial list of a class (ROWS-MEMORY-2) ---- */
+/* ---- a size class's list of pages with free slots (ROWS-MEMORY-2) ---- */
 
 static void partial_insert(struct memory *memory, uint32_t list, uint32_t page) {
     uint32_t first = memory->partial[list];
@@ -241,7 +241,6 @@ static void partial_remove(struct memory *memory, uint32_t list, uint32_t page) 
     if (entry->next != 0) memory->pages[entry->next].previous = entry->previous;
 }
 
-/* Takes an empty page from its size class and marks it as free. */
 static void class_give_page(struct memory *memory, uint32_t page) {
     const struct memory_page *entry = &memory->pages[page];
     CHECK(entry->used_count == 0);

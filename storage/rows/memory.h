@@ -56,8 +56,7 @@ struct memory {
     uint32_t page_empty_count; /* empty pages that size classes keep for reuse */
     uint32_t page_free_hint;   /* no page below this one is free */
     uint32_t page_top; /* pages from here on were never used, and have no valid table entry */
-    /* For each enum memory_need, the number of reserve pages that such an allocation must leave
-     * free. */
+    /* For each priority of allocation, the number of reserve pages that it must leave free. */
     uint32_t kept_page_count[MEMORY_NEED_COUNT];
     /* For each size class, its first page with a free slot, or 0. Each class has two such lists,
      * because short-lived allocations use separate pages (ROWS-MEMORY-5). */
@@ -103,8 +102,8 @@ static inline uint32_t memory_units(size_t bytes) {
  */
 size_t memory_class_bytes(size_t size);
 
-/* Returns whether `page_count` more pages are available for this need. Use it before an operation
- * that must not fail halfway. */
+/* Returns whether `page_count` more pages are available at the priority `need`. Use it before an
+ * operation that must not fail halfway. */
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need);
 /* Returns whether this node may accept more uncommitted rows. Each other node of its group may be a
  * primary with as much uncommitted data, and this node must keep room to replicate all of it

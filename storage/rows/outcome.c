@@ -3,9 +3,10 @@
  *     by_hash:   hash(id) -> entry -> entry (other ids with the same hash)
  *     by_daemon: incarnation -> low watermark, exceptions, entries in order of arrival
  *
- * A new low watermark walks its daemon's whole list and frees the entries that it has passed. The
- * walk cannot stop early, because the list is not sorted by transaction number. It is cheap anyway:
- * watermarks arrive a few times per second, and the list holds only the commits since the last one.
+ * A low watermark is the transaction number below which a daemon needs no outcomes. A new one walks
+ * the daemon's whole list and frees those entries. The walk cannot stop early, because the list is
+ * not sorted by transaction number. It is cheap anyway: watermarks arrive a few times per second,
+ * and the list holds only the commits since the last one.
  */
 #include "storage/rows/outcome.h"
 

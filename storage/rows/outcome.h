@@ -5,8 +5,8 @@
  * it. Each SQL daemon reports a low watermark, a transaction number below which it needs no
  * outcomes except for a list of exceptions. An incarnation is one run of a SQL daemon.
  *
- *   - An outcome or an abort marker stays until the low watermark of its SQL daemon has passed it
- *     (X5).
+ *   - An outcome, including an abort that only blocks late requests, stays until the low watermark
+ *     of its SQL daemon has passed it (X5).
  *   (OUTCOME-1) A transaction below the low watermark that is not an exception is over. The shard
  *       refuses every message about it.
  *   (OUTCOME-2) An incarnation that the controller has ended starts no new transactions. Other
@@ -46,7 +46,7 @@ enum outcome_daemon_state {
     OUTCOME_DAEMON_FORGOTTEN,
 };
 
-/* The outcomes and the low watermark of one incarnation of a SQL daemon. */
+/* The outcomes of one run of a SQL daemon, which needs none numbered below low_watermark. */
 struct outcome_daemon {
     uint32_t incarnation;
     enum outcome_daemon_state state;
@@ -61,7 +61,7 @@ struct outcomes {
     struct chunk_source *source;
     struct pool pool, daemon_pool;
     struct map by_hash;   /* hash of id -> chain of struct outcome_entry */
-    struct map by_daemon; /* incarnation -> struct outcome_daemon */
+    struct map by_daemon; /* id of a SQL daemon's run -> struct outcome_daemon */
 };
 
 void outcomes_open(struct outcomes *outcomes, struct chunk_source *source);
@@ -70,17 +70,17 @@ void outcomes_close(struct outcomes *outcomes);
 /* Returns the outcome of a transaction, or NULL if none is stored. */
 const struct outcome_entry *outcome_find(const struct outcomes *outcomes, struct writer_id id);
 /* Records an outcome. Recording the same outcome again does nothing, and a logged outcome replaces
- * an OUTCOME_KIND_ENDED entry. Returns BUSY if the table is full. */
+ * an unlogged abort by this shard. Returns BUSY if the table is full. */
 MUST_USE enum status outcome_put(struct outcomes *outcomes, const struct outcome_entry *outcome);
-/* Returns whether messages about the transaction must be refused, because the low watermark has
- * passed it (OUTCOME-1) or its SQL daemon has ended. */
+/* Returns whether messages about the transaction must be refused, because its SQL daemon has
+ * reported it as finished (OUTCOME-1) or was declared dead. */
 bool outcome_is_over(const struct outcomes *outcomes, struct writer_id id);
 /* Returns whether the transaction is presumed aborted (OUTCOME-2). That is the case if its SQL
- * daemon has ended, the low watermark has not passed it, and this shard has no commit for it. */
+ * daemon died without reporting it as finished, and this shard has no commit for it. */
 bool outcome_is_presumed_aborted(const struct outcomes *outcomes, struct writer_id id);
-/* Advances a SQL daemon's low watermark and forgets the outcomes that it passes. A lower watermark
- * is ignored. `exceptions` must hold ascending u64 values below the watermark, or the result is
- * CORRUPT. Returns BUSY if the table of daemons is full. */
+/* Advances a SQL daemon's low watermark, the transaction number below which outcomes are forgotten.
+ * A lower watermark is ignored. `exceptions` must hold ascending u64 values below the watermark, or
+ * the result is CORRUPT. Returns BUSY if the table of daemons is full. */
 MUST_USE enum status outcome_low_watermark(struct outcomes *outcomes, uint32_t incarnation,
                                            uint64_t low_watermark, struct slice exceptions);
 /* Returns whether a low watermark is worth logging, because it is higher than the known one, or

@@ -5,8 +5,8 @@
  *
  * A scan that continues over several calls locks from its start to its current position each time.
  * A new range therefore replaces the owner's range with the same start, or its newest range if that
- * has the same end. Repeating a query adds no range either. A tentative range never replaces a
- * final one, because the final one must remain if the tentative one is retracted.
+ * has the same end. Repeating a query adds no range either. A range that the statement may still
+ * give back never replaces one that must be held until the transaction ends.
  *
  *   (RANGE-LOCK-5) A set exists only while it has ranges.
  */
@@ -203,7 +203,7 @@ static void ranges_join(struct lock_table *table, uint32_t number) {
         struct range_set *set = set_at(table, range_at(table->memory, at)->set);
         set->lowest = set->highest = set->joined = MEMORY_NONE;
         set->joins_covering = false;
-        /* Detach the range from the current lock round, so that lock_retract cannot release it. A
+        /* Keep the statement from giving this range back early (lock_retract). A
          * merged range may replace ranges that must be held until the transaction ends. */
         range_at(table->memory, at)->lock_round = 0;
     }

@@ -21,7 +21,7 @@
 
 enum request_wait {
     REQUEST_READY,       /* in the ready queue; runs at the end of the event loop's iteration */
-    REQUEST_LOCK,        /* waits for a row lock, whose cookie is the request's id */
+    REQUEST_LOCK,        /* waits for a row lock; the grant carries the request's id */
     REQUEST_OUTCOME,     /* waits for the outcome of a prepared transaction (T7, T8) */
     REQUEST_TRANSACTION, /* waits for an earlier request of its own transaction */
     REQUEST_MEMORY,      /* waits for memory that is being freed */
@@ -39,12 +39,13 @@ struct request {
     struct arena request_arena;
     struct message *message; /* a copy in request_arena */
     enum request_wait wait;
-    uint64_t id;          /* unique and ascending; used as the cookie of lock requests */
+    uint64_t id;          /* unique and ascending; matches a granted lock to its request */
     uint32_t writer_slot; /* the writer slot of its transaction, or WRITER_NONE */
     /* Whether the request's short wait for a lock or for memory has timed out. It runs once more
      * and must not wait again. */
     bool is_last_try;
-    /* Whether a later ROLL_BACK has already consumed this queued UNLOCK's sequence number (X2). */
+    /* Whether this queued unlock may run although a rollback has skipped its sequence number
+     * (X2). */
     bool is_counted;
     uint64_t since_us;       /* when it first waited for memory */
     uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
@@ -71,7 +72,6 @@ void request_queue_close(struct request_queue *queue);
 /* Creates a request with a copy of `message`. Returns NULL if count_max requests exist, and the
  * caller then answers BUSY. */
 struct request *request_take(struct request_queue *queue, const struct message *message);
-/* Removes a request from its queue and frees it. */
 void request_give(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
@@ -80,7 +80,6 @@ void request_wait_in(struct list *list, struct request *request, enum request_wa
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us);
 /* Returns the next request whose deadline has passed, or NULL. The request stays in its queue. */
 struct request *request_expire_next(struct request_queue *queue, uint64_t now_us);
-/* Moves a request from its current queue to the end of the ready queue. */
 void request_make_ready(struct request_queue *queue, struct request *request);
 /* Removes and returns the first ready request, or returns NULL if there is none. */
 struct request *request_next_ready(struct request_queue *queue);

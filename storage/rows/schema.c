@@ -1,4 +1,4 @@
-/* schema.c: applies schema changes to a shard, and caches table layouts and programs.
+/* schema.c: applies schema changes to a shard, and caches table layouts and compiled filters.
  *
  *     SCHEMA_CREATE    creates a table with an empty fragment
  *     SCHEMA_REPLACE   does the same for TRUNCATE, and may use the memory reserve
@@ -276,8 +276,8 @@ static enum status schema_check_drop(struct shard_table *table) {
     return table->use_count > 0 ? STATUS_BUSY : STATUS_OK;
 }
 
-/* Returns whether SCHEMA_RECLAIM changes the table. A definition after the request's version
- * belongs to a later ALTER, which may not be published yet. */
+/* Returns whether the table has a DROP COLUMN to make final. A definition after the request's
+ * version belongs to a later ALTER, which may not be published yet. */
 static bool table_awaits_reclaim(const struct shard_table *table,
                                  const struct record_schema *change) {
     if (table == NULL || table->version > change->version) return false;

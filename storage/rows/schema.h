@@ -89,7 +89,7 @@ struct shard_schema {
     struct pool pool;    /* allocates struct shard_table */
     struct map tables;   /* table id -> struct shard_table */
     struct list loaded;  /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
-    struct list working; /* tables that are being backfilled, reclaimed or freed */
+    struct list working; /* tables that are filling an index, or freeing rows or columns */
     uint32_t loaded_count, work_count;
     uint32_t version_max;                  /* the highest schema version applied so far */
     uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* ring buffer of recently dropped table ids */
@@ -140,8 +140,8 @@ MUST_USE enum status schema_apply(struct shard_schema *schema, const struct reco
  * keeps its rows and gets the newer definition (SHARD-ITEMS-4). */
 MUST_USE enum status schema_restore(struct shard_schema *schema, uint32_t table_id,
                                     uint32_t version, struct slice definition);
-/* Continues the running drops, backfills and reclaiming passes for about `budget` rows. Returns
- * whether more work can be done now. */
+/* Continues the running table drops, index backfills and column drops for about `budget` rows.
+ * Returns whether more work can be done now. */
 bool schema_work(struct shard_schema *schema, uint32_t budget);
 /* Like schema_work, but continues no backfill, because that would consume memory. */
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);

@@ -33,7 +33,7 @@
 #include "storage/rows/memory.h"
 
 #define TIMESTAMP_BITS 56
-/* timestamps are values of the snapshot counter */
+/* timestamps come from one cluster-wide counter */
 #define TIMESTAMP_MAX (((uint64_t)1 << TIMESTAMP_BITS) - 1)
 #define POSITION_BITS 36 /* bits of its log position that a version keeps (VERSION-5) */
 #define POSITION_MASK (((uint64_t)1 << POSITION_BITS) - 1)
@@ -46,8 +46,7 @@ static inline uint64_t version_widen(uint64_t low, uint64_t mask, uint64_t limit
 
 #define WRITER_NONE UINT32_MAX /* no slot */
 
-/* The cluster-wide id of a transaction: the incarnation of its SQL daemon, and its number in that
- * daemon. */
+/* The cluster-wide id of a transaction: the run of its SQL daemon, and its number in that run. */
 struct writer_id {
     uint32_t incarnation;
     uint64_t txn_number;
@@ -76,7 +75,7 @@ struct writer_slot {
     enum writer_state state;
     struct writer_id id;
     uint64_t timestamp;   /* the proposed timestamp if PREPARED (T3); the final one if COMMITTED */
-    uint64_t position;    /* if COMMITTED: log position of the COMMIT or COMPLETE record */
+    uint64_t position;    /* if COMMITTED: position of the log record that committed it */
     uint64_t write_count; /* writes that commit or rollback has not processed yet */
     uint32_t chunk_first; /* handle of the write set's oldest chunk */
     uint32_t chunk_last;
@@ -94,8 +93,8 @@ struct writers {
     uint32_t slot_count; /* used and free slots */
     uint32_t used_count;
     uint32_t free_first; /* head of the free list, or WRITER_NONE */
-    /* The writers with has_replicated that are PREPARED or COMMITTED. Their commit timestamps are
-     * not in the row versions yet. */
+    /* The writers of fully replicated tables that are PREPARED or COMMITTED. Their commit
+     * timestamps are not in the row versions yet. */
     uint32_t undecided_count;
 };
 
@@ -182,7 +181,6 @@ static inline bool version_is_tombstone(const struct version *v) {
     return (v->high >> 60 & VERSION_TOMBSTONE) != 0;
 }
 static inline uint32_t version_older(const struct version *v) { return (uint32_t)(v->high >> 28); }
-/* Returns the commit timestamp of a committed version. */
 static inline uint64_t version_timestamp(const struct version *version) {
     CHECK(!version_is_pending(version));
     return version->low >> (64 - TIMESTAMP_BITS);

@@ -46,7 +46,7 @@ bool lock_wait_of(const struct lock_table *table, uint32_t number, struct lock_w
         .since_us = owner->since_us,
         .weight = owner_weight(owner),
         .queue = entry->upgrades != MEMORY_NONE ? owner->waiting : entry->lock,
-        /* Upgrades stand before all other waiters (LOCK-2). */
+        /* Shared-to-exclusive upgrades stand before all other waiters (LOCK-2). */
         .is_first = entry->previous == MEMORY_NONE ||
                     lock_entry_at(table, entry->previous)->upgrades != MEMORY_NONE,
     };
