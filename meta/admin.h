@@ -1,6 +1,6 @@
 /* meta/admin.h: the controller's handling of commands from the `tessera` tool (wire/admin.h).
  *
- * A command waits in the inbox like a registration. It becomes part of the next placement decision,
+ * A command waits in a queue. It becomes part of the next write to the configuration store,
  * and is answered when that has committed. After a write with an unknown outcome it is decided
  * again (CONTROLLER-1).
  */
@@ -12,7 +12,7 @@
 struct controller;
 struct pending_request;
 
-/* Queues an ADMIN message, or refuses it at once. */
+/* Queues a command of the `tessera` tool, or refuses it at once. */
 void admin_on_request(struct controller *controller, const struct message *message);
 /* Adds the command's changes to the decision, and stores the reply in `pending_request`. */
 void admin_decide(struct controller *controller, struct decision *decision,

@@ -55,13 +55,13 @@ static const struct machine_state states[] = {
     [DECIDING] = {"deciding", TO(LEADING) | TO(LOADING)},
 };
 
-/* The state machine that writes decisions about the placement. */
+/* The state machine that writes changes of nodes and shards to the configuration store. */
 struct decider {
     struct machine machine;
     struct decision decision;
     struct arena decision_arena;
     uint64_t full_since_us; /* When the store's disk became full, or 0 if it has space. */
-    uint64_t reviewed_us;   /* When a step last checked the timeouts of all nodes. */
+    uint64_t reviewed_us;   /* When the nodes' failure timeouts were last checked. */
 };
 
 /* The state of all parts that only a leader runs. It is cleared when the leader is deposed. */
@@ -203,7 +203,7 @@ static void controller_load_again(struct controller *controller) {
     controller->retry_at_us = controller->now_us;
 }
 
-/* Replaces the placement in memory by the one that a read has returned. */
+/* Replaces the in-memory nodes and shards by those just read from the configuration store. */
 static enum status placement_load(struct controller *controller,
                                   const struct config_store_done *done) {
     struct config_store_done loaded;
@@ -211,7 +211,7 @@ static enum status placement_load(struct controller *controller,
     if (status != STATUS_OK) return status;
     state_clear_placement(&controller->state);
     status = log_floors_on_load(controller, &loaded);
-    /* Decode the format level first. If a newer release wrote the other pairs, the error can then
+    /* Decode the format version first. If a newer release wrote the other keys, the error can then
      * say so instead of reporting damage. */
     for (uint32_t i = 0; i < loaded.pair_count; i++)
         if (slice_equal(loaded.pairs[i].key, STATE_KEY_LEVEL) &&
@@ -276,8 +276,8 @@ static void on_loaded(struct controller *controller, const struct config_store_d
 
 /* ---- building and committing a change of the placement ---- */
 
-/* Queues a REGISTER or PROPOSE message. A repeated REGISTER replaces the undecided one of the same
- * node. */
+/* Queues a node's registration, or a replica's proposal to change its shard's configuration. A
+ * repeated registration replaces the undecided one of the same node. */
 static void inbox_add(struct controller *controller, const struct message *message) {
     if (controller->is_recovering) {
         if (message->header.kind == MESSAGE_REGISTER) recover_on_register(controller, message);
@@ -352,7 +352,7 @@ static void maps_form(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     uint16_t *shards = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
     uint16_t *system = arena_array(decision->arena, uint16_t, BUCKET_COUNT);
-    /* In a large cluster the system shard gets no user rows, because it is busy with snapshots. */
+    /* In a large cluster the system shard gets no user rows: it is busy issuing timestamps. */
     bool spares_system = proposed->storage_nodes >= SYSTEM_APART_NODES;
     uint32_t owner_count = proposed->shard_count - spares_system;
     for (uint32_t i = 0; i < BUCKET_COUNT; i++) {
@@ -452,7 +452,8 @@ static void on_changed(struct controller *controller, const struct config_store_
     placement_store_on_written(controller, done);
     if (done->status != STATUS_OK || controller->is_recovering) {
         /* The write may or may not have committed, or another controller has changed the store.
-         * Reload it to find out (CONTROLLER-1). A rebuilt placement is always loaded afresh. */
+         * Reload it to find out (CONTROLLER-1). The write of `tessera recover` is always read
+         * back. */
         controller_load_again(controller);
         if (done->status != STATUS_OK && done->status != STATUS_INVALID &&
             done->status != STATUS_UNKNOWN_OUTCOME)
@@ -463,7 +464,7 @@ static void on_changed(struct controller *controller, const struct config_store_
     binlog_log(controller, &controller->state.placement.binlog, &decision->proposed.binlog);
     for (uint32_t i = 0; i < decision->pair_count; i++) {
         const struct config_store_pair *pair = &decision->pairs[i];
-        if (!state_key_is_placement(pair->key)) continue; /* An old dictionary pair is deleted. */
+        if (!state_key_is_placement(pair->key)) continue; /* Skip the dictionary's keys. */
         enum status status = state_apply(&controller->state, pair);
         CHECK(status == STATUS_OK); /* Decoding cannot fail: we encoded this pair. */
     }
@@ -491,7 +492,7 @@ static void on_config_store_done(struct controller *controller,
     if (done->tag != controller->operation_tag) return;
     controller->operation_tag = 0;
     if (controller->decider->machine.state == DECIDING) on_changed(controller, done);
-    /* This write has copied the placement from the local store to etcd, so read it from there. */
+    /* This write has copied the cluster state from meta.sqlite to etcd, so read it from there. */
     else if (done->kind == STORE_CHANGE && done->status == STATUS_OK)
         placement_store_read(controller);
     else

@@ -43,10 +43,9 @@ struct controller_options {
     enum durability durability;
     /* If file_bytes is not 0, a cluster that has never had a binlog gets one. Only tests set it. */
     struct binlog_limits binlog_limits;
-    /* A stream node that is dead for this long is replaced. 0 selects the default of 2 minutes. */
+    /* A binlog writer that is dead for this long is replaced. 0 means 2 minutes. */
     uint32_t stream_gone_ms;
-    /* The controller acts as if rebalancing were always paused, so that spares stay spares. Only
-     * tests set this. */
+    /* Tests set this to disable rebalancing, so that added storage nodes get no new shards. */
     bool never_rebalances;
     uint8_t format_level_max; /* Tests set this format limit to imitate another release. */
     /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
@@ -55,12 +54,12 @@ struct controller_options {
     /* The size of the parts in which the dictionary is sent to a SQL daemon. Tests set it, and 0
      * selects the default. */
     uint32_t dictionary_part_bytes;
-    /* Starts the controller for `tessera recover`, which rebuilds a lost placement (R9). It only
-     * proposes a plan, unless the operator has confirmed that plan's id in recover_plan_id. */
+    /* Starts the controller for `tessera recover`, which rebuilds a lost cluster state (R9). It
+     * only proposes a plan, unless the operator has confirmed that plan's id in recover_plan_id. */
     bool is_recovering;
     uint32_t recover_plan_id;
-    /* A value from the wall clock, which grows faster than terms and incarnations. After a recovery
-     * these restart at or above it, so that no number of the lost placement is reused. */
+    /* A value from the wall clock, which grows faster than terms and registration numbers. After a
+     * recovery these restart at or above it, so that none is reused. */
     uint32_t recover_clock;
 };
 
@@ -73,8 +72,7 @@ void controller_step(struct controller *controller, const struct event *event, s
 /* Reports which members of the cluster's etcd are down. Bit N stands for the member on the host of
  * controller N. The controller then lets no host leave that etcd needs for its quorum. */
 void controller_set_failing_members(struct controller *controller, uint32_t mask);
-/* Returns whether a leading controller has no node group to form or dissolve, and no bucket to
- * move. */
+/* Returns whether the leader has no replica group to form or dissolve, and no rows to move. */
 bool controller_is_balanced(const struct controller *controller);
 void controller_close(struct controller *controller);
 /* Prepares an orderly exit, by storing how far the logs of all connected replicas are (N4b). Keep
@@ -86,7 +84,7 @@ bool controller_is_flushed(const struct controller *controller);
  * controller_is_drained. */
 void controller_drain(struct controller *controller, uint64_t now_us, struct effects *out);
 bool controller_is_drained(const struct controller *controller);
-/* Returns the controller's epoch if it believes that it leads, and otherwise 0 (N3). */
+/* Returns the controller's election term if it believes that it leads, and otherwise 0 (N3). */
 uint32_t controller_epoch(const struct controller *controller);
 /* Adds the nodes, the shards and a summary of the dictionary to a JSON object, for status requests.
  */

@@ -1,4 +1,4 @@
-/* context.c: addresses the controller's messages, and schedules its decisions. */
+/* context.c: addresses the controller's messages, and schedules changes of its stored state. */
 #include "meta/core/context.h"
 
 struct message *controller_message(struct controller *controller, enum message_kind kind,

@@ -17,7 +17,7 @@ struct controller {
     uint64_t failure_us;      /* The timeout after which a silent storage node is declared dead. */
     uint64_t tag_last;        /* The id of the last operation on the configuration store. */
     uint32_t epoch;           /* This controller's election term while it leads, and otherwise 0. */
-    uint32_t incarnation;     /* A standby's registration number, or 0. */
+    uint32_t incarnation;     /* The number that the leader gave this standby process, or 0. */
     uint32_t failing_members; /* Bit N is set if the etcd member beside controller N is down. */
 
     struct event_log *event_log;
@@ -44,22 +44,21 @@ struct controller {
     struct member *members;
     uint32_t member_count;
     struct map member_by_node;
-    struct list inbox; /* The waiting REGISTER, PROPOSE and ADMIN requests. */
+    struct list inbox; /* Waiting registrations, replicas' proposals and operator commands. */
     struct list free_pending_requests;
-    /* An event may require a change of the placement or of the dictionary. This flag is copied to
-     * the
- * next two, and each of those stays set until its store is free for another write. */
+    /* An event may require a change of the nodes and shards or of the dictionary. This flag is
+     * copied to the next two, and each stays set until its store is free for another write. */
     bool is_decision_wanted;
     bool is_placement_due, is_dictionary_due;
     bool is_recovering;      /* `tessera recover` is running, so all other work is suspended. */
     const char *stop_reason; /* The error with which the controller must exit, or NULL. */
     uint64_t operation_tag;  /* The id of the configuration store's operation in flight, or 0. */
     uint64_t retry_at_us;    /* When to read the configuration store again. */
-    uint64_t expected_us; /* When the next step is due. A much later one shows a process stall. */
-    uint64_t resumed_us;  /* When the controller's process last resumed after a stall. */
-    uint64_t beat_at_us;  /* When to send the next heartbeats to all nodes. */
+    uint64_t expected_us;    /* When the next wakeup is due. A much later one shows a stall. */
+    uint64_t resumed_us;     /* When the controller's process last resumed after a stall. */
+    uint64_t beat_at_us;     /* When to send the next heartbeats to all nodes. */
     uint64_t lease_until_us; /* When the lease of a rolling restart expires, or 0 if unknown. */
-    uint64_t binlog_tick_us; /* When to check again whether a dead stream node must be replaced. */
+    uint64_t binlog_tick_us; /* When to check again for a dead binlog writer to replace. */
 };
 
 struct message *controller_message(struct controller *controller, enum message_kind kind,

@@ -42,7 +42,7 @@ void event_log_print(struct controller *controller, enum cluster_event_kind kind
     effects_log(controller->out, level, slice_of_text(text));
 }
 
-/* Returns an event of this step with the same text for other shards, to merge with, or NULL. */
+/* Returns an event just recorded with the same text for other shards, to merge with, or NULL. */
 static struct cluster_event *event_of_step(struct controller *controller, const char *text) {
     struct event_log *log = controller->event_log;
     for (uint64_t number = log->count; number-- > oldest_number(log);) {

@@ -13,7 +13,7 @@ void controller_start_over(struct controller *controller);
 void controller_on_store_read(struct controller *controller);
 /* Tells the dictionary that this standby is about to become the leader. */
 void controller_on_elected(struct controller *controller);
-/* Tells the election that a later leader has written to the dictionary. */
+/* Deposes this controller, because a later leader has written to the dictionary. */
 void controller_on_fenced(struct controller *controller);
 /* Forgets which dictionary version a node has, because it registers anew. */
 void controller_on_registering(struct controller *controller, uint16_t node);

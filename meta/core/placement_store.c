@@ -9,8 +9,8 @@
 #define PROBE_US 300000
 #define NEVER_US UINT64_MAX
 
-/* The placement migrates to etcd when this many controllers run, because each of their hosts also
- * runs a member of etcd. */
+/* The cluster state migrates from meta.sqlite to etcd when this many controllers run, because each
+ * of their hosts also runs a member of etcd. */
 enum { VOTER_COUNT = 3 };
 
 void placement_store_open(struct controller *controller) {
@@ -86,7 +86,7 @@ static enum status value_unpack(struct placement_store *store,
     return STATUS_OK;
 }
 
-/* Returns the stored value with the changes of the decision, in next_arena. */
+/* Merges the decision's key-value pairs into the stored ones, and packs them in next_arena. */
 static struct slice value_merge(struct controller *controller, const struct decision *decision) {
     struct placement_store *store = controller->placement_store;
     struct slice_map changed;

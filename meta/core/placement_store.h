@@ -1,7 +1,7 @@
 /* meta/core/placement_store.h: the placement as one value of the configuration store (N1).
  *
- * The controller decides in key-value pairs (state.h). This module packs them into the value of the
- * key `cluster`, so that a decision of any size is one compare-and-set of one key.
+ * The placement lists nodes and shards as key-value pairs (state.h). This module packs them into
+ * the value of the key `cluster`, so that a decision of any size is one compare-and-set of one key.
  *
  *     | u8 PLACEMENT_PACKED | key, value | key, value | ..        each with a varint length
  *
@@ -33,12 +33,12 @@ struct controller;
 /* The client of the configuration store. Its state is kept when the leader becomes a standby. */
 struct placement_store {
     enum config_store_place place;
-    /* The value as it was last read or written, and that of the write in flight. */
+    /* The packed cluster state as last read or written, and that of the write in flight. */
     struct arena value_arena, next_arena;
     struct slice value, next_value;
     uint64_t revision; /* The store's revision of `value`, or 0 if the key is absent. */
-    bool is_copy_due;  /* The migration is recorded locally, but `value` may not be in etcd yet. */
-    bool is_write_due; /* The next decision is written even if it is empty. */
+    bool is_copy_due;  /* meta.sqlite records the migration, but etcd may still lack `value`. */
+    bool is_write_due; /* Write even without a change, so a failed write cannot commit late. */
     /* Since when the store has failed or not answered, or UINT64_MAX. */
     uint64_t failing_since_us;
     uint64_t written_us;
@@ -51,8 +51,8 @@ void placement_store_open(struct controller *controller);
 void placement_store_close(struct controller *controller);
 /* Returns whether other controllers can write the store too. */
 bool placement_store_is_shared(const struct controller *controller);
-/* Returns whether the placement has migrated to etcd, and this epoch, incarnation or revision is
- * from before that. The migration raises all such numbers to PLACEMENT_MIGRATED_FLOOR. */
+/* Returns whether the placement has migrated to etcd, and `number` (an election term, registration
+ * number or revision) is older. The migration raises those to PLACEMENT_MIGRATED_FLOOR. */
 bool placement_store_predates_move(const struct placement *placement, uint64_t number);
 /* Returns "meta.sqlite" or "the placement in etcd", for messages. */
 const char *placement_store_name(const struct controller *controller);
@@ -60,16 +60,16 @@ const char *placement_store_name(const struct controller *controller);
 bool placement_store_fails_for(const struct controller *controller, uint64_t us);
 
 void placement_store_read(struct controller *controller);
-/* Takes the result of a read. *loaded_out receives the placement's pairs, which are valid until the
- * next read or write ends. Returns
+/* Takes the result of a read. *loaded_out receives the key-value pairs that describe the nodes and
+ * shards, valid until the next read or write ends. Returns
  *   OK           the pairs are valid
- *   BUSY         the placement is being copied, and another completion will follow
- *   UNAVAILABLE  the store has failed, or has no placement and this controller must not form one
+ *   BUSY         they are being copied from meta.sqlite to etcd, and another result will follow
+ *   UNAVAILABLE  the store has failed, or is empty and this controller must not form a cluster
  *   CORRUPT      the value cannot be decoded */
 MUST_USE enum status placement_store_on_read(struct controller *controller,
                                              const struct config_store_done *done,
                                              struct config_store_done *loaded_out);
-/* Starts to write a finished decision. */
+/* Starts to write the decision's changes with one compare-and-set. Call decision_finish first. */
 void placement_store_write(struct controller *controller, const struct decision *decision);
 void placement_store_on_written(struct controller *controller,
                                 const struct config_store_done *done);
@@ -83,7 +83,7 @@ void placement_store_on_probed(struct controller *controller, const struct confi
 /* Records a due migration to etcd in the decision, and forces a write if is_write_due is set. */
 void placement_store_decide(struct controller *controller, struct decision *decision);
 
-/* Reads the next pair of a packed value, after its first byte. Returns false at the end. */
+/* Reads the next key and value from the stored bytes, past the format byte. False at the end. */
 bool placement_store_next_pair(struct reader *reader, struct config_store_pair *pair_out);
 
 #endif

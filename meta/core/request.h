@@ -7,10 +7,10 @@
 #include "meta/meta.h"
 
 enum claim_flag {
-    CLAIM_EXCLUSIVE = 1, /* Without this flag, the claim is shared. */
+    CLAIM_EXCLUSIVE = 1, /* Without this flag, the lock on the name is shared. */
     /* The request is refused if the name has changed since the SQL daemon validated it. */
     CLAIM_CHECKED = 2,
-    CLAIM_WIDE = 4, /* The claim locks a whole database, or the whole dictionary. */
+    CLAIM_WIDE = 4, /* The lock covers a whole database, or the whole dictionary. */
 };
 struct claim {
     uint64_t key;      /* The hash of the claimed (locked) name, such as that of a table. */
@@ -26,14 +26,14 @@ struct claims {
 struct pending_request {
     struct list_link link;
     struct arena pending_request_arena;
-    struct message *message; /* A copy of the REGISTER, PROPOSE, ADMIN or DDL message. */
-    /* The request's decision is part of the write that is in flight. */
+    struct message *message; /* A copy of the request. */
+    /* The request's changes are part of the store write that is in flight. */
     bool is_decided;
-    enum status status; /* The status for the reply to a REGISTER, PROPOSE or ADMIN. */
+    enum status status; /* The status for the reply, unless the request is DDL. */
     /* What a node must do if its registration is refused or delayed. `reason` may be NULL. */
     enum node_action action;
     const char *reason;
-    struct slice payload; /* The result of an ADMIN request. */
+    struct slice payload; /* The result of a command of the `tessera` tool. */
     struct ddl_done done; /* The reply to a DDL request. */
     uint64_t since_us;    /* When the request arrived. */
     /* Since when a schema change job has been in the way of this DDL request, or 0. */
@@ -51,7 +51,7 @@ struct pending_request *pending_request_take(struct controller *controller,
 void pending_request_give(struct controller *controller, struct pending_request *pending_request);
 void ddl_answer(struct controller *controller, const struct message_header *request,
                 const struct ddl_done *done);
-/* Answers an ADMIN message that is not queued. `reason` is copied, and may be NULL. */
+/* Answers a command of the tool that is not queued. `reason` is copied, and may be NULL. */
 struct admin_reply *admin_reply_now(struct controller *controller, const struct message *request,
                                     enum status status, const char *reason);
 /* Stores a refusal as the reply to a queued command. The arguments are those of printf. */

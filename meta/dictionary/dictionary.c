@@ -8,9 +8,9 @@
  *       nonces of the last META_DONE_MAX finished requests, and those of the running ones in their
  *       jobs. A SQL daemon may therefore repeat a request after any lost message.
  *   (DICTIONARY-2) Each decision handles one request or one step of a job. A request waits only
- *       for jobs whose claims conflict with its own (claim.c), and later requests overtake it. The
- *       exception is a request that waits for all jobs of a database or of the cluster. No new job
- *       starts there meanwhile, because overlapping jobs could otherwise delay it forever.
+ *       for jobs whose name locks conflict with its own (claim.c), and later requests overtake it.
+ *       The exception is a request that waits for all jobs of a database or of the cluster. No new
+ *       job starts there meanwhile, because overlapping jobs could otherwise delay it forever.
  *   (DICTIONARY-3) An account starts another job only while it has fewer jobs than there are free
  *       slots. One account thus gets at most half of the slots.
  *   (DICTIONARY-4) The shards delete a dropped table's rows once no statement uses the table. The
@@ -21,12 +21,12 @@
  *   (DICTIONARY-6) The reply goes to the newest request with the nonce, even if an older copy of
  *       the request arrives later. A reordered request starts nothing, because its sender may
  *       have cancelled it meanwhile, and a cancellation of a queued request leaves no record.
- *   (DICTIONARY-7) A request from an ended incarnation of a SQL daemon is refused, because the
+ *   (DICTIONARY-7) A request from a SQL daemon that was declared dead is refused, because the
  *       table lock that protected it may be gone (V5).
  *   (DICTIONARY-8) A requester that holds a table lock waits only briefly for a running job. The
  *       job may be waiting for a transaction that waits for that lock, which would be a deadlock.
  *   (DICTIONARY-9) A blocked request costs each decision a constant amount of work, whatever its
- *       size. Its claims are computed again only when the one that blocked it has become free.
+ *       size. Its locks are computed again only when the one that blocked it has become free.
  */
 
 #include "meta/dictionary/dictionary.h"
@@ -49,7 +49,7 @@
 #define JOBS_BYTES_MAX  (4 * (uint64_t)DEFINITION_BYTES_MAX)
 /* The pause between two passes over the dropped tables whose rows could not be deleted yet. */
 #define DROP_PAUSE_US 20000
-/* The round-robin positions after those of the jobs: the DDL queue, and the start of a binlog. */
+/* Round-robin slots after the jobs': queued DDL, and copying table definitions to a new binlog. */
 enum { TURN_QUEUE = META_JOBS_MAX, TURN_STREAM, TURN_COUNT };
 
 void dictionary_open(struct controller *controller) {
@@ -136,9 +136,8 @@ static void job_attach(const struct controller *controller, struct running_job *
     running->wait_s = request->ddl.wait_s;
 }
 
-/* Handles DDL_FILLED and DDL_UNFILLABLE, with which the requester reports the result of its work on
- * the step `based_on`, or cancels the job. A table rebuild takes a cancellation as a failed copy.
- */
+/* Handles a SQL daemon's report that its backfill, copy or validation has succeeded (DDL_FILLED) or
+ * failed. A failure for another step cancels the job, but a rebuild takes it as a failed copy. */
 static void on_fill_answer(struct running_job *running, const struct message *message) {
     bool gives_up = message->ddl.ddl_kind == DDL_UNFILLABLE;
     bool is_of_step = message->ddl.based_on == running->job.version;
@@ -244,8 +243,8 @@ void dictionary_on_ddl(struct controller *controller, const struct message *mess
         struct pending_request *pending_request = CONTAINER_OF(link, struct pending_request, link);
         if (pending_request->message->ddl.nonce != message->ddl.nonce) continue;
         pending_request->message->header = message->header;
-        /* DDL_UNFILLABLE for a queued request means that the SQL daemon cancels it. dictionary_work
-         * will remove the request (DICTIONARY-5). */
+        /* A failure report for a request that has not started means that the SQL daemon cancels it.
+         * dictionary_work will remove the request (DICTIONARY-5). */
         if (kind == DDL_UNFILLABLE) pending_request->message->ddl.ddl_kind = kind;
         return;
     }
@@ -600,7 +599,7 @@ uint64_t dictionary_deadline(const struct controller *controller) {
     return at_us;
 }
 
-/* Adds the next step of the job in this slot to the decision. Returns false if it has none yet. */
+/* Adds the next step of this slot's schema change to the pending write. False if none is ready. */
 static bool slot_decide(struct controller *controller, uint32_t slot, struct decision *decision) {
     struct running_job *running = &controller->ddl_state->jobs[slot];
     if (running->job.kind == 0 || !job_decide(controller, running, decision)) return false;

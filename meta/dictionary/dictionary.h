@@ -15,16 +15,16 @@ void dictionary_on_load(struct controller *controller);
 void dictionary_on_daemon_ended(struct controller *controller);
 void dictionary_on_ddl(struct controller *controller, const struct message *message);
 void dictionary_on_done(struct controller *controller, const struct message *message);
-/* Sends the SCHEMA messages that are due. Also answers the DDL requests that have timed out, and
- * those whose result all SQL daemons have received. */
+/* Sends the shards the schema changes that are due. Also answers the DDL requests that have timed
+ * out, and those whose result all SQL daemons have received. */
 void dictionary_work(struct controller *controller);
 void dictionary_on_peer(struct controller *controller, const struct peer *peer);
 uint64_t dictionary_deadline(const struct controller *controller);
 void dictionary_decide(struct controller *controller, struct decision *decision);
 /* Called after a decision that changed the dictionary has been applied to the in-memory state. */
 void dictionary_on_decided(struct controller *controller);
-/* Fails the requests of a decision that the system shard could not store. Returns whether there
- * were any. A job that has not committed rolls back (JOB-5). */
+/* Fails the DDL requests of a dictionary write that the system shard refused. Returns whether there
+ * were any. A schema change that has not committed rolls back (JOB-5). */
 bool dictionary_on_refused(struct controller *controller, enum status status);
 /* Called while the system shard does not answer. Sends an error to the SQL daemons that wait for a
  * running job, or for a request that arrived before `since_us`, so that their clients do not

@@ -25,8 +25,8 @@
 
 /* The whole dictionary is sent in parts. A part ends with the entry that reaches this size. */
 #define PUSH_PART_BYTES MIB
-/* An incremental dictionary update may be this many times the size of a part. A larger one is
- * replaced by a transfer of the whole dictionary. */
+/* An incremental dictionary update may be this many times PUSH_PART_BYTES. A larger one is replaced
+ * by a transfer of the whole dictionary. */
 #define CHANGE_PARTS_MAX 48
 
 static_assert(PUSH_PART_BYTES + DEFINITION_BYTES_MAX + MIB < MESSAGE_BYTES_MAX,

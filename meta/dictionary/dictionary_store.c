@@ -21,8 +21,8 @@
  *   (DICTIONARY-STORE-2) A delayed copy of a refused write could still commit. The refusal is
  *       therefore passed on only after an empty write has taken the revision away.
  *   (DICTIONARY-STORE-3) The controller stops, and changes nothing, if the shard's dictionary has
- *       another id or a later epoch, or is missing although the configuration store has the mark.
- *       With a shared store, a later epoch only deposes it (ELECTION-6).
+ *       another id or a later epoch, or is missing although the configuration store records it.
+ *       With etcd, a later epoch only deposes it (ELECTION-6).
  */
 #include "meta/dictionary/dictionary_store.h"
 #include "base/planted.h"
@@ -39,7 +39,7 @@
 /* DDL requests wait this long for a system shard that does not answer. */
 #define STALL_US       10000000
 #define STALL_AGAIN_US 1000000
-/* The limits of one message, which the shard handles in one step. */
+/* The most rows and bytes in one message of a dictionary write, to bound the shard's work. */
 #define PART_PIECES_MAX (STEP_ROWS_MAX / 4)
 #define PART_BYTES_MAX  (256 * KIB)
 
@@ -156,7 +156,7 @@ static void request_send(struct controller *controller) {
     bool is_read = store->machine.state == READING;
     struct message *message = controller_message_to_shard(
         controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
-    /* The epoch keeps a reply to an earlier controller from being taken for ours. */
+    /* Include our election term, so a reply to an earlier controller is not taken for ours. */
     store->request_id = BIT(63) | (uint64_t)store->epoch << 31 |
                         (++controller->ddl_state->request_sequence & INT32_MAX);
     store->term = shard->term;
@@ -332,7 +332,7 @@ static void decision_apply(struct controller *controller) {
     dictionary_on_decided(controller);
 }
 
-/* Fails the requests of a refused decision. The step of a job is decided again after a pause. */
+/* Fails the DDL requests of a refused dictionary write, and pauses before a job retries. */
 static void decision_discard(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     machine_move(&store->machine, READY);
@@ -434,7 +434,7 @@ void dictionary_store_work(struct controller *controller) {
     if (store->machine.state == READY && controller->is_dictionary_due &&
         store->again_us <= controller->now_us) {
         decision_begin(controller);
-        /* A decision that wrote nothing may still have left messages to send. */
+        /* Even if nothing was written, there may be schema changes or replies to send. */
         if (store->machine.state == READY) dictionary_work(controller);
     }
     request_send(controller);

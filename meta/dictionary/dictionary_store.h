@@ -20,7 +20,7 @@ struct store_write {
     uint32_t pair_count;
     struct slice history;
     bool is_growth;
-    /* The beginning of the part that was last sent, and of the part after it. */
+    /* Where the write's last sent message begins, and where the next one does. */
     struct write_cursor sent, next;
 };
 
@@ -43,7 +43,7 @@ struct dictionary_store {
     enum status refusal; /* The error with which the system shard refused the last write. */
     uint64_t request_id; /* The request in flight, or 0. */
     uint32_t term;       /* The system shard's term when the request was last sent. */
-    /* When to send the request again. Without a request, when the next decision may be made. */
+    /* When to resend the request. Without one, the earliest time of the next dictionary write. */
     uint64_t again_us;
     uint64_t stalled_at_us; /* When waiting DDL requests fail if the system shard stays silent. */
     bool is_full;           /* The error that the system shard is out of memory has been logged. */
@@ -53,12 +53,12 @@ void dictionary_store_open(struct controller *controller);
 void dictionary_store_close(struct controller *controller);
 /* Starts the timeout after which DDL requests fail if a new leader cannot load the dictionary. */
 void dictionary_store_on_claim(struct controller *controller);
-/* Adds to a placement decision what the dictionary needs in the configuration store: its id, and
- * later the mark that the system shard has it. */
+/* Records the dictionary's id in the configuration store, and later the fact that the system shard
+ * has stored the dictionary. */
 void dictionary_store_decide_placement(struct controller *controller, struct decision *decision);
-/* Sends the request that is due, or makes the next dictionary decision. */
+/* Sends the system shard the read or write that is due, or prepares the next dictionary write. */
 void dictionary_store_work(struct controller *controller);
-/* Handles a DONE or DICTIONARY_ROWS. Returns false if it does not answer the request in flight. */
+/* Handles a reply of the system shard. Returns false if it is not for the request in flight. */
 bool dictionary_store_on_reply(struct controller *controller, const struct message *message);
 void dictionary_store_on_peer(struct controller *controller, const struct peer *peer);
 uint64_t dictionary_store_deadline(const struct controller *controller);

@@ -2,7 +2,7 @@
  *
  *     idle --> sending --> syncing --> loaded --> idle
  *
- * The controller serves all shards that are loading at that moment together. It passes over the
+ * The controller serves all shards that lack the definitions together. It passes over the
  * dictionary, and sends SCHEMA_CREATE with the published definition of each table. A shard that
  * already has the table keeps it. Nothing of this is stored, so a new controller starts again.
  *
@@ -63,7 +63,7 @@ static uint16_t loading_first(const struct placement *placement) {
     return 0;
 }
 
-/* Lists the tables that have changed since the previous pass began (SHARD-LOAD-3). */
+/* Lists the tables that have changed since the last scan of the dictionary (SHARD-LOAD-3). */
 static void pass_begin(struct shard_load *load, const struct meta_dictionary *dictionary) {
     arena_reset(&load->pass_arena);
     load->pass_ids = arena_array(&load->pass_arena, uint32_t, dictionary->tables.count);
@@ -83,7 +83,7 @@ static void table_enter(struct controller *controller, uint32_t id) {
     struct table_definition definition =
         physical_for_shards(meta_table_definition(table, arena), arena);
     if (job_scope_of(&definition) == RUN_TO_SYSTEM) return;
-    definition.shadow = NULL; /* Only the SQL daemons know of an online rebuild. */
+    definition.shadow = NULL; /* Shards need no link to the new table of an online rebuild. */
     physical_enter(controller, &load->run,
                    &(struct physical_change){.definition = &definition, .make = SCHEMA_CREATE});
     load->run_ids = array_grow(arena, load->run_ids, load->run_id_count, &load->run_id_capacity,

@@ -1,9 +1,9 @@
 /* stream.c: gives a new binlog the definitions of the tables that already exist (S5).
  *
- *   (META-STREAM-1) After a binlog is turned on, the controller repeats all table definitions in
- *       the pair stream/tables, in the order of their ids. It begins only when the system shard
- *       keeps its log for that binlog, so every change in between is in the log too. The pair
- *       records the progress, and a new controller goes on from there.
+ *   (META-STREAM-1) After a binlog is turned on, the controller repeats all table definitions under
+ *       the dictionary key stream/tables, in the order of their ids. It begins only when the system
+ *       shard keeps its log for that binlog, so every change in between is in the log too. Its
+ *       value records the progress, and a new controller goes on from there.
  */
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@
 #include "meta/job/ddl_state.h"
 #include "row/table/dictionary_table.h"
 
-/* One decision copies about this many bytes of table definitions into a new binlog. */
+/* One dictionary write copies about this many bytes of table definitions into a new binlog. */
 #define REPEATED_BYTES (256 * KIB)
 
 static bool repetition_is_due(const struct meta_state *state) {
@@ -56,7 +56,7 @@ static uint32_t definitions_append(const struct meta_dictionary *dictionary, uin
     for (const struct meta_table *table;
          (table = map_next(&dictionary->tables, &cursor, NULL)) != NULL;)
         if (table->id > after) ids[count++] = table->id;
-    /* Finish with an empty batch, because the final value stays in the dictionary for good. */
+    /* Finish with an empty batch, because the last batch stays in the dictionary for good. */
     if (count == 0) return STREAM_TABLES_COMPLETE;
     qsort(ids, count, sizeof *ids, id_order);
     for (uint32_t i = 0; i < count && out->size < REPEATED_BYTES; i++) {

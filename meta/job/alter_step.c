@@ -80,7 +80,7 @@ static bool hide_column(struct column_definition *column, uint32_t slot, struct 
 }
 
 /* Gives `next`, a copy of `now`, the listed columns. They keep the positions that they have in
- * `now`, except for the row id, which stays last. Returns false if the table has no slot left. */
+ * `now`, except for the row id, which stays last. Returns false if the row format is full. */
 static bool set_columns(struct table_definition *next, const struct table_definition *now,
                         const struct column_definition *columns, const int32_t *sources,
                         struct arena *arena) {
@@ -91,8 +91,8 @@ static bool set_columns(struct table_definition *next, const struct table_defini
     return true;
 }
 
-/* Adds all new columns of `target` to `next` as hidden ones, in the slots that `target` gives them.
- * Returns false if that is not possible. */
+/* Adds all new columns of `target` to `next` as hidden ones, at the positions in the stored row
+ * that `target` gives them. Returns false if that is not possible. */
 static bool add_hidden_columns(struct table_definition *next, const struct table_definition *now,
                                const struct table_definition *target, struct arena *arena) {
     /* A rollback must be able to drop the columns again, which needs a free row format version. */
@@ -172,7 +172,7 @@ static void add_checks(struct table_definition *next, const struct table_definit
     for (uint32_t i = 0; i < target->check_count; i++) {
         const struct check_definition *check = &target->checks[i];
         if (check->state == CONSTRAINT_PUBLIC) continue;
-        /* A pending constraint that is not enforced stands for ALTER CHECK .. ENFORCED. */
+        /* With is_enforced unset, this is ALTER CHECK .. ENFORCED, so replace the old check. */
         uint32_t place = check->is_enforced ? next->check_count : 0;
         while (place < next->check_count && !slice_equal(checks[place].name, check->name)) place++;
         if (place == next->check_count) next->check_count++;

@@ -1,9 +1,10 @@
 /* claim.c: decides which DDL requests may run beside the schema change jobs in progress.
  *
  * This is conservative two-phase locking (Bernstein, Hadzilacos and Goodman, "Concurrency Control
- * and Recovery in Database Systems", section 3.4). A request claims all names that it depends on
- * before it starts, and a job keeps its claims until it ends. Jobs therefore never wait for each
- * other once they have started. Claims are derived from the job, so they need not be stored.
+ * and Recovery in Database Systems", section 3.4). A request claims (locks) all names that it
+ * depends on before it starts, and a job keeps its claims until it ends. Jobs therefore never wait
+ * for each other once they have started. Claims are derived from the job, so they need not be
+ * stored.
  *
  *     request                  exclusive                        shared
  *     any job                  its tables, their constraints    their parents, the databases of all
@@ -79,7 +80,7 @@ static int claim_order(const void *a, const void *b) {
     return (first > second) - (first < second);
 }
 
-/* Sorts the claims, and merges those of the same name. */
+/* Sorts the name locks, and merges those on the same name. */
 static struct claims claimant_finish(struct claimant *claimant) {
     struct claims claims = claimant->claims;
     uint32_t count = 0;
@@ -94,7 +95,7 @@ static struct claims claimant_finish(struct claimant *claimant) {
     return claims;
 }
 
-/* ---- the claims of a table ---- */
+/* ---- the names to lock for a table ---- */
 
 /* Constraint names are compared without regard to the case of ASCII letters. */
 static void claim_constraint(struct claimant *claimant, enum claim_space space,
@@ -108,11 +109,11 @@ static void claim_constraint(struct claimant *claimant, enum claim_space space,
           CLAIM_EXCLUSIVE | CLAIM_CHECKED);
 }
 
-/* Claims the parents of an encoded definition, and the names of its constraints in `database`. */
+/* Locks the tables that a definition's foreign keys reference, and its constraint names. */
 static void claim_constraints(struct claimant *claimant, struct slice database,
                               struct slice bytes) {
     struct table_definition table;
-    /* A malformed definition needs no claims, because its request is refused. */
+    /* A malformed definition needs no locks, because its request is refused. */
     if (table_read_constraints(bytes, claimant->arena, &table) != STATUS_OK) return;
     for (uint32_t i = 0; i < table.check_count; i++)
         claim_constraint(claimant, OF_CHECK, database, table.checks[i].name);
@@ -163,7 +164,7 @@ struct claims claims_of_job(const struct controller *controller, const struct sc
     return claimant_finish(&claimant);
 }
 
-/* ---- the claims of a request ---- */
+/* ---- the names to lock for a DDL request ---- */
 
 static void claim_partitioned(struct claimant *claimant, struct slice request) {
     struct reader reader = reader_of(request);
@@ -171,7 +172,7 @@ static void claim_partitioned(struct claimant *claimant, struct slice request) {
     if (table != NULL) claim_table(claimant, table->database, table->name);
 }
 
-/* Claims the names that a table lock covers, so that it is not granted in the middle of a job. */
+/* Locks the names in a table lock request, so that it is not granted during a schema change. */
 static void claim_locked(struct claimant *claimant, struct slice names) {
     struct reader reader = reader_of(names);
     while (!reader.failed && reader_left(&reader) > 0) {
@@ -235,7 +236,7 @@ struct claims claims_of_request(const struct controller *controller, const struc
 
 /* ---- conflicts ---- */
 
-/* Searches the longer list for each claim of the shorter, so that one huge DDL slows no others. */
+/* Searches the longer list for each lock of the shorter, so that one huge DDL slows no others. */
 const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held) {
     const struct claims *shorter = wanted->count <= held->count ? wanted : held;
     const struct claims *longer = shorter == wanted ? held : wanted;

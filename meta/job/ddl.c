@@ -3,7 +3,7 @@
  * Databases, renames, drops and objects such as views and accounts (ddl_list.c) affect only the
  * dictionary, so a single decision completes them. A change in which the shards take part starts a
  * schema change job (job.c). The RENAME TO of such a change is checked here when the job begins,
- * and made in the decision that commits the job. The job's claims keep it valid in between
+ * and made in the decision that commits the job. The job's name locks keep it valid in between
  * (CLAIM-1).
  *
  * A request that is refused adds nothing to the decision.

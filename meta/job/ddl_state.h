@@ -8,7 +8,7 @@
 /* Gives new shards the definitions of all tables (shard_load.c). */
 struct shard_load {
     struct machine machine;
-    uint64_t revision;   /* The placement's revision when it was last searched for new shards. */
+    uint64_t revision;   /* The configuration's revision at the last check for new shards. */
     uint16_t last_shard; /* The new shards up to this id are receiving the definitions. */
     struct schema_run run;
     /* The tables that `run` is sending, and the dictionary version of their definitions. */
@@ -33,7 +33,7 @@ struct ddl_state {
     struct map daemons;           /* Maps a node number to its struct sql_daemon. */
     struct running_job *jobs;     /* One for each of the META_JOBS_MAX slots (meta/job/job.h). */
     uint32_t turn;                /* The round-robin position among the job slots and the queue. */
-    struct running_job *deciding; /* The job that the write in flight advances, or NULL. */
+    struct running_job *deciding; /* The job whose next step is being stored, or NULL. */
     /* For each hash of a name, the last dictionary version that may have changed it (CLAIM-2). */
     uint32_t name_versions[NAME_VERSION_COUNT];
     /* Maps the key of a database to the last version that has changed one of its names (CLAIM-4).

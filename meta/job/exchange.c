@@ -167,8 +167,7 @@ void exchange_drop_copy(struct decision *decision, const struct schema_job *job)
 
 /* ---- finishing the job ---- */
 
-/* Replaces both tables in one decision, so that no statement sees half of the exchange (REBUILD-2).
- */
+/* Replaces both tables in one write, so that no statement sees half of the exchange (REBUILD-2). */
 void exchange_switch(struct running_job *running, struct decision *decision) {
     struct schema_job job = running->job;
     struct arena *arena = decision->arena;

@@ -13,11 +13,11 @@
  *     ALTER              as many steps as its indexes and constraints need (job_alter.c)
  *     REBUILD            copies the rows into a new table (rebuild.c)
  *
- * Each step is in the dictionary before its first SCHEMA message is sent. A restarted
+ * Each step is in the dictionary before it is sent to the shards. A restarted
  * controller therefore resumes the job, and shards acknowledge the messages that it repeats.
  * Jobs on different tables run side by side (claim.c).
  *
- *   (JOB-1) The controller hands work that needs SQL to the requester, with a DDL_DONE reply that
+ *   (JOB-1) The controller hands work that needs SQL to the requester, with an interim reply that
  *       has STATUS_BUSY. If the requester fails or dies, the job rolls back. A live requester
  *       repeats its request or report until the job has a result, so no wait needs a limit (V11).
  *   (JOB-2) Index ids and table ids are never reused. Their counters are in the store.
@@ -111,8 +111,8 @@ uint32_t job_options_of(const struct table_definition *now, const struct table_d
     return (now->options & ~declared) | (target->options & declared);
 }
 
-/* A fully replicated table uses the default map too, so all shards have its definition. A rebuild
- * that turns replication on or off can thus send both definitions to the same shards. */
+/* A table that is copied to every shard uses the default bucket map too. A rebuild that turns such
+ * copying on or off can thus send both definitions to the same shards. */
 uint32_t job_map_of(const struct table_definition *definition) {
     bool is_system = slice_equal(definition->database, SLICE_LITERAL("mysql"));
     return is_system ? MAP_SYSTEM : MAP_DEFAULT;
@@ -153,8 +153,8 @@ static void job_begin_shards(struct controller *controller, struct running_job *
     if (running->run.item_count == 0) controller->is_decision_wanted = true;
 }
 
-/* Lists the tables for whose statements the job waits. These include the parents, because a
- * statement that deletes parent rows must know of every foreign key to them (JOB-3). */
+/* Lists the tables whose running statements the job waits for. These include the referenced tables,
+ * because a delete of parent rows must know of every foreign key to them (JOB-3). */
 static void job_list_drained(struct running_job *running, const struct meta_dictionary *dictionary,
                              const struct table_definition *target) {
     const struct schema_job *job = &running->job;
@@ -279,8 +279,8 @@ static void job_publish(struct controller *controller, struct running_job *runni
     job_alter_published(decision, &job);
 }
 
-/* Ends the job with `status` and drops the physical tables that it created. It is called when a
- * shard has refused permanently or the requester has given up. */
+/* Ends the job with `status` and drops the tables that it created in the shards. It is called when
+ * a shard has refused permanently, or the DDL statement was cancelled or has timed out. */
 static void job_fail_shards(struct controller *controller, struct running_job *running,
                             struct decision *decision, enum status status) {
     struct schema_job job = running->job;
@@ -316,8 +316,8 @@ enum status job_given_up(const struct controller *controller, const struct runni
     return controller->now_us >= job_timeout_at(running) ? STATUS_TIMEOUT : STATUS_OK;
 }
 
-/* Advances a job in phase JOB_SHARDS. It publishes the step when all shards have accepted it, and
- * rolls back after a refusal or a cancellation. */
+/* Advances a job that is sending a table definition to the shards. It writes the definition to the
+ * dictionary when all have accepted it, and rolls back after a refusal or a cancellation. */
 static bool job_decide_shards(struct controller *controller, struct running_job *running,
                               struct decision *decision) {
     enum status status = running->refusal != STATUS_OK ? running->refusal : running->run.failed;
@@ -405,9 +405,9 @@ static bool job_has_result(const struct schema_job *job) {
     return job->kind != DDL_REBUILD_TABLE && !job_is_select(job) && job->phase == JOB_DRAIN;
 }
 
-/* Tells a requester that was killed or has waited too long the job's result, without waiting for
- * the remaining steps (JOB-4). A step that sends nothing to the shards is completed first, because
- * it takes no time. */
+/* Sends the result of a DDL statement that was killed or has timed out, without waiting for the
+ * remaining steps (JOB-4). A step that sends nothing to the shards is completed first, because it
+ * takes no time. */
 static void job_answer_early(struct controller *controller, struct running_job *running) {
     const struct schema_job *job = &running->job;
     if (running->request.request_id == 0 || !job_has_result(job)) return;

@@ -38,7 +38,7 @@ struct schema_job {
     uint8_t kind;  /* An enum ddl_kind, or 0 if the slot is free. */
     uint8_t phase;
     uint8_t step;   /* An enum job_step, or 0 for a step that has no name. */
-    uint8_t status; /* The status that the requester gets when the job ends. */
+    uint8_t status; /* The result that the DDL statement gets when the job ends. */
     uint64_t nonce;
     uint16_t node; /* The SQL daemon that requested the change. */
     uint32_t incarnation;
@@ -56,8 +56,8 @@ struct schema_job {
     /* The session that requested the change holds a table lock, and the step that is being sent to
      * the shards relies on that lock to keep transactions away. */
     uint8_t holds_lock;
-    uint8_t confirms;     /* The job commits only after the SQL daemon confirms with DDL_FILLED. */
-    uint8_t is_committed; /* The step ALTER_COMMIT is published, so the job cannot fail any more. */
+    uint8_t confirms;     /* The commit waits for the requesting SQL daemon's go-ahead. */
+    uint8_t is_committed; /* The change is visible to clients, so the job cannot fail any more. */
     struct slice rename;  /* The encoded RENAME TO clause that the commit applies, or empty. */
     uint64_t owner_hash;  /* Identifies the requesting account, or is 0 if that is not known. */
 };
@@ -69,7 +69,7 @@ struct running_job {
     /* The header of the DDL request that gets the job's reply. Its request_id is
      * 0 if no SQL daemon is waiting for one. */
     struct message_header request;
-    /* The shards have finished this step, so the requesting SQL daemon may do its part. */
+    /* The shards have finished this step, so the SQL daemon may backfill, copy or validate. */
     bool is_ready;
     /* The job cannot commit without the SQL daemon that requested it. */
     bool needs_requester;
@@ -80,10 +80,10 @@ struct running_job {
     /* The result that the requesting SQL daemon has reported for its backfill, copy or validation.
      * It is DDL_FILLED for success, DDL_UNFILLABLE for failure, or 0 for none yet. */
     uint8_t fill_answer;
-    enum status given_up; /* STATUS_CANCELLED if the requester has cancelled the job (JOB-4). */
+    enum status given_up; /* STATUS_CANCELLED if the DDL statement was cancelled (JOB-4). */
     enum status refusal;  /* Why the system shard could not store the next step, or OK (JOB-5). */
     uint64_t since_us;    /* When the current phase of the job began. */
-    /* How long the requester has waited for other sessions since its last reply (wait_list.c). */
+    /* How long the DDL statement has waited for other sessions since the last reply to it. */
     uint64_t blocked_us;
     /* How long a phase may wait for other sessions, in seconds. 0 means no limit. */
     uint32_t wait_s;
@@ -91,27 +91,27 @@ struct running_job {
     /* The tables whose outdated definitions must not be in use when the next step begins. */
     uint32_t *drained_ids;
     uint32_t drained_count;
-    /* The key of the job's table and the quota that its final definition needs (OWNER-4). */
+    /* The table's qualified name, and the dictionary quota for its final definition (OWNER-4). */
     struct slice reserved_key;
     uint64_t reserved_bytes;
-    struct schema_run run; /* The SCHEMA messages of the current phase. */
+    struct schema_run run; /* The messages to the shards in the current phase. */
 };
 
 /* The most bytes of table definitions that a rename may rewrite. The limit bounds the controller's
  * memory, because a decision holds several copies of them. */
 #define RENAME_BYTES_MAX (DEFINITION_BYTES_MAX + DEFINITION_BYTES_MAX / 2)
 
-/* ---- which requests may run beside the jobs (claim.c) ---- */
+/* ---- locks on names, which let schema changes run concurrently (claim.c) ---- */
 
 struct claims claims_of_request(const struct controller *controller, const struct ddl *ddl,
                                 struct arena *arena);
 struct claims claims_of_job(const struct controller *controller, const struct schema_job *job,
                             struct arena *arena);
-/* Returns a claim of `wanted` that conflicts with one of `held`, or NULL. */
+/* Returns a name lock of `wanted` that conflicts with one of `held`, or NULL. */
 const struct claim *claims_conflict(const struct claims *wanted, const struct claims *held);
 /* Adds to `to` those locks of `from` that cover a whole database or the whole dictionary. */
 void claims_add_wide(struct claims *to, const struct claims *from, struct arena *arena);
-/* Records that the dictionary version `version` changes the exclusively claimed names. */
+/* Records that the dictionary version `version` changes the exclusively locked names. */
 void claims_note_change(struct controller *controller, const struct claims *claims,
                         uint32_t version);
 /* Assumes that `version` has changed every name, because earlier changes are not known. */
@@ -122,12 +122,12 @@ bool claims_have_changed(const struct ddl_state *ddl_state, const struct claims 
 
 /* ---- the steps of an online rebuild (rebuild_online.c) ---- */
 
-/* Starts an online rebuild, whose first step creates the shadow table. job->target must be set. */
+/* Starts an online rebuild by creating the hidden new table. job->target must be set. */
 void rebuild_online_begin(struct decision *decision, struct schema_job *job,
                           const struct table_definition *old, struct slice conversion);
 bool rebuild_online_decide(struct controller *controller, struct running_job *running,
                            struct decision *decision);
-/* Replaces the old table with the new one and finishes the job, all in one decision (REBUILD-2). */
+/* Replaces the old table with the new one and finishes the job, in one atomic write (REBUILD-2). */
 void rebuild_switch(struct controller *controller, struct running_job *running,
                     struct decision *decision);
 /* Drops the new table of a failed rebuild, whether or not it is in the dictionary yet. */
@@ -182,8 +182,8 @@ void job_put(struct decision *decision, struct schema_job *job,
              struct table_definition *definition);
 /* Deletes the job and records its result, so that a repeated request gets the same reply. */
 void job_finish(struct decision *decision, const struct schema_job *job);
-/* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if its
- * requester has cancelled it, has waited too long, or died before it validated the rows (JOB-4). */
+/* Returns STATUS_OK while the job should continue. Returns CANCELLED, TIMEOUT or ABORTED if the DDL
+ * statement was killed, timed out, or lost its SQL daemon before validating the rows (JOB-4). */
 MUST_USE enum status job_given_up(const struct controller *controller,
                                   const struct running_job *running);
 /* Returns the time at which the job's current phase times out, or UINT64_MAX. */
@@ -191,8 +191,8 @@ uint64_t job_timeout_at(const struct running_job *running);
 /* Returns whether all statements that could write with an older definition of the job's tables have
  * ended or are fenced off, so that the next step may begin. */
 bool job_is_drained(struct controller *controller, struct running_job *running);
-/* Returns whether the requester has finished its work on the current step, and the rows that it has
- * written are on disk. With `replicated` durability, it asks the shards to sync them (V9). */
+/* Returns whether the SQL daemon has finished this step's backfill or copy, and those rows are on
+ * disk. If commits do not wait for fsync, it asks the shards to sync them (V9). */
 bool job_is_filled(struct controller *controller, struct running_job *running);
 /* Returns whether the SQL daemon that requested the schema change is still live, and has not
  * registered anew since. */
@@ -227,8 +227,8 @@ struct table_definition alter_commit(const struct table_definition *now,
  */
 bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, struct arena *arena,
                     struct table_definition *next_out);
-/* The shards backfill their own part of a new index, and the requester backfills its index table.
- */
+/* Who backfills a new index: each shard for its own rows, or the SQL daemon that runs the ALTER for
+ * the internal table of a UNIQUE or GLOBAL index. */
 enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
 /* Returns whether `now` has a new index that is write-only and still needs a backfill by `filler`.
  */
@@ -240,15 +240,14 @@ const struct index_definition *alter_index(const struct table_definition *defini
 
 /* Returns whether the job's result is decided, so that only its cleanup is left. */
 bool job_alter_is_settled(const struct schema_job *job);
-/* Begins the prepare step or commit step that follows the definition `now`. */
+/* Begins the step after the definition `now`: the next hidden preparation, or else the commit. */
 void job_alter_advance(struct decision *decision, struct schema_job *job,
                        const struct table_definition *now);
-/* Continues the job after the decision has published the definition of its step. */
+/* Continues the job once `decision` writes its step's table definition to the dictionary. */
 void job_alter_published(struct decision *decision, struct schema_job *job);
-/* Undoes a step that is not published, by sending the dictionary's definition to all shards again.
- */
+/* Undoes a step that only shards have seen, by sending them the dictionary's definition again. */
 void job_alter_go_back(struct decision *decision, struct schema_job *job, enum status status);
-/* Advances an ALTER TABLE whose current step is published. Returns whether it changed anything. */
+/* Advances an ALTER TABLE whose step is in the dictionary. Returns whether it changed anything. */
 bool job_alter_decide(struct controller *controller, struct running_job *running,
                       struct decision *decision);
 
@@ -280,8 +279,8 @@ bool constraints_step_alone(const struct table_definition *before,
  * constraints of `current`. Until then, it uses the job's schema_run to ask the shards. */
 bool constraints_await(struct controller *controller, struct running_job *running,
                        const struct table_definition *current, struct arena *arena);
-/* Adds to the job's run a wait for the open transactions that have written to the table. `round`
- * distinguishes several waits within one step. */
+/* Queues a request that each shard answers once the open transactions that have written to the
+ * table have ended. `round` distinguishes several such waits within one step. */
 void job_await_writers(struct running_job *running, const struct table_definition *definition,
                        uint16_t round);
 
@@ -309,7 +308,7 @@ MUST_USE enum status exchange_begin(struct decision *decision, const struct mess
 /* Returns whether the job is an EXCHANGE PARTITION that only swaps the ids of the table and the
  * partition, and so copies no rows. */
 bool exchange_is_swap(const struct schema_job *job, struct arena *arena);
-/* Adds the SCHEMA messages for the exchanged partition to the current step of an EXCHANGE
+/* Adds the shards' messages for the exchanged partition to the current step of an EXCHANGE
  * PARTITION. `alter` is the enum schema_change that the unpartitioned table gets in this step. */
 void exchange_begin_shards(struct controller *controller, struct running_job *running,
                            uint8_t alter);
@@ -323,11 +322,11 @@ bool exchange_settle(struct controller *controller, struct running_job *running,
 
 /* ---- DDL requests that wait for other sessions (wait_list.c) ---- */
 
-/* Answers LOCK_WAITS with the DDL requests that wait for other sessions (wait_list.c). */
+/* Replies with the DDL requests that wait for other sessions, for SHOW PROCESSLIST. */
 void wait_list_answer(struct controller *controller, const struct message *message);
-/* Charges the time from the previous step to `now_us` to the jobs that wait for other sessions. */
+/* Adds the time since the controller's last event to each job that waits for other sessions. */
 void wait_list_count_time(struct controller *controller, uint64_t now_us);
-/* Sends a job's reply to its requester, with the time for which the job was blocked. */
+/* Sends a job's reply to the SQL daemon, with the time that it waited for other sessions. */
 void wait_list_answer_job(struct controller *controller, struct running_job *running,
                           struct ddl_done done);
 

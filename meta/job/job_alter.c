@@ -94,9 +94,9 @@ void job_alter_go_back(struct decision *decision, struct schema_job *job, enum s
     physical_drop(decision, refused, before);
 }
 
-/* Begins the rollback of a job whose current step is published. New constraints are removed at
- * once, because the previous definition lacks them too. Indexes must wait until it is no longer in
- * use. */
+/* Begins the rollback of a job whose current step is in the dictionary. New constraints are removed
+ * at once, because the previous definition lacks them too. Indexes must wait until it is no longer
+ * in use. */
 static void roll_back(struct decision *decision, struct schema_job *job, enum status status) {
     job->status = (uint8_t)status;
     if (table_has_pending_constraints(job_definition(job->current, decision->arena)))
@@ -111,7 +111,7 @@ static void backfill_begin(struct controller *controller, struct running_job *ru
                            const struct table_definition *now,
                            const struct table_definition *target) {
     run_begin(controller, &running->run, job_scope_of(now));
-    /* The wait comes first, so that it includes as few transactions as possible (JOB-ALTER-4). */
+    /* Wait for open writers before the backfill, so that fewer are included (JOB-ALTER-4). */
     if (alter_has_unfilled(now, target, FILLER_REQUESTER)) job_await_writers(running, now, 0);
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
@@ -147,7 +147,7 @@ static bool needs_answer(const struct schema_job *job, const struct table_defini
            (job->confirms && !alter_prepare(now, target, arena, &next));
 }
 
-/* Returns the reason why a prepare step has failed, or OK. */
+/* Returns why the ALTER TABLE must roll back before its commit, or OK. */
 static enum status failure_of(const struct controller *controller,
                               const struct running_job *running) {
     if (running->fill_answer == DDL_UNFILLABLE) return STATUS_DUPLICATE;

@@ -25,7 +25,7 @@ void job_assign_ids(struct decision *decision, struct table_definition *definiti
 struct schema_job job_open(const struct decision *decision, const struct message *request) {
     uint16_t slot = 0;
     while (slot < META_JOBS_MAX && decision->state->dictionary.jobs[slot].size > 0) slot++;
-    CHECK(slot < META_JOBS_MAX); /* The request has stayed in the queue until a slot was free. */
+    CHECK(slot < META_JOBS_MAX); /* The request has stayed in the queue for a free job slot. */
     return (struct schema_job){.slot = slot,
                                .kind = request->ddl.ddl_kind,
                                .phase = JOB_SHARDS,

@@ -31,7 +31,7 @@ void rebuild_online_begin(struct decision *decision, struct schema_job *job,
     job_put(decision, job, &next);
 }
 
-/* Publishes the old table's definition with a new link to its shadow table, or without one. */
+/* Stores the old table's definition with or without a link to the table that will replace it. */
 static void publish_old(struct decision *decision, struct schema_job *job,
                         const struct table_shadow *shadow) {
     const struct meta_table *old = map_find(&decision->state->dictionary.tables, job->old_table_id);
@@ -58,8 +58,7 @@ static void publish_shadow(struct decision *decision, struct schema_job *job) {
     struct foreign_key_definition *added =
         arena_array(decision->arena, struct foreign_key_definition, shadow->foreign_key_count);
     uint16_t count = 0;
-    /* The shadow table gets only the new foreign keys, because the old table enforces the
-     * others. */
+    /* The new table gets only the new foreign keys, because the old table enforces the others. */
     for (uint32_t i = 0; i < shadow->foreign_key_count; i++)
         if (shadow->foreign_keys[i].state != CONSTRAINT_PUBLIC)
             added[count++] = shadow->foreign_keys[i];
@@ -83,7 +82,7 @@ static enum status failure_of(const struct controller *controller,
                               const struct running_job *running) {
     if (running->fill_answer == DDL_UNFILLABLE) return STATUS_CANCELLED;
     if (!job_requester_is_live(controller, &running->job))
-        return STATUS_ABORTED; /* The final switch needs that SQL daemon's table lock. */
+        return STATUS_ABORTED; /* Swapping the tables needs that SQL daemon's table lock. */
     if (running->job.phase == JOB_SHARDS && running->run.failed != STATUS_OK)
         return running->run.failed;
     return job_given_up(controller, running);

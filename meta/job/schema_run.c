@@ -1,4 +1,4 @@
-/* schema_run.c: sends a list of SCHEMA messages to a set of shards, with retries.
+/* schema_run.c: sends a list of schema changes (a run) to a set of shards, with retries.
  *
  * Each shard gets the items in order, and gets the next one when its primary has acknowledged the
  * previous one. SCHEMA messages are idempotent, because a shard answers OK to a change that it
@@ -260,10 +260,9 @@ static bool index_table_widens(const struct physical_change *change, uint32_t in
     return false;
 }
 
-/* Adds the SCHEMA messages for a changed table definition to the list `run`. New physical tables
- * come before altered ones, so that a shard that runs out of memory has altered nothing
- * (PHYSICAL-TABLE-2).
- */
+/* Adds the shards' messages for a changed table definition to `run`. New partitions and index
+ * tables come first, so that a shard that runs out of memory has altered nothing
+ * (PHYSICAL-TABLE-2). */
 void physical_enter(struct controller *controller, struct schema_run *run,
                     const struct physical_change *change) {
     const struct physical_ids before = physical_ids_of(change->before, &run->run_arena);

@@ -26,8 +26,9 @@ void sql_daemon_on_learned(struct controller *controller, struct sql_daemon *dae
     map_open(&outdated, controller->options.source);
     while (reader_left(&reader) >= sizeof(uint32_t))
         map_put(&outdated, reader_u32(&reader), daemon);
-    /* A daemon's version only rises, and for one version its set of outdated tables only shrinks
-     * (PIN-1). Any other report is a delayed one. Version 0 requests the whole dictionary. */
+    /* Ignore delayed reports. A daemon's dictionary version only rises, and within a version the
+     * set of tables whose old definitions it uses only shrinks (PIN-1). Version 0 requests the
+     * whole dictionary. */
     bool is_newer = learned->version == daemon->learned_version
                         ? outdated.count < daemon->outdated.count
                         : learned->version > daemon->learned_version;

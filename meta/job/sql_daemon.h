@@ -7,7 +7,7 @@
 /* A transfer of the whole dictionary to one SQL daemon (dictionary_push.c). */
 struct transfer {
     uint64_t id;        /* 0 if no transfer is in progress. */
-    uint32_t next_part; /* The part that the daemon will request next. */
+    uint32_t next_part; /* The number of the message that the daemon will request next. */
     struct reader keys; /* The keys of the entries that have not been sent yet. */
     struct arena keys_arena;
 };
@@ -26,7 +26,7 @@ struct sql_daemon {
     struct transfer transfer;
 };
 
-/* Returns the record of a SQL daemon, and creates it if necessary. */
+/* Returns the record of which dictionary versions a SQL daemon uses, creating it if necessary. */
 struct sql_daemon *sql_daemon_of(struct controller *controller, uint16_t node);
 /* Returns whether every live SQL daemon has dictionary version `version` or a later one. */
 bool sql_daemons_have_learned(struct controller *controller, uint32_t version);
@@ -36,7 +36,7 @@ bool sql_daemons_have_released(struct controller *controller, uint32_t version,
                                const uint32_t *table_ids, uint32_t count);
 /* Returns whether a backup may still read the rows or columns that a drop would free (B1). */
 bool sql_daemons_keep(struct controller *controller, const struct meta_drop *drop);
-/* Records a SQL daemon's report of its dictionary version and its outdated definitions. */
+/* Records a SQL daemon's dictionary version, and the tables whose old definitions it still uses. */
 void sql_daemon_on_learned(struct controller *controller, struct sql_daemon *daemon,
                            const struct learned *learned);
 

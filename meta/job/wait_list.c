@@ -13,7 +13,7 @@
  * lasts longer than this counts as a wait for transactions or statements. */
 #define PHASE_US 50000
 
-/* Returns whether a shard has not answered a SCHEMA message that waits for open transactions. */
+/* Returns whether a shard has yet to answer a schema change that waits for open transactions. */
 static bool run_awaits_transactions(const struct schema_run *run) {
     for (uint32_t i = 0; run->is_active && i < run->shard_count; i++) {
         uint32_t item = run->shards[i].item;

@@ -1,4 +1,4 @@
-/* abdication.c: approves hand-overs, and passes the lead on before the controller exits. The
+/* abdication.c: approves planned changes of primary, and transfers leadership before an exit. The
  * invariants are in abdication.h. */
 #include "base/planted.h"
 #include "meta/core/context.h"
@@ -8,7 +8,7 @@
 #include "meta/member/membership.h"
 #include "meta/member/zones.h"
 
-/* How long the leader stays after approving a hand-over. The primary needs at most 60 ms. */
+/* How long the leader delays its exit for a planned change of primary, which takes up to 60 ms. */
 #define PROMISE_US 150000
 
 static bool controller_is_going(const struct controller *controller) {
@@ -40,7 +40,7 @@ void abdication_on_placement(struct controller *controller) {
     for (uint32_t i = 0; i < placement->host_count; i++)
         if (placement->hosts[i].nodes.controller != 0 && !placement->hosts[i].is_removed)
             voters = voters << 16 | placement->hosts[i].number;
-    /* Refuse hand-overs for a while after etcd's members have changed, because they restart. */
+    /* Refuse planned changes of primary for a while, because etcd restarts with new members. */
     if (abdication->voters != 0 && voters != abdication->voters && placement->is_shared)
         abdication->voters_settled_us = controller->now_us + ELECTION_REQUEST_US;
     abdication->voters = voters;

@@ -11,7 +11,7 @@
  *   (ABDICATION-2) It approves none while it is about to exit, or just after the voting hosts have
  *       changed, because the members of etcd then restart.
  *   (ABDICATION-3) A leader that stops, or whose host leaves or loses its vote, becomes a standby
- *       and nominates another one. The nominee claims the placement without waiting for any
+ *       and nominates another one. The nominee takes the lead without waiting for any
  *       timeout. A process does that only once, so a nominee that cannot lead causes no loop.
  */
 #ifndef META_LEADER_ABDICATION_H
@@ -28,20 +28,21 @@ struct abdication {
     uint64_t promised_until_us;
     /* The packed numbers of the hosts that run etcd, to detect a change. 0 until first computed. */
     uint64_t voters;
-    /* No hand-over is approved before then, because etcd restarts when its members change. */
+    /* No planned change of primary starts before then, because etcd restarts with new members. */
     uint64_t voters_settled_us;
 };
 
-/* Answers a primary that asks whether it may begin a hand-over. Returns BUSY if the leader might be
- * unable to commit it promptly, and otherwise OK. */
+/* Answers a primary that asks whether it may pass its role to a backup. Returns BUSY if the leader
+ * might be unable to commit it promptly, and otherwise OK. */
 MUST_USE enum status abdication_decide_check(struct controller *controller);
-/* Called when a hand-over is approved. The leader then delays its exit until it is done. */
+/* Called when a planned change of primary is approved. The leader delays its exit for it. */
 void abdication_on_approved(struct controller *controller);
-/* Called whenever the placement in memory has been loaded or changed. */
+/* Notes whether the set of etcd hosts has changed. Call it after each load or configuration
+ * write. */
 void abdication_on_placement(struct controller *controller);
-/* Returns whether the leader is going to nominate a standby, so that it must not exit yet. */
+/* Returns whether the leader has yet to pass its role to a standby, so that it must not exit. */
 bool abdication_is_ahead(const struct controller *controller);
-/* Transfers the leadership to a standby if this leader is about to exit or to lose its vote. */
+/* Transfers the leadership to a standby if this controller is to exit or move to another host. */
 void abdication_work(struct controller *controller);
 uint64_t abdication_deadline(const struct controller *controller);
 

@@ -87,7 +87,7 @@ static void election_yield(struct controller *controller, const char *reason) {
     controller_start_over(controller);
 }
 
-/* Records a newly seen epoch, and restarts the election timeout to give its leader time. */
+/* Records a newly seen election term, and restarts the timeout to give its leader time. */
 static void epoch_see(struct controller *controller, uint32_t epoch) {
     struct election *election = controller->election;
     if (epoch <= election->epoch_seen) return;
@@ -98,7 +98,7 @@ static void epoch_see(struct controller *controller, uint32_t epoch) {
 /* ---- the configuration that a standby knows ---- */
 
 /* Sends a standby's copy of the configuration, so that the node learns the controllers' addresses.
- * The message has no epoch, so the node does not take it for an order of the leader. */
+ * The message has no election term, so the node does not take it for an order of the leader. */
 static void configuration_tell(struct controller *controller, uint16_t node) {
     struct configuration known = controller->election->configuration;
     if (known.revision == 0) return;
@@ -124,7 +124,7 @@ static const struct cluster_configuration *configuration_keep(struct controller 
     return decoded;
 }
 
-/* Passes a placement that was read from etcd to this process's network layer and its peers. */
+/* Passes the configuration read from etcd to this process's network layer and its peers. */
 static void configuration_on_loaded(struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     if (!placement->is_formed || !placement_store_is_shared(controller)) return;
@@ -251,7 +251,7 @@ static void standby_follow_migration(struct controller *controller) {
 
 static void standby_on_configuration(struct controller *controller, const struct message *message) {
     (void)configuration_keep(controller, &message->configuration);
-    /* Only a leader's message (with an epoch) proves that the copy to etcd is complete. */
+    /* Only a leader's message (it has a term) proves that the copy to etcd is complete. */
     if (own_store_is_outdated(controller) && message->header.controller_epoch != 0)
         standby_follow_migration(controller);
 }
@@ -325,7 +325,7 @@ static bool standby_should_claim(struct controller *controller) {
     /* The leader has asked this standby to succeed it, so no timeout is needed. */
     if (election->nominated_epoch == placement->epoch) return true;
     enum support support = support_of(controller);
-    /* A live leader that has lost a standby keeps rewriting the store (ELECTION-2). */
+    /* A live leader that cannot reach a standby rewrites etcd as a sign of life (ELECTION-2). */
     bool is_quiet = controller->now_us >= election->quiet_since_us + ELECTION_QUIET_US;
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
            takeover_decide(controller);
@@ -338,7 +338,7 @@ static void standby_claim(struct controller *controller) {
     controller->placement_store->failing_since_us = NEVER_US;
     controller_on_elected(controller);
     if (tally_of(controller).has_contact && election->nominated_epoch == 0)
-        members_on_claim(controller); /* Unanswered polls count as evidence of failure. */
+        members_on_claim(controller); /* Silence during the election counts toward timeouts. */
     else
         members_forget_failures(controller);
     election->nominated_epoch = 0;
@@ -434,7 +434,7 @@ static void recovery_on_announced(struct controller *controller) {
 
 /* ---- detecting a meta.sqlite from before the migration to etcd ---- */
 
-/* Two planted faults turn off this detection, which would hide them from the simulator. */
+/* The simulator injects two bugs that this detection would mask, so they turn it off. */
 static bool ignores_migration(void) { return PLANTED(IGNORE_MOVE) || PLANTED(SKIP_MARK); }
 
 static void migration_note(struct controller *controller, const struct message *message) {
@@ -548,7 +548,7 @@ bool election_on_loaded(struct controller *controller) {
     struct election *election = controller->election;
     const struct placement *placement = &controller->state.placement;
     if (!own_store_check(controller)) return false;
-    /* A node has seen a later epoch than the store has, so the store is an old copy. */
+    /* A node has seen a later election term than the store has, so the store is an old copy. */
     if (placement->epoch < election->read_epoch &&
         !placement_store_predates_move(placement, election->read_epoch)) {
         effects_stop_as(controller->out, STOP_REFUSED,

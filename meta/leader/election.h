@@ -6,12 +6,12 @@
  *      standby <-----'
  *
  * A controller leads from the compare-and-set that writes its epoch into the placement. The epoch
- * is the incarnation that it gives itself in that write. Safety rests on this write alone: the next
- * write of the old leader fails, and the nodes and the dictionary refuse its epoch. The timers and
- * polls only prevent needless elections, like Raft's pre-vote (Ongaro, "Consensus: Bridging Theory
- * and Practice", 2014, section 9.6).
+ * is its election term, a number that it gives itself in that write. Safety rests on this write
+ * alone: the next write of the old leader fails, and the nodes and the dictionary refuse its epoch.
+ * The timers and polls only prevent needless elections, like Raft's pre-vote (Ongaro, "Consensus:
+ * Bridging Theory and Practice", 2014, section 9.6).
  *
- *   (ELECTION-1) A standby polls all nodes. It claims the placement when it has missed the leader
+ *   (ELECTION-1) A standby polls all nodes. It tries that write when it has missed the leader
  *       for 300 ms, and so have most nodes that answer and most controllers of the cluster.
  *   (ELECTION-2) Without most controllers, a standby may be the one that is cut off. It then also
  *       waits until the stored value has not changed for three seconds. A leader that has lost a
@@ -26,7 +26,7 @@
  *       before it began to read, because the store must then be an old copy (R6).
  *   (ELECTION-7) While a controller rebuilds the placement, all others that hear it are standbys
  *       and claim nothing, because no log may grow while it compares them (RECOVER-1).
- *   (ELECTION-8) An own store without the mark of the move may be an old copy. If it lists other
+ *   (ELECTION-8) A meta.sqlite that records no move to etcd may be an old copy. If it lists other
  *       controllers, it is claimed only after they have all polled, or after two seconds. It is
  *       given up as soon as another controller leads, or knows of the move.
  *
@@ -48,13 +48,13 @@ struct election {
     struct machine machine;
     struct leader leader;
     uint32_t epoch_seen; /* The highest epoch (election term) that any node has reported. */
-    /* epoch_seen when the last read began. A store with a lower epoch is an old copy. */
+    /* epoch_seen when the last read of the store began. A lower stored term shows an old copy. */
     uint32_t read_epoch;
-    /* The epoch of a leader that has asked this standby to succeed it, or 0. */
+    /* The election term of a leader that has asked this standby to succeed it, or 0. */
     uint32_t nominated_epoch;
     struct abdication abdication;
     uint64_t missed_since_us;
-    uint64_t tick_us;      /* When to send the next heartbeats or polls. */
+    uint64_t tick_us;      /* When to next send heartbeats, or ask who still hears the leader. */
     uint64_t last_read_us; /* When a standby last finished reading the store, or 0. */
     /* The store's last revision, and since when it is unchanged. A live leader would rewrite it. */
     uint64_t quiet_revision, quiet_since_us;
@@ -81,17 +81,17 @@ void election_on_read_begun(struct controller *controller);
 /* Called when meta.sqlite turns out to say that the placement has migrated to etcd. */
 void election_on_mark(struct controller *controller);
 void election_on_read_failed(struct controller *controller);
-/* Called when the placement has been read. Returns whether the controller may decide on it. */
+/* Called when the configuration store was read. Returns whether this controller may write to it. */
 bool election_on_loaded(struct controller *controller);
-/* Called when a decision has been committed and applied, before any node hears of it. */
+/* Called when a configuration change is committed and applied, before any node hears of it. */
 void election_on_committed(struct controller *controller);
 /* Turns the leader into a standby, and asks `nominee` to take over (ABDICATION-3). */
 void election_nominate(struct controller *controller, uint16_t nominee);
-/* Deposes this controller, because a leader with a later epoch has written the dictionary. */
+/* Deposes this controller, because a later leader has written the dictionary. */
 void election_on_fenced(struct controller *controller);
 /* Called after this process was paused, so that the pause does not count as others' silence. */
 void election_on_stall(struct controller *controller);
-/* Sends the heartbeats or polls that are due. It may turn the controller into a standby. */
+/* Sends the due heartbeats (leader) or pre-vote requests (standby). It may depose the leader. */
 void election_work(struct controller *controller);
 uint64_t election_deadline(const struct controller *controller);
 /* Refuses a command of the tool, because this controller does not lead. A joining host also gets

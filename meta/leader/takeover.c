@@ -7,7 +7,8 @@
 #include "meta/leader/timing.h"
 #include "meta/member/membership.h"
 
-/* A partition must be reported for this long, which takes at least two consecutive reports. */
+/* A network partition counts once it is reported for this long, which takes at least two
+ * reports. */
 #define SERIES_US (ELECTION_RECENT_US - LEADER_BEAT_US)
 
 static bool is_recent(const struct controller *controller, uint64_t at_us) {

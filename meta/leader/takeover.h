@@ -1,8 +1,8 @@
 /* meta/leader/takeover.h: a standby replaces a working leader that some nodes cannot reach (N3a).
  *
  * The leader declares such nodes dead, so a partition between two hosts would take one of them out
- * of service, although the third host reaches both. The standby of that host therefore claims the
- * placement. The partition is then an ordinary one between two followers (reachability.h).
+ * of service, although the third host reaches both. The standby of that host therefore takes the
+ * lead. The partition is then an ordinary one between two followers (reachability.h).
  *
  *   (TAKEOVER-1) A storage node or SQL daemon is cut off if it keeps answering the standby's
  *       polls while it misses the leader, or while the leader reports that it misses the node.
@@ -23,7 +23,7 @@
 struct controller;
 
 struct takeover {
-    uint32_t epoch; /* The newest known epoch, and since when the standby has known it. */
+    uint32_t epoch; /* The newest known election term, and since when the standby has known it. */
     uint64_t epoch_since_us;
 };
 

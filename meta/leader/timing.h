@@ -9,24 +9,24 @@
 
 #include "wire/leader.h"
 
-/* While an election is near, a standby polls the nodes and reads the store at this interval. */
+/* While an election is near, a standby asks for pre-votes and reads the store at this interval. */
 #define ELECTION_RETRY_US (LEADER_BEAT_US / 5)
-/* Each standby with a lower number goes first by this much, so that two rarely compete. */
+/* A standby delays its candidacy by this much for each lower-numbered one, to avoid ties. */
 #define ELECTION_RANK_US (LEADER_BEAT_US / 2)
-/* A periodic vote or report counts for this long, which is just under two intervals. */
+/* A node's report on whether it hears the leader is valid for just under two heartbeats. */
 #define ELECTION_RECENT_US (2 * LEADER_BEAT_US - LEADER_BEAT_US / 10)
-/* A node that has not voted for this long has lost contact. A standby that lacks a majority reads
- * the store at this interval. */
+/* A node that has sent a standby no pre-vote for this long has lost contact. A standby that lacks a
+ * majority reads the configuration store at this interval. */
 #define ELECTION_GAP_US (LEADER_TIMEOUT_US + 2 * LEADER_BEAT_US)
-/* The time allowed for a connection to open, or for the store or the leader to answer a request.
- * A leader that has lost a standby also rewrites the placement at this interval (ELECTION-2). */
+/* The time allowed for a connection to open, or for the store or the leader to answer a request. A
+ * leader that cannot reach a standby rewrites etcd this often, as a sign of life (ELECTION-2). */
 #define ELECTION_REQUEST_US (2 * ELECTION_GAP_US)
 /* A standby trusts its view of the nodes after it has heard another controller for this long. */
 #define ELECTION_CONTACT_US (ELECTION_REQUEST_US + ELECTION_GAP_US)
 /* Running nodes find a controller within this time after its start or election, even if their
  * first attempt to connect fails. */
 #define ELECTION_SETTLE_US (2 * ELECTION_REQUEST_US)
-/* A placement that has not been rewritten for this long has no working leader (ELECTION-2). */
+/* If the state in etcd is not rewritten for this long, the leader counts as dead (ELECTION-2). */
 #define ELECTION_QUIET_US (3 * ELECTION_REQUEST_US)
 
 static_assert(2 * ELECTION_RETRY_US < ELECTION_RANK_US,

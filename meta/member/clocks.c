@@ -68,7 +68,7 @@ static struct reading reading_of(struct controller *controller, const struct met
     return (struct reading){node, offset_us, &clock->skew_us};
 }
 
-/* Lists the live nodes by host, and returns their count. Stream nodes take no part. */
+/* Lists the live nodes by host, and returns their count. Binlog writers take no part. */
 static uint32_t readings_collect(struct controller *controller, struct reading *readings_out) {
     const struct placement *placement = &controller->state.placement;
     uint32_t count = 0;

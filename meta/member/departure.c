@@ -28,7 +28,7 @@ void departure_on_register(struct controller *controller, struct decision *decis
     struct log_end first;
     uint16_t left_group = 0;
     if (registration_next_store(&stores, &first)) {
-        /* A spare has shards if it has started from an old copy, or after `tessera recover`. */
+        /* A node in no replica group has shards if it runs on old files, or after a recovery. */
         const struct configuration_shard *shard = proposed_shard(decision, first.shard);
         left_group = shard != NULL ? shard->group : 1;
     }
@@ -80,7 +80,7 @@ void departure_on_host_admitted(struct decision *decision, const struct host_rec
         struct meta_node *node = &decision->proposed.nodes[i];
         if (node->departure != DEPARTURE_REMOVED || !host_nodes_use(&host->nodes, node->node))
             continue;
-        /* The new node continues the old record, so its incarnation numbers keep rising. */
+        /* The new node continues the old record, so its registration numbers keep rising. */
         node->departure = DEPARTURE_NONE;
         node->leaves_alone = false;
         node->host = arena_copy(decision->arena, host->name);

@@ -17,7 +17,8 @@ uint16_t departure_unserved_shard(const struct placement *placement, uint16_t gr
 bool departure_admit(struct decision *decision, struct pending_request *pending_request);
 /* Reactivates the records of removed nodes whose numbers this host now reuses. */
 void departure_on_host_admitted(struct decision *decision, const struct host_record *host);
-/* Records whether a registering spare still has rows of a former group, which it must erase. */
+/* Records whether a node in no replica group still has a former group's rows, and must erase
+ * them. */
 void departure_on_register(struct controller *controller, struct decision *decision,
                            const struct register_node *request);
 /* Returns whether a node that has left its group may erase its old rows now, or must wait. */

@@ -49,7 +49,7 @@ static bool delay(struct pending_request *pending_request, const char *reason) {
     return false;
 }
 
-/* Stops the controller, because a storage node has shown that the placement cannot be trusted. */
+/* Stops the controller, because a storage node has shown that our stored state is wrong. */
 static bool placement_refuse(struct controller *controller, struct pending_request *pending_request,
                              const char *finding) {
     const char *remedy = placement_store_is_shared(controller)
@@ -77,7 +77,7 @@ bool directory_is_ahead(const struct placement *placement, const struct register
     if (node == NULL) node = &unknown;
     if (request->seen_revision > MIN(node->revision_max, placement->revision)) return true;
     if (request->recorded_incarnation > node->incarnation) return true;
-    /* The same incarnation with another nonce was assigned by a diverged copy of the placement. */
+    /* The same registration number with another nonce comes from a diverged copy of our store. */
     if (request->recorded_incarnation == 0) return false;
     if (request->recorded_incarnation == node->recorded_incarnation)
         return request->recorded_nonce != node->recorded_nonce;
@@ -147,8 +147,7 @@ bool directory_check(struct controller *controller, struct decision *decision,
             return placement_refuse(controller, pending_request, "older than the one that");
         /* Here the directory is wrong and not the placement: this leader has already accepted the
          * node's real directory, or the numbers are from before the migration to etcd. */
-        /* Force a write, so that a deposed leader with an outdated placement fails before it
-         * refuses. */
+        /* Force a write, so that a deposed leader with outdated state fails before it refuses. */
         decision_put_leader(decision);
         return refuse(pending_request,
                       "this directory comes from a copy of the cluster that has run on its own. "
@@ -196,8 +195,8 @@ enum directory_state directory_classify(struct controller *controller,
     if (node != NULL && node->nonce == request->nonce) {
         if (meta_node_is_admitted(node) || request->recorded_incarnation == node->incarnation)
             return DIRECTORY_USABLE;
-        /* A directory stays stale, even if the node has since left the in-sync set that proved
-         * it. */
+        /* A directory once found to be an old copy stays so, even if the node is out of sync
+         * now. */
         if (directory_state_of(controller, node) == DIRECTORY_STALE) return DIRECTORY_STALE;
     }
     if (directory_is_empty(request)) return DIRECTORY_EMPTY;

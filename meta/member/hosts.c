@@ -325,8 +325,8 @@ static bool host_number(const struct placement *placement, struct pending_reques
     return pending_request->status == STATUS_OK;
 }
 
-/* A witness host exists only to vote. If all three voters exist, it replaces one in a zone that has
- * two. Returns false after refusing the request if that is not possible. */
+/* A witness host stores no rows, and only runs a controller and etcd. If three hosts do so already,
+ * it replaces one in a zone that has two. Returns false after refusing the request otherwise. */
 static bool witness_find_vote(const struct controller *controller, struct decision *decision,
                               struct pending_request *pending_request, struct host_record *host) {
     if (!host->is_witness || host->nodes.controller != 0) return true;

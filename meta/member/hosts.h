@@ -24,14 +24,14 @@ void hosts_decide_size(struct decision *decision, struct pending_request *pendin
 /* If fewer than three hosts run a controller and etcd (the voters), promotes another host. */
 void hosts_decide_voter(struct decision *decision);
 
-/* Returns the best host to promote to a voter, which is in the zone with the fewest, or NULL. */
+/* Returns the best host to run another controller, in the zone that has the fewest, or NULL. */
 const struct host_record *hosts_next_voter(const struct placement *placement);
 /* Moves the controller role from `voter` to the host `new_voter`. Returns its node number. */
 uint16_t hosts_take_vote(struct decision *decision, const struct host_record *voter,
                          struct slice new_voter);
 /* Stores the record of a host that is to start running a controller and a member of etcd. */
 void hosts_promote(struct decision *decision, struct host_record *host);
-/* Returns whether the placement in memory has given the controller's number to another host. */
+/* Returns whether another host has taken over this controller's node number and role. */
 bool hosts_own_vote_has_moved(const struct controller *controller);
 
 /* Returns whether this controller's host was removed from the cluster, so that it must exit. */

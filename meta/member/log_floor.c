@@ -1,6 +1,6 @@
 /* log_floor.c: remembers how far each replica's log has been, to recognize old copies (N4b).
  *
- * A copy of a directory that was taken while its daemon ran records the right incarnation. Only
+ * A copy of a directory that was taken while its daemon ran records the right registration. Only
  * its shorter logs give it away. Each heartbeat of a storage node therefore carries the positions
  * up to which its logs are confirmed and synced. No crash can take a log below such a floor.
  *
@@ -121,7 +121,7 @@ void log_floors_forget_node(struct controller *controller, uint16_t node) {
 
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,
                       const struct configuration_replica *replica) {
-    /* In `sync` mode, every in-sync replica has synced what any replica knows to be confirmed. */
+    /* If commits wait for fsync, every in-sync replica has on disk what any knows as committed. */
     bool is_sync = controller->state.placement.durability == DURABILITY_SYNC;
     uint64_t position = 0;
     for (uint32_t i = 0; i < controller->member_count; i++) {

@@ -27,8 +27,9 @@
  *   (MEMBERSHIP-4) The SQL daemons of that host get a heartbeat too. If all storage nodes of the
  *       host are declared dead, a silent SQL daemon there gets only SQL_HOST_SILENT_US, because its
  *       locks block the clients of other hosts. This does not apply to the controller's own host.
- *   (MEMBERSHIP-5) A spare has no peers that would report it, so the controller suspects a silent
- *       spare of another host itself. The SQL daemons of that host may hold locks too.
+ *   (MEMBERSHIP-5) A spare (a node without shards) has no peers that would report it, so the
+ *       controller suspects a silent spare of another host itself. The SQL daemons of that host may
+ *       hold locks too.
  *   (MEMBERSHIP-6) The hosts of one zone count as one host for the heartbeats and the timeouts of
  *       MEMBERSHIP-3, so that the loss of a zone is one decision too (E8).
  */
@@ -80,7 +81,7 @@ void members_on_message(struct controller *controller, const struct message *mes
     member->suspect_since_us = NEVER_US;
     member->is_suspected_with_host = false;
     /* The node was reported dead, but that was its previous process: this message has a later
-     * incarnation or answers a poll. So the connection counts as open again. */
+     * registration number or is a pre-vote. So the connection counts as open again. */
     uint32_t incarnation = message->header.from_incarnation;
     if (member->is_closed_by_notice &&
         (incarnation > member->dead_incarnation || message->header.kind == MESSAGE_POLLED))
@@ -335,7 +336,7 @@ void members_decide(struct controller *controller, struct decision *decision) {
         if (node == NULL) continue;
         const struct meta_node *stored = node_of(controller, member->node);
         bool is_new = stored == NULL || stored->incarnation != node->incarnation;
-        if (is_new) continue; /* The node has registered in this decision. */
+        if (is_new) continue; /* The node has only just registered. */
         if (member->is_back && !node->is_live && node->departure != DEPARTURE_REMOVED) {
             node->is_live = true;
             decision_put_node(decision, node);
@@ -363,8 +364,8 @@ static void members_beat_all(struct controller *controller) {
     }
 }
 
-/* Returns when a silent spare node becomes suspected, or NEVER_US for other nodes. The controller
- * watches spares itself, because they have no replication peers that would report them. */
+/* Returns when a silent storage node without shards becomes suspected, or NEVER_US for other nodes.
+ * The controller watches these itself, because no replication peer would report them. */
 static uint64_t spare_suspect_at(const struct controller *controller, const struct member *member,
                                  const struct meta_node *node) {
     bool is_watched = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&

@@ -8,7 +8,7 @@
 #include "meta/member/registration.h"
 #include "meta/member/upgrade.h"
 
-/* The first and the last of an unbroken series of reports. Both are 0 if there is no series. */
+/* The times of the first and last of consecutive reports of a network partition, or both 0. */
 struct report_series {
     uint64_t first_us, last_us;
 };
@@ -38,7 +38,7 @@ struct member_storage {
         bool is_synced;
     } * led; /* The shards of which the node is the primary. NULL, or SHARDS_MAX entries. */
     uint32_t led_count;
-    uint64_t queried_us; /* When these shards were last asked for their buckets. */
+    uint64_t queried_us; /* When these shards were last asked which hash buckets they own. */
     /* When the node began to copy a replica, or 0, and its memory use then, to estimate
      * progress. */
     uint64_t copy_since_us, copy_first_bytes;

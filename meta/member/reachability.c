@@ -13,9 +13,10 @@
 /* Removing a replica from the in-sync set is costly to undo, so it waits this much longer. */
 #define REMOVAL_SETTLE_US 100000
 #define AVOID_US          30000000
-/* In a partition, the longest time from a node's first SUSPECT message to its UNREACHED report. */
+/* The longest time from a node's first report that a peer is silent to one that it is
+ * unreachable. */
 #define REPORT_DUE_US 1200000
-/* A storage node repeats SUSPECT, and sends heartbeats, more often than this. */
+/* A storage node repeats its report of a silent peer, and its heartbeat, more often than this. */
 #define SUSPICION_GAP_US 700000
 #define HEARTBEAT_GAP_US 300000
 

@@ -1,4 +1,4 @@
-/* registration.c: gives each process that starts an incarnation, and answers its registration.
+/* registration.c: registers each starting process under a new, higher number, its incarnation.
  *
  * A SQL daemon registers once. A storage node registers twice, and records its incarnation in its
  * directory in between (AGENT-6).
@@ -31,8 +31,8 @@ static bool node_is_expected(const struct register_node *node) {
     return false;
 }
 
-/* Gives a node its incarnation. A repeated request with the same nonce keeps that number
- * (CONTROLLER-1). A new nonce gets a new incarnation, which replaces the node's previous one. */
+/* Gives a node's process its registration number (incarnation). A repeated request with the same
+ * nonce keeps that number (CONTROLLER-1). A new nonce gets a new one, which replaces the old. */
 static enum status incarnation_decide(struct decision *decision,
                                       const struct register_node *request) {
     struct placement *proposed = &decision->proposed;
@@ -73,8 +73,8 @@ void registration_decide_own(struct controller *controller, struct decision *dec
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
         bool needs_limit = node->role == ROLE_STORAGE && node->revision_max == REVISION_ANY;
-        /* The node cannot have seen a later revision. If it reports one, our store is an old
-         * copy. */
+        /* Note the last configuration that the node can know. A later one shows our store is
+         * old. */
         if (needs_limit) node->revision_max = proposed->revision;
         /* The cluster may have been copied, so do not connect to the original's daemons. */
         if (has_moved) node->address = SLICE_EMPTY;
@@ -133,7 +133,7 @@ static void registration_note(struct controller *controller, const struct placem
     controller_on_registering(controller, request->node);
 }
 
-/* Lets a storage node serve once it has written its new incarnation to its data directory. */
+/* Lets a storage node serve once it has written its new registration number to disk. */
 static void storage_admit(struct decision *decision, const struct register_node *request) {
     struct meta_node *node = proposed_node(decision, request->node);
     if (request->recorded_incarnation != node->incarnation || request->is_damaged) return;
@@ -183,7 +183,7 @@ void registration_confirm_all(struct controller *controller) {
 }
 
 /* Adds to the reply what a storage node or a refused program must do, and logs the reason unless it
- * is the same as last time. `node` is NULL if the node has no incarnation. */
+ * is the same as last time. `node` is NULL if the node is not registered. */
 static void action_answer(struct controller *controller,
                           const struct pending_request *pending_request,
                           const struct meta_node *node, struct registered *answer) {

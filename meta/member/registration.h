@@ -1,6 +1,6 @@
 /* meta/member/registration.h: the registration of nodes, and the checks of their directories (N4).
  *
- *     registration.c   gives each starting process an incarnation, and answers it
+ *     registration.c   gives each starting process a unique number, and answers it
  *     directory_check.c        decides whether a storage node may serve from its directory
  *     log_floor.c      remembers how far each replica's log has been
  */
@@ -60,33 +60,34 @@ struct member_directory {
 /* Writes this controller into the placement as the leader. It gets a new registration number
  * (incarnation), which also serves as its election term (epoch). */
 void registration_decide_own(struct controller *controller, struct decision *decision);
-/* Decides a REGISTER message, and stores the result in `pending_request`. */
+/* Accepts or refuses a starting node's registration, and stores the result in `pending_request`. */
 void registration_decide(struct controller *controller, struct decision *decision,
                          struct pending_request *pending_request);
-/* Answers a REGISTER message after its decision has committed. */
+/* Answers a node's registration after the configuration store has committed it. */
 void registration_answer(struct controller *controller,
                          const struct pending_request *pending_request);
 /* Tells the registered SQL daemons the version of the dictionary that has just been loaded (V5). */
 void registration_confirm_all(struct controller *controller);
-/* Reads the end of the next shard's log from a REGISTER message. Returns false after the last. */
+/* Reads the end of the next shard's log from a registration. Returns false after the last. */
 bool registration_next_store(struct reader *stores, struct log_end *store_out);
 
 /* ---- checks of a storage node's data directory (directory_check.c) ---- */
 
-/* Returns whether a storage node may get an incarnation. If not, it stores the reply in
- * `pending_request`, or stops the controller because the placement is old. */
+/* Returns whether a storage node may register. If not, it stores the reply in `pending_request`, or
+ * stops the controller because the configuration store is an old copy. */
 bool directory_check(struct controller *controller, struct decision *decision,
                      struct pending_request *pending_request);
-/* Returns whether the node has seen a later placement than ours, so that ours is an old copy. */
+/* Returns whether the node has seen a later configuration than ours, so that ours is an old
+ * copy. */
 bool directory_is_ahead(const struct placement *placement, const struct register_node *request);
 enum directory_state directory_classify(struct controller *controller,
                                         const struct placement *placement,
                                         const struct register_node *request);
-/* Returns the state of the directory from which the node's present incarnation has registered. */
+/* Returns the state of the directory from which the node's current process has registered. */
 enum directory_state directory_state_of(struct controller *controller,
                                         const struct meta_node *node);
-/* Returns what a node that has an incarnation must do next. *reason_out is in the arena of the
- * effects, and is NULL if there is nothing to explain. */
+/* Returns what a registered node must do next, such as serve or wait. *reason_out is in
+ * controller->out->arena, and is NULL if there is nothing to explain. */
 enum node_action directory_action_of(struct controller *controller, const struct meta_node *node,
                                      const char **reason_out);
 /* Returns a phrase such as "is empty" for a directory that lacks the node's data. */

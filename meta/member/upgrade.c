@@ -1,5 +1,5 @@
-/* upgrade.c: admits programs by their format levels, raises the level, and leases the right to
- * restart nodes. The invariants are in upgrade.h. */
+/* upgrade.c: checks and raises the cluster's data format version (format level), and leases the
+ * right to restart nodes. The invariants are in upgrade.h. */
 #include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
@@ -9,7 +9,7 @@
 
 enum { RELEASE_BYTES_MAX = 40, RESTARTER_BYTES_MAX = 120, NAMES_BYTES_MAX = 300 };
 
-/* ---- the format level of a new or recovered cluster ---- */
+/* ---- the data format version of a new or recovered cluster ---- */
 
 void upgrade_form(struct controller *controller, struct decision *decision) {
     decision->proposed.format_level =
@@ -77,9 +77,9 @@ void upgrade_note_program(struct controller *controller, const struct register_n
                                                   {request->level_lowest, request->level_highest}};
 }
 
-/* ---- raising the format level after all nodes were upgraded ---- */
+/* ---- raising the data format version after all nodes were upgraded ---- */
 
-/* Returns the highest format level that the node's running process reads, or 0 if unknown. */
+/* Returns the highest format version that the node's running process reads, or 0 if unknown. */
 static uint8_t node_level(struct controller *controller, const struct meta_node *node) {
     if (node->node == controller->options.node)
         return format_range_up_to(controller->options.format_level_max).highest;
@@ -88,7 +88,7 @@ static uint8_t node_level(struct controller *controller, const struct meta_node 
     return node->is_live && is_known && member->is_connected ? member->program.levels.highest : 0;
 }
 
-/* Returns the names of the nodes whose node_level is `level`, such as "store2, sql2". */
+/* Returns the names of the nodes that read formats up to version `level`, like "store2, sql2". */
 static const char *names_at(struct controller *controller, const struct decision *decision,
                             uint8_t level) {
     struct buffer names = buffer_of(decision->arena);

@@ -2,7 +2,7 @@
  *
  * The format level is the version of the disk and wire formats that all nodes may write.
  *
- *   (UPGRADE-1) A node gets an incarnation only if its program reads the cluster's level and has
+ *   (UPGRADE-1) A node may register only if its program reads the cluster's level and has
  *       the cluster's collation weights. A controller checks the same before it uses a placement.
  *   (UPGRADE-2) The level rises only if every node is live, and has reported from its present
  *       process that it reads the new level. A node that is down may come back with any program.
@@ -27,18 +27,19 @@ struct member_program {
 
 /* Chooses the format level (data format version) of a new cluster. */
 void upgrade_form(struct controller *controller, struct decision *decision);
-/* Sets the format level to at least `level` in a placement that `tessera recover` rebuilds. */
+/* Sets the data format version to at least `level` during `tessera recover`. */
 void upgrade_rebuild(struct decision *decision, uint8_t level);
-/* Returns why this controller must not use the placement in memory, or NULL. The text lives as long
- * as the controller. */
+/* Returns why this controller cannot use the cluster's data formats or collations, or NULL. The
+ * text lives as long as the controller. */
 const char *upgrade_own_obstacle(struct controller *controller);
 /* Returns whether a registering node's program can read the cluster's data formats. If not, it
  * stores the refusal in `pending_request`. */
 bool upgrade_admit(const struct placement *placement, struct pending_request *pending_request);
-/* Records which format levels a newly registered process can read. */
+/* Records which data format versions a newly registered process can read. */
 void upgrade_note_program(struct controller *controller, const struct register_node *request);
 
-/* These handle the commands that raise the format level, and take or release the restart lease. */
+/* The commands that raise the data format version, and take or release the rolling restart
+ * lease. */
 void upgrade_decide_raise(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request);
 void upgrade_decide_lease(struct controller *controller, struct decision *decision,

@@ -1,5 +1,5 @@
-/* zones.c: the operator's commands for zones, the moves of votes, and the warnings about zones
- * whose loss the cluster would not survive. zones.h has the invariants. */
+/* zones.c: the operator's commands for zones, the moves of controllers, and the warnings about
+ * zones whose loss the cluster would not survive. zones.h has the invariants. */
 #include "meta/member/zones.h"
 #include "base/planted.h"
 #include "meta/core/context.h"
@@ -77,8 +77,8 @@ static uint32_t zone_vote_count(const struct placement *placement, const struct 
     return count;
 }
 
-/* Returns a voter that shares its zone with another and may lose its vote (ZONES-3), or NULL. It is
- * the leader's own host only if no other qualifies. */
+/* Returns a host whose controller shares its zone with another and may move away (ZONES-3), or
+ * NULL. It is the leader's own host only if no other qualifies. */
 static const struct host_record *voter_surplus(const struct controller *controller,
                                                const struct placement *placement) {
     const struct host_record *surplus = NULL;

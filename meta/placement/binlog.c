@@ -8,9 +8,9 @@
 #include "row/json/json_build.h"
 
 #define TICK_US 1000000
-/* A silent stream node is replaced after this time, which is long enough for a reboot. */
+/* A silent binlog writer is replaced after this time, which is long enough for a reboot. */
 #define GONE_MS_DEFAULT 120000
-/* A stream node on a leaving host counts as gone, and not as restarting, after this silence. */
+/* A binlog writer on a leaving host counts as gone, and not as restarting, after this silence. */
 #define LEFT_US 3000000
 
 static uint16_t stream_index_of(uint16_t node) { return (uint16_t)(node - NODE_STREAM_FIRST + 1); }
@@ -86,7 +86,7 @@ void binlog_rebuild(const struct controller *controller, struct decision *decisi
     if (binlog->generation != 0) decision_put_binlog(decision);
 }
 
-/* ---- choosing hosts for the stream nodes ---- */
+/* ---- choosing hosts for the stream nodes, the daemons that write the binlog ---- */
 
 static bool store_is_first(const struct placement *placement, const struct meta_node *store) {
     for (const struct meta_node *node = placement->nodes; node < store; node++)
@@ -94,8 +94,8 @@ static bool store_is_first(const struct placement *placement, const struct meta_
     return true;
 }
 
-/* Returns the node number for a stream node on this storage node's host, or 0 if there is none. If
- * the cluster has no host records, hosts are numbered in the order of their storage nodes. */
+/* Returns the node number for a binlog writer on this storage node's host, or 0 if there is none.
+ * If the cluster has no host records, hosts are numbered in the order of their storage nodes. */
 static uint16_t stream_node_beside(const struct placement *placement,
                                    const struct meta_node *store) {
     const struct host_record *host =
@@ -114,7 +114,7 @@ static bool store_is_usable(const struct meta_node *node) {
     return node->role == ROLE_STORAGE && node->is_live && node->departure == DEPARTURE_NONE;
 }
 
-/* Gives the stream node a port on its host. Returns false if the host has none left. */
+/* Gives the binlog writer a port on its host. Returns false if the host has none left. */
 static bool port_reserve(struct decision *decision, uint16_t number) {
     const struct placement *proposed = &decision->proposed;
     if (stream_index_of(number) > proposed->host_count) return true;
@@ -127,8 +127,8 @@ static bool port_reserve(struct decision *decision, uint16_t number) {
     return true;
 }
 
-/* Chooses a host for another stream node, preferably in another zone than the first. Returns one of
- * its storage nodes, or NULL. */
+/* Chooses a host for another binlog writer, preferably in another zone than the first. Returns one
+ * of its storage nodes, or NULL. */
 static const struct meta_node *host_choose(const struct placement *placement) {
     const struct binlog_state *binlog = &placement->binlog;
     const struct meta_node *first =
@@ -146,7 +146,7 @@ static const struct meta_node *host_choose(const struct placement *placement) {
     return chosen;
 }
 
-/* ---- adding and replacing stream nodes ---- */
+/* ---- adding and replacing the daemons that write the binlog ---- */
 
 static void member_add(struct controller *controller, struct decision *decision,
                        const struct meta_node *store) {
@@ -199,7 +199,7 @@ static bool member_must_go(struct controller *controller, const struct placement
            (!host_is_usable(placement, node->host) || host_choose(placement) != NULL);
 }
 
-/* Replaces at most one dead or leaving stream node. The new host is chosen before the old node is
+/* Replaces at most one dead or leaving binlog writer. The new host is chosen before the old node is
  * dropped, so that the same host is not picked again. */
 static void members_replace(struct controller *controller, struct decision *decision) {
     struct binlog_state *binlog = &decision->proposed.binlog;
@@ -234,8 +234,7 @@ static void report_apply(struct controller *controller, struct decision *decisio
     member->binlog_report = (struct binlog_report){0};
     if (report.generation != binlog->generation) return;
     if (binlog->stage == BINLOG_STARTING && report.holding == BINLOG_HOLDS_NOTHING) {
-        /* The first stream node cannot read the shards' logs for this binlog, so start a new
-         * one. */
+        /* The first writer cannot read the shards' logs for this binlog, so start a new binlog. */
         stream_begin(controller, decision);
         return;
     }
@@ -256,7 +255,7 @@ static bool stream_is_lost(const struct binlog_state *binlog) {
     return binlog->stage == BINLOG_RUNNING;
 }
 
-/* Removes dead stream nodes that the binlog no longer uses, so that no upgrade waits for them. */
+/* Removes dead binlog writers that are no longer in use, so that no upgrade waits for them. */
 static void former_members_remove(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     for (uint32_t i = 0; i < proposed->node_count; i++) {

@@ -1,12 +1,12 @@
-/* bucket_map.c: makes the bucket map follow the shards' reports. bucket_map.h has the invariants.
- */
+/* bucket_map.c: updates the map from hash buckets to shards, as the shards report which buckets
+ * they own. bucket_map.h has the invariants. */
 #include "meta/placement/bucket_map.h"
 #include "meta/core/context.h"
 #include "meta/member/membership.h"
 
 /* How often each shard is asked for its buckets and their size, which the status shows. */
 #define QUERY_US  1000000
-#define REPAIR_US 50000 /* The least time between two rounds of ASSIGN_BUCKETS. */
+#define REPAIR_US 50000 /* The retry interval for assigning buckets after `tessera recover`. */
 
 /* ---- the shards' reports of the buckets that they own ---- */
 
@@ -79,14 +79,14 @@ uint16_t *bucket_map_counts(const struct placement *placement, struct arena *are
     return counts;
 }
 
-/* Returns the shard's report if the placement does not reflect it, and otherwise NULL. */
+/* Returns the shard's report of its buckets if it is newer than the bucket map, or else NULL. */
 static const struct shard_report *report_pending(const struct controller *controller,
                                                  const struct configuration_shard *shard) {
     const struct shard_report *report = bucket_map_report(controller, shard->shard);
     if (report == NULL || report->ownership.ownership_version == shard->ownership_version)
         return NULL;
-    /* During a repair, ignore a report with ownership version 0. Publishing that version would tell
-     * a shard whose log has lost its bucket moves that the map is correct for it. */
+    /* After `tessera recover`, ignore a shard that knows of no bucket move (version 0). Its log may
+     * have lost the moves, and storing that version would tell it that the map is correct. */
     bool is_old =
         shard->ownership_version == OWNERSHIP_UNSURE
             ? report->ownership.ownership_version == 0 && controller->state.placement.is_repair_due
@@ -126,8 +126,8 @@ static void claims_follow(struct follower *follower, const struct configuration_
     }
 }
 
-/* Returns the version of the shard's report if the new map agrees with that report. Otherwise it
- * returns OWNERSHIP_UNSURE if the shard's buckets in the map have changed, or the old version. */
+/* Returns the version to store for a shard's set of buckets: the reported one if the new map agrees
+ * with the report, else OWNERSHIP_UNSURE if its buckets have changed, else the old one. */
 static uint32_t version_follow(const struct follower *follower,
                                const struct configuration_shard *shard) {
     const struct shard_report *report = report_pending(follower->controller, shard);
@@ -178,7 +178,7 @@ static bool reports_are_final(const struct controller *controller,
     return true;
 }
 
-/* Returns the owner of each bucket after the repair. A bucket stays with the shard in the map if
+/* Returns the owner of each bucket after a recovery. A bucket stays with the shard in the map if
  * that shard reports it. Otherwise no shard has it, and the target map (`wanted`) decides. */
 static const uint16_t *repair_plan(const struct controller *controller,
                                    const struct decision *decision) {

@@ -52,7 +52,7 @@ struct bucket_order {
     uint16_t source, target;
     uint32_t bucket_count; /* How many buckets still have to move from source to target. */
     uint64_t advanced_us;  /* When bucket_count last changed, to detect a blocked move. */
-    uint64_t again_us;     /* When to send the MOVE_BUCKETS message again. */
+    uint64_t again_us;     /* When to tell the source shard again to move the buckets. */
 };
 
 struct bucket_orders {
@@ -81,7 +81,7 @@ uint16_t *bucket_map_counts(const struct placement *placement, struct arena *are
 
 /* ---- telling shards to move buckets (bucket_order.c) ---- */
 
-/* Chooses which shards move buckets next, and sends or resends their MOVE_BUCKETS messages. */
+/* Chooses which shards move hash buckets next, and tells or reminds them to do so. */
 void bucket_orders_work(struct controller *controller);
 uint64_t bucket_orders_deadline(const struct controller *controller);
 /* Returns the number of buckets that rebalancing still has to move. */

@@ -55,7 +55,7 @@ static int holder_order(const void *left, const void *right) {
     return (a->index > b->index) - (a->index < b->index);
 }
 
-/* Distributes `count` buckets by weighted round-robin. The holders' limits must allow that many. */
+/* Deals `count` buckets to groups or shards by weighted round-robin. Their limits must suffice. */
 static void holders_deal(struct holder *holders, uint32_t holder_count, uint32_t count) {
     qsort(holders, holder_count, sizeof *holders, holder_order);
     while (count > 0) {

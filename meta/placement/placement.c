@@ -44,7 +44,8 @@
 
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
-/* This is half of the time for which a statement waits for a shard without a primary. */
+/* How long a restarted shard waits for its other in-sync replicas. It is half of the time for which
+ * a statement waits for a shard without a primary. */
 #define RESTART_WAIT_US 5000000
 
 static uint32_t primary_count(const struct placement *placement, uint16_t node) {
@@ -79,8 +80,8 @@ static int compare_hosts(const void *left, const void *right) {
     return order != 0 ? order : (int)a->node - (int)b->node;
 }
 
-/* Lists the first storage nodes, sorted by host, and returns their number. *grouped_out is the
- * number that already have a group. */
+/* Lists the storage nodes with which the cluster is formed, sorted by host, and returns their
+ * number. *grouped_out is how many of them are already in a replica group. */
 static uint32_t nodes_by_host(struct decision *decision, struct meta_node **nodes_out,
                               uint32_t *grouped_out) {
     struct placement *proposed = &decision->proposed;
@@ -222,7 +223,8 @@ static bool restart_must_wait(struct controller *controller, const struct placem
     /* Use the cluster's durability mode and not the shard's. A shard switches to `sync` just before
      * it drops its last backup, so that backup may be in sync with an unsynced log (R7). */
     if (proposed->durability == DURABILITY_REPLICATED) return true;
-    /* The candidate has every commit, unless it is an old copy that no log floor reveals (N4b). */
+    /* One replica has every commit, unless it runs on an undetected old copy, so wait a bit
+     * (N4b). */
     uint64_t until_us = since_us + RESTART_WAIT_US;
     if (controller->now_us >= until_us || PLANTED(SKIP_RESTART_WAIT)) return false;
     if (controller->balancer->restart_at_us == 0 || until_us < controller->balancer->restart_at_us)
@@ -261,7 +263,7 @@ static void shard_restart(struct controller *controller, struct decision *decisi
     if (best == NULL) return;
     if (back < shard->replica_count && restart_must_wait(controller, proposed, shard, since_us))
         return;
-    /* Wait until the node has written its new incarnation to disk. */
+    /* Wait until the node has written its new registration number to disk. */
     if (!meta_node_is_admitted(best)) return;
     shard->replicas[0] = (struct configuration_replica){best->node, best->incarnation};
     shard->replica_count = 1;

@@ -16,8 +16,8 @@ struct balancer {
 
 /* Forms the node groups, replaces dead primaries, and balances the primaries among the nodes. */
 void placement_decide(struct controller *controller, struct decision *decision);
-/* Decides a primary's proposal to add or remove an in-sync replica, or to switch its shard to
- * `sync` mode. Returns the status for the DECIDED reply. */
+/* Decides a replica's proposal to change its shard's in-sync set or primary, or to make commits
+ * wait for fsync. Returns the status for the reply. */
 MUST_USE enum status placement_propose(struct controller *controller, struct decision *decision,
                                        const struct message *message);
 /* Asks the shard's primary to pass its role and its open transactions to an in-sync backup (E2).

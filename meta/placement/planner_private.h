@@ -5,7 +5,7 @@
 
 #include "meta/placement/rebalance_plan.h"
 
-/* `tessera recover` can add a member beyond GROUP_NODES_MAX, which the planner then releases. */
+/* `tessera recover` can overfill a replica group. The planner then removes the extra nodes. */
 enum { MEMBERS_MAX = 2 * GROUP_NODES_MAX };
 
 struct group_member {
@@ -15,7 +15,7 @@ struct group_member {
     uint32_t listed_count;
     uint32_t in_sync_count; /* The shards that list its current process as in sync. */
     uint32_t primary_count;
-    bool must_go; /* It is leaving or displaced, or the rows do not fit into its memory. */
+    bool must_go; /* It is leaving or being replaced, or the rows exceed its memory. */
 };
 
 /* A node group: the storage nodes that replicate the same shards. An unused one has no shards. */
@@ -36,14 +36,14 @@ struct group_planner {
     struct group *groups; /* groups[i] has the number i + 1. */
     uint32_t group_count;
     bool *is_taken;     /* For each node, whether this plan has given it to a group. */
-    bool expects_spare; /* Some node is going to become a usable spare. */
+    bool expects_spare; /* Some storage node will soon be free to join a group. */
 };
 
 struct group_planner planner_open(const struct planner_facts *facts, struct arena *arena);
 /* Counts the missing storage nodes, assuming the changes that the planner has made so far. */
 struct node_shortage planner_find_shortage(struct group_planner *planner);
 
-/* A group that can take a spare, and the member that it would release in return. */
+/* A replica group that can take an unassigned node, and the member that it would give up for it. */
 struct spare_swap {
     struct group *donor; /* NULL if no group can make such a swap. */
     const struct meta_node *member;

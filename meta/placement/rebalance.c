@@ -1,5 +1,5 @@
-/* rebalance.c: forms and dissolves node groups, and keeps the wanted bucket map up to date.
- * rebalance.h has the invariants. */
+/* rebalance.c: forms and dissolves groups of storage nodes, and plans which shard should own each
+ * hash bucket. rebalance.h has the invariants. */
 #include "meta/placement/rebalance.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
@@ -75,8 +75,8 @@ static void group_create(struct decision *decision, const struct new_group *grou
         shard_create(decision, group->group);
 }
 
-/* Returns whether the spares have stopped changing, and notes whether they could form a group
- * (REBALANCE-1). */
+/* Returns whether the set of unassigned storage nodes (spares) has stopped changing, and notes
+ * whether they could form a replica group (REBALANCE-1). */
 static bool spares_are_quiet(struct controller *controller, const struct planner_facts *facts) {
     struct rebalance *rebalance = controller->rebalance;
     uint64_t hash = 0;
@@ -107,7 +107,7 @@ static bool members_are_changing(const struct controller *controller) {
     return false;
 }
 
-/* Forms node groups from spares, or first swaps nodes so that the new groups span several hosts. */
+/* Forms replica groups from unassigned nodes, or first swaps nodes to spread them over hosts. */
 static void groups_grow(struct controller *controller, struct decision *decision,
                         const struct planner_facts *facts) {
     const struct growth_plan plan = rebalance_plan_growth(facts, decision->arena);
@@ -164,7 +164,7 @@ static void group_remove(struct decision *decision, uint16_t group) {
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
         if (node->group != group) continue;
-        node->left_group = group; /* The node must erase these rows before it joins another. */
+        node->left_group = group; /* It must erase its rows before it joins another group. */
         node->group = 0;
         node->is_displaced = false;
         decision_put_node(decision, node);
@@ -179,13 +179,13 @@ static bool shard_may_go(const struct controller *controller,
     return report != NULL && report->term == shard->term && report->ownership.can_retire;
 }
 
-/* The progress of the shards of a draining group. */
+/* How far the shards of a group that is being dissolved are in giving away their rows. */
 struct group_drain {
     bool is_draining, is_retiring, has_buckets, is_needed;
 };
 
-/* Marks emptied groups as retiring, and removes them once their shards confirm. Returns whether
- * anything has changed. */
+/* Tells the shards of emptied groups to accept no more buckets (retiring), and removes them once
+ * they confirm. Returns whether anything has changed. */
 static bool groups_retire(const struct controller *controller, struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     const uint16_t *counts = bucket_map_counts(proposed, decision->arena);

@@ -31,7 +31,7 @@ struct controller;
 struct pending_request;
 
 struct rebalance {
-    uint64_t spares_hash; /* A hash of the spare nodes and their states, to detect changes. */
+    uint64_t spares_hash; /* A hash of the nodes in no group (spares), to detect changes. */
     uint64_t quiet_us;    /* Spares form no group before then, in case more are starting. */
     uint64_t replan_us;   /* The earliest time to plan again because a shard is out of memory. */
     bool may_grow;        /* There may be enough spare nodes to form another node group. */

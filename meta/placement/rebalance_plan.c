@@ -15,7 +15,7 @@ bool rebalance_plan_knows_sizes(const struct planner_facts *facts) {
 
 struct pool_spare {
     const struct meta_node *node;
-    uint32_t zone_count, host_count; /* The other spares of the pool in its zone and on its host. */
+    uint32_t zone_count, host_count; /* The other unassigned nodes in its zone and on its host. */
 };
 
 struct spare_pool {

@@ -29,7 +29,7 @@
 /* Returns whether every live storage node has reported its memory, which all planners need. */
 bool rebalance_plan_knows_sizes(const struct planner_facts *facts);
 
-/* Either new node groups, or the swaps of nodes that must first free spares on suitable hosts. */
+/* Either new node groups, or the swaps of nodes that must first free nodes on suitable hosts. */
 struct growth_plan {
     struct replica_move *exchanges; /* The swap, if any, of each existing group. */
     uint32_t exchange_count;
@@ -39,11 +39,11 @@ struct growth_plan {
     } * groups;
     uint32_t group_count;
 };
-/* Plans new groups from the spares. The plan is empty unless all existing groups are complete. */
+/* Plans new groups from unassigned nodes. The plan is empty unless all groups are complete. */
 struct growth_plan rebalance_plan_growth(const struct planner_facts *facts, struct arena *arena);
 
 struct shrink_plan {
-    uint16_t *groups; /* The groups to dissolve, besides those that are already draining. */
+    uint16_t *groups; /* The groups to dissolve, besides those already being emptied. */
     uint32_t group_count;
     struct node_shortage shortage; /* The nodes still missing after these groups are dissolved. */
     /* The size of one copy of all rows, and the room for it in the remaining groups. Both are 0 if

@@ -106,7 +106,7 @@ static const char *step_text(const struct controller *controller, struct arena *
                                            : "checking whether any buckets have to move";
 }
 
-/* Returns why spares that would suffice for a group do not form one, or NULL. */
+/* Returns why enough unassigned storage nodes do not form a new replica group, or NULL. */
 static const char *idle_text(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
     uint32_t spare_count = 0;

@@ -116,8 +116,8 @@ static void storage_rebuild(struct decision *decision, const struct recover_inve
     proposed->storage_nodes = (uint16_t)(node_storage_index(node->node) + 1);
     node->revision_max = proposed->revision;
     if (found->flaw != NULL && !node_is_chosen(inventory, node->node)) {
-        /* This high incarnation makes any old files of the node count as stale if they turn up
-         * later. */
+        /* With this high registration number, the node's old files count as stale if they turn
+         * up. */
         node->incarnation = node->recorded_incarnation = proposed->incarnation_last;
         return;
     }
@@ -187,7 +187,7 @@ static void shards_rebuild(struct decision *decision, const struct recover_inven
     }
 }
 
-/* Makes spares of the members of a group that has no shard left. */
+/* Unassigns the storage nodes of each replica group that has no shard left. */
 static void groups_rebuild(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     bool *has_shard = arena_array(decision->arena, bool, UINT16_MAX + 1);

@@ -34,7 +34,7 @@ struct recover_inventory {
 };
 
 struct recover {
-    struct pending_request *reports[NODES_MAX]; /* Each storage node's REGISTER message, or NULL. */
+    struct pending_request *reports[NODES_MAX]; /* Each storage node's registration, or NULL. */
     struct recover_plan plan;
     struct arena plan_arena;
 };
@@ -42,7 +42,7 @@ struct recover {
 void recover_open(struct controller *controller);
 void recover_close(struct controller *controller);
 void recover_on_register(struct controller *controller, const struct message *message);
-/* Called after the store was loaded. Ends the recovery if it holds the rebuilt placement. */
+/* Called after the configuration store was read. Ends the recovery if its result is stored. */
 void recover_on_load(struct controller *controller);
 /* Updates the plan. If the operator has confirmed that plan, it adds it to the decision. */
 void recover_decide(struct controller *controller, struct decision *decision);

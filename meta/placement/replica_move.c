@@ -160,8 +160,8 @@ static void group_switch_to_sync(struct decision *decision, uint16_t group) {
     }
 }
 
-/* Asks a leaving primary to hand over. Repeated attempts rotate through the staying replicas,
- * because a new replica refuses while it lacks the row versions that open snapshots need. */
+/* Asks a leaving primary to pass its role on. Retries rotate through the staying replicas, because
+ * a new replica refuses while it lacks the row versions that open snapshots need. */
 static void group_hand_over(struct controller *controller, struct decision *decision,
                             const struct replica_move *move) {
     struct configuration_shard *shard = proposed_shard(decision, move->shard);
@@ -243,7 +243,7 @@ static enum departure node_next_stage(struct controller *controller,
     return may_skip ? DEPARTURE_REMOVED : DEPARTURE_EXITING;
 }
 
-/* Returns the stage that all nodes of a leaving host may reach. */
+/* Returns how far all nodes of a leaving host may advance: leaving, exiting or removed. */
 static enum departure host_next_stage(struct controller *controller,
                                       const struct placement *placement, struct slice host) {
     enum departure next = DEPARTURE_REMOVED;

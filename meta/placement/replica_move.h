@@ -42,9 +42,9 @@ struct replica_moves {
 };
 
 void replica_moves_on_beat(struct controller *controller, const struct message *message);
-/* Adds the next steps to the decision, and repeats the messages that nodes have to act on. */
+/* Takes the next steps in moving replicas and removing hosts, and resends the nodes' orders. */
 void replica_moves_decide(struct controller *controller, struct decision *decision);
-/* Adds the spare move->node to a node group, and marks the member that it replaces, if any. */
+/* Adds move->node to a replica group, and marks the member that it replaces, if any. */
 void replica_moves_add_member(struct decision *decision, uint16_t group,
                               const struct replica_move *move);
 /* Returns whether a leaving controller must wait, because etcd needs its host for a quorum. */

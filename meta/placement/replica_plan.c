@@ -94,7 +94,7 @@ struct group_planner planner_open(const struct planner_facts *facts, struct aren
     groups_list_shards(&planner, arena);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         uint32_t index = placement->nodes[i].group - 1u;
-        /* A spare that has just started is usable once it has reported its memory. */
+        /* An unassigned node that has just started is usable once it has reported its memory. */
         planner.expects_spare |=
             facts->nodes[i].is_becoming_spare ||
             (node_is_spare(&placement->nodes[i]) && facts->nodes[i].memory_bytes == 0);
@@ -168,7 +168,7 @@ bool group_is_settled(const struct group_planner *planner, const struct group *g
     return true;
 }
 
-/* ---- adding a spare to a group ---- */
+/* ---- adding a spare (an unassigned storage node) to a replica group ---- */
 
 bool node_is_spare(const struct meta_node *node) {
     return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
@@ -204,7 +204,7 @@ static uint64_t spare_cost(const struct group_planner *planner, const struct gro
 
 enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD };
 
-/* Plans to add the best spare that serves the purpose. Returns false if there is none. */
+/* Plans to add the best suitable unassigned node to the group. Returns false if there is none. */
 static bool group_plan_add(struct group_planner *planner, const struct group *group,
                            enum add_purpose purpose, struct replica_move *move) {
     const struct placement *placement = planner->placement;
@@ -253,8 +253,8 @@ struct spare_swap planner_find_exchange(const struct group_planner *planner,
     return best;
 }
 
-/* Reserves a node that will soon be a spare, if it shares fewer hosts and zones with the group than
- * the score `crowding`. Returns whether there is one. */
+/* Reserves a node that will soon be in no group, if it shares fewer hosts and zones with the group
+ * than the score `crowding`. Returns whether there is one. */
 static bool group_await_better(struct group_planner *planner, const struct group *group,
                                uint32_t crowding) {
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
@@ -335,7 +335,8 @@ static uint16_t group_successor(const struct group *group, const struct group_me
     return best;
 }
 
-/* Plans the next step in removing a member: moving its primaries away, syncing, or releasing it. */
+/* Plans the next step in removing a node from its group: move its primaries away, make commits wait
+ * for fsync if it is the last backup, or remove it. */
 static void group_plan_release(const struct group_planner *planner, const struct group *group,
                                const struct group_member *surplus, struct replica_move *move) {
     move->node = surplus->node->node;
@@ -395,7 +396,7 @@ static void group_plan(struct group_planner *planner, const struct group *group,
     if (move->kind == MOVE_AWAIT_SPARE && planner->expects_spare) move->kind = MOVE_AWAIT_EXCHANGE;
 }
 
-/* Gives spares to idle groups whose members share hosts or zones, beginning with the worst. */
+/* Adds unassigned nodes to idle groups whose members share hosts or zones, the worst first. */
 static void plan_spreading(struct group_planner *planner, struct replica_move *moves) {
     for (uint32_t level = UINT32_MAX, next; level > 0; level = next) {
         next = 0;
@@ -426,7 +427,7 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
 
 /* ---- whether there are enough storage nodes ---- */
 
-/* Takes the smallest spare that has enough memory for the group. */
+/* Takes the smallest unassigned node that has enough memory for the group. */
 static bool shortage_take(struct group_planner *planner, const struct group *group,
                           struct node_shortage *shortage) {
     const struct planner_node *facts = planner->facts->nodes;

@@ -32,7 +32,7 @@
 struct planner_node {
     bool is_present;   /* It is live, connected, not suspected, and all hosts reach it. */
     bool has_just_led; /* It was a primary a moment ago, and may still be redirecting requests. */
-    /* The node will soon be a spare: it is being replaced in its group, or is erasing its rows. */
+    /* The node will soon be free: it is being replaced in its group, or is erasing its rows. */
     bool is_becoming_spare;
     uint64_t memory_bytes, memory_used;
 };
@@ -52,8 +52,8 @@ struct planner_facts {
 
 enum replica_move_kind {
     REPLICA_NONE,
-    REPLICA_ADD,         /* The spare `node` joins the group. */
-    REPLICA_HAND_OVER,   /* The member `node` passes `shard` to `successor`. */
+    REPLICA_ADD,         /* The unassigned (spare) `node` joins the group. */
+    REPLICA_HAND_OVER,   /* `successor` replaces `node` as the primary of `shard`. */
     REPLICA_SYNC,        /* The shards switch to fsync on commit before their last backup goes. */
     REPLICA_RELEASE,     /* The member `node` leaves the group and its in-sync sets. */
     MOVE_AWAIT_COPY,     /* The member `node` is still copying the rows. */
@@ -81,7 +81,7 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
 struct node_shortage {
     uint32_t node_count;   /* The storage nodes that are lacking, or 0 if none is. */
     uint32_t needed_count; /* The storage nodes that all groups need together. */
-    uint16_t small_node;   /* A spare that would help if it had more memory, or 0. */
+    uint16_t small_node;   /* An unassigned node that would help if it had more memory, or 0. */
     uint64_t small_bytes;  /* The memory that small_node would need. */
 };
 

@@ -1,4 +1,5 @@
-/* replica_report.c: describes the changes of members for `tessera status` and for the log. */
+/* replica_report.c: describes replica moves and host removals for `tessera status` and for the
+ * log. */
 #include "meta/core/context.h"
 #include "meta/core/event_log.h"
 #include "meta/member/membership.h"
@@ -124,7 +125,7 @@ static void steps_describe(const struct controller *controller, struct json_buil
     json_add(json, "steps", &steps.value);
 }
 
-/* Lists the hosts that have nodes in this stage, each of them once. */
+/* Lists the hosts that have nodes in this stage of leaving the cluster, each of them once. */
 static void hosts_describe(const struct placement *placement, enum departure stage, const char *key,
                            struct json_builder *json) {
     struct json_builder hosts = json_build_array(json->arena);

@@ -1,8 +1,8 @@
 /* binlog_statement.c: passes DDL statements to the stream nodes, which write the binlog (S5).
  *
  * A stream node sees nothing of the controller but the dictionary's rows in the system shard's log.
- * A statement reaches it as the pair stream/statement, in the decision that makes the statement's
- * effect visible. Until then the statement waits in the pair logged/NONCE:
+ * A statement reaches it under the key stream/statement, in the decision that makes the statement's
+ * effect visible. Until then the statement waits under the key logged/NONCE:
  *
  *     | u8 enum logged_state | the field `logged` of the request (wire/meta.h) |
  *

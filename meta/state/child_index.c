@@ -11,7 +11,7 @@ struct parent {
     struct list children;
 };
 
-/* Lists a child table under its parent. Further foreign keys to the same parent stay unlinked. */
+/* Lists a table under one that it references. Only its first foreign key to that one is linked. */
 struct child_link {
     struct list_link link;
     struct parent *parent;

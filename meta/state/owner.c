@@ -1,9 +1,9 @@
 /* owner.c: the ledger that charges dictionary entries to accounts. owner.h states its rules. */
 #include "meta/state/physical_table.h"
 
-/* An entry costs more than its own bytes: it has index nodes in each daemon and pairs in the store.
- * This amount also bounds the number of an account's entries, which one DROP DATABASE must be able
- * to remove in a single decision. */
+/* A table or other dictionary entry also costs index nodes in each daemon, and stored rows. This
+ * amount also bounds the number of an account's entries, which one DROP DATABASE must be able to
+ * remove in a single decision. */
 #define ENTRY_OVERHEAD_BYTES 512
 /* The most ownership records of dropped dictionary entries that one request deletes. Only DROP
  * DATABASE can leave more than this many. */
@@ -69,7 +69,7 @@ static uint64_t entry_cost(const struct meta_state *state, enum owner_kind kind,
     return object == NULL ? 0 : cost_of(key, object->bytes);
 }
 
-/* ---- the in-memory ledger ---- */
+/* ---- each account's use of its dictionary quota ---- */
 
 static void record_set_cost(struct owner_ledger *ledger, struct owner_record *record,
                             uint64_t cost) {
@@ -168,11 +168,11 @@ void owner_list(const struct meta_state *state, struct buffer *list) {
 
 /* ---- charging DDL requests to their accounts ---- */
 
-/* An entry that a request creates or enlarges. */
+/* A dictionary entry, such as a table or view, that a DDL request creates or enlarges. */
 struct growth {
     enum owner_kind kind;
     struct slice key;
-    uint64_t cost; /* The entry's cost after the request. */
+    uint64_t cost; /* The bytes of quota that the entry uses after the request. */
 };
 
 /* Finds the entry that a DDL request creates or enlarges. Returns false if there is none, or if the
@@ -238,7 +238,7 @@ static struct slice stored_key(struct decision *decision, enum owner_kind kind, 
     return buffer_slice(&stored);
 }
 
-/* Adds an owner record to the decision. An empty `owner` deletes the record. */
+/* Records which account is charged for a dictionary entry. An empty `owner` deletes the record. */
 static void record_put(struct decision *decision, enum owner_kind kind, struct slice key,
                        struct slice owner) {
     decision_put_owner(decision, stored_key(decision, kind, key),

@@ -37,7 +37,7 @@ struct owner_ledger {
     /* The ownership records whose dictionary entry does not exist. They cost nothing, and later
      * requests delete them (OWNER-3). */
     struct list vacant;
-    uint64_t bytes; /* The total cost of the entries of all owners. */
+    uint64_t bytes; /* The bytes of dictionary quota that all accounts use together. */
 };
 
 void owner_ledger_open(struct meta_state *state);
@@ -45,8 +45,8 @@ void owner_ledger_close(struct meta_state *state);
 /* Applies an owner record from the dictionary. `key` is the part after "owner/". Returns
  * STATUS_OK or STATUS_CORRUPT. */
 MUST_USE enum status owner_apply(struct meta_state *state, struct slice key, struct slice owner);
-/* Updates the ledger after the entry with this key has appeared, changed or gone. The key is a
- * database's name, or else | database | 0 | name |. */
+/* Updates the quota usage after the dictionary entry with this key has appeared, changed or gone.
+ * The key is a database's name, or else | database | 0 | name |. */
 void owner_recount(struct meta_state *state, enum owner_kind kind, struct slice key);
 
 /* Returns the bytes that a table with this key and definition counts against a quota. */
@@ -59,10 +59,10 @@ enum ddl_excess owner_check(const struct decision *decision, const struct ddl *d
 /* Records which account is charged for the dictionary entry that a successful DDL request creates
  * or enlarges. */
 void owner_charge(struct decision *decision, const struct ddl *ddl);
-/* Carries the owner over to the new key of an entry that the decision renames. */
+/* Keeps a renamed dictionary entry charged to the same account. */
 void owner_rename(struct decision *decision, enum owner_kind kind, struct slice from,
                   struct slice to);
-/* Appends each owner and the bytes that it uses, in the format of a DICTIONARY_USED message. */
+/* Appends each account and the bytes of dictionary quota that it uses, for a SQL daemon. */
 void owner_list(const struct meta_state *state, struct buffer *list);
 
 #endif

@@ -1,5 +1,5 @@
-/* meta/state/physical_table.h: the physical tables that the shards store for one table
- * definition. */
+/* meta/state/physical_table.h: the physical tables that the shards store for one SQL table, which
+ * are its partitions and the internal tables of its UNIQUE and GLOBAL indexes. */
 #ifndef META_STATE_PHYSICAL_TABLE_H
 #define META_STATE_PHYSICAL_TABLE_H
 
@@ -45,7 +45,7 @@ bool physical_drops_partition(const struct table_definition *before,
 void physical_drop(struct decision *decision, const struct table_definition *before,
                    const struct table_definition *after);
 
-/* The sorted ids of all physical tables of a definition. */
+/* The sorted ids under which the shards store a table's partitions and internal index tables. */
 struct physical_ids {
     uint64_t *ids;
     uint32_t count;

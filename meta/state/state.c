@@ -123,7 +123,7 @@ void state_clear_dictionary(struct meta_state *state) {
     dictionary_half_open(state);
 }
 
-/* ---- applying one pair ---- */
+/* ---- applying one stored key-value pair ---- */
 
 static enum status read_end(const struct reader *reader) {
     return reader->failed || reader_left(reader) != 0 ? STATUS_CORRUPT : STATUS_OK;

@@ -99,7 +99,7 @@ struct meta_node {
     /* The node group that this node has left, until it has erased that group's rows. Else 0. */
     uint16_t left_group;
     bool leaves_alone; /* Only this daemon leaves the cluster, and its host stays. */
-    bool is_displaced; /* A spare is replacing it in its group, so that another group can use it. */
+    bool is_displaced; /* It is being replaced in its group, to free it for another group. */
 };
 
 /* Returns whether a storage node has written its current registration number (incarnation) to disk.
@@ -156,7 +156,7 @@ struct placement {
      * META_ENDED_MAX. */
     uint32_t *ended;
     struct configuration_map maps[META_MAPS];
-    /* The shard that should own each bucket of MAP_DEFAULT, or NULL if no move is wanted. */
+    /* The shard that should own each hash bucket of user rows after rebalancing, or NULL. */
     const uint16_t *wanted;
     uint16_t shard_id_max; /* The highest id that a shard has ever had. */
     bool is_paused;        /* The operator has paused rebalancing. */
@@ -222,7 +222,7 @@ struct meta_dictionary {
     /* The encoded schema change jobs. A free slot has an empty slice. */
     struct slice jobs[META_JOBS_MAX];
     uint32_t job_count;
-    /* A ring of META_DONE_MAX results, followed by those of the key `done`. */
+    /* A ring of the results of the last META_DONE_MAX DDL requests. */
     struct meta_done *done;
     struct map done_by_nonce;
     uint64_t done_sequence; /* The sequence number of the next result. */
@@ -259,7 +259,7 @@ struct decision {
     bool is_placement_changed, is_dictionary_changed;
     /* The decision declares a SQL daemon dead, or replaces its registration by a new one. */
     bool has_ended_daemon;
-    /* The change enlarges the dictionary, so it must leave the system shard's memory reserve. */
+    /* The change enlarges the dictionary, so it may not use the system shard's memory reserve. */
     bool is_growth;
     struct buffer history; /* The DDL statements that finish here, for the DDL history. */
     uint32_t dictionary_version, next_table_id; /* The values after this decision. */
@@ -296,7 +296,7 @@ void decision_put_rebalance(struct decision *decision);
 /* Replaces the host's record in the proposed placement, or appends it if the host is new. */
 void decision_put_host(struct decision *decision, const struct host_record *host);
 void decision_put_tokens(struct decision *decision);
-/* Removes all nodes, shards and log floors from the proposed placement and from the store. The
+/* Removes all nodes, shards and log positions from the proposed placement and from the store. The
  * caller must reload the store afterwards, because state_apply cannot remove nodes. */
 void decision_clear_placement(struct decision *decision);
 void decision_put_floors(struct decision *decision, uint16_t node, struct slice floors);
@@ -348,7 +348,7 @@ void placement_remove_shard(struct placement *placement, uint16_t shard);
 /* Returns whether this registration (incarnation) of a SQL daemon was declared dead or has been
  * replaced by a later one. */
 bool incarnation_is_ended(const struct placement *placement, uint32_t incarnation);
-/* Returns whether this incarnation is the node's present one, and is not declared dead. */
+/* Returns whether this registration (incarnation) is the node's latest, and not declared dead. */
 bool replica_is_live(const struct placement *placement, uint16_t node, uint32_t incarnation);
 /* Returns whether the shard exists and its primary is live. `shard` may be NULL. */
 bool shard_has_live_primary(const struct placement *placement,
@@ -365,18 +365,18 @@ const struct meta_table *dictionary_table(const struct meta_dictionary *dictiona
 
 /* Saves the binlog event of an accepted DDL request until the statement takes effect. */
 void stream_on_request(struct decision *decision, const struct ddl *ddl);
-/* Publishes the saved binlog event, because this decision makes an unfinished job visible. */
+/* Emits the saved binlog event, because the schema change becomes visible before its job ends. */
 void stream_on_visible(struct decision *decision, uint64_t nonce);
 /* Ends a DDL request in the binlog: publishes its event, or an undo event if it failed late. */
 void stream_on_done(struct decision *decision, const struct meta_done *done);
 
 /* ---- the tables whose foreign keys reference a table (child_index.c) ---- */
 
-/* Enters a table under the names of its parents. Returns CORRUPT if it cannot be decoded. */
+/* Indexes a table by the tables that it references. Returns CORRUPT if it cannot be decoded. */
 MUST_USE enum status child_index_add(struct meta_state *state, struct meta_table *table);
 void child_index_remove(struct meta_state *state, struct meta_table *table);
 
-/* An iterator that returns each child of one parent once. state_apply invalidates it. */
+/* An iterator over the tables with foreign keys to one table. state_apply invalidates it. */
 struct child_cursor {
     const struct list *children;
     struct list_link *next;
@@ -384,7 +384,7 @@ struct child_cursor {
 /* Starts to iterate over the tables that reference the table `key` (database, 0, name). */
 struct child_cursor child_index_seek(const struct meta_dictionary *dictionary, struct slice key);
 const struct meta_table *child_index_next(struct child_cursor *cursor);
-/* Returns whether a child of the parent has changed after the dictionary version `version`. */
+/* Returns whether a table that references `key` has changed after dictionary version `version`. */
 bool child_index_has_newer(const struct meta_dictionary *dictionary, struct slice key,
                            uint32_t version);
 
