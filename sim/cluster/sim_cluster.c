@@ -246,6 +246,9 @@ const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cl
 const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster) {
     return &sim_cluster->variant_history;
 }
+struct binlog_history *sim_cluster_binlog_history(struct sim_cluster *sim_cluster) {
+    return &sim_cluster->binlog_history;
+}
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster) {
     return &sim_cluster->nearest_history;
 }

@@ -101,6 +101,7 @@ struct history *sim_cluster_history(struct sim_cluster *sim_cluster);
 const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *sim_cluster);
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
 const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster);
+struct binlog_history *sim_cluster_binlog_history(struct sim_cluster *sim_cluster);
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);
@@ -126,6 +127,8 @@ const struct ddl_history *sim_cluster_ddl_history(const struct sim_cluster *sim_
 /* Returns the cluster handle of a SQL daemon, or NULL if the daemon is down. */
 const struct cluster *sim_cluster_cluster(const struct sim_cluster *sim_cluster, uint32_t sql_node);
 const struct sim_cluster_options *sim_cluster_options(const struct sim_cluster *sim_cluster);
+/* Returns a source of scratch memory for the checkers. It belongs to no simulated process. */
+struct chunk_source sim_cluster_scratch(void);
 /* Adds one of a few observers to the checkers. It is called after them. */
 void sim_cluster_observe_too(struct sim_cluster *sim_cluster, sim_observer *observer,
                              void *context);

@@ -75,7 +75,5 @@ extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_s
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);
-/* Returns a source of scratch memory for the checkers. It belongs to no simulated process. */
-struct chunk_source sim_cluster_scratch(void);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "base/yielding_sort.h"
 #include "binlog/stream/stream_node.h"
-#include "sim/cluster/sim_cluster_private.h"
 #include "sim/fault/outage.h"
 #include "wire/admin_command.h"
 
@@ -38,14 +37,17 @@ void binlogs_draw(struct sim_cluster_options *options) {
     options->stream_checkpoint_us = seed_doubled(options->seed, "stream checkpoints", 10000, 6);
 }
 
-static struct sim *sim_of(const struct binlogs *binlogs) { return binlogs->sim_cluster->sim; }
+static struct sim *sim_of(const struct binlogs *binlogs) {
+    return sim_cluster_sim(binlogs->sim_cluster);
+}
 static struct history *history_of(struct binlogs *binlogs) {
-    return &binlogs->sim_cluster->history;
+    return sim_cluster_history(binlogs->sim_cluster);
 }
 
 static const struct binlog_state *state_of(const struct binlogs *binlogs) {
     static const struct binlog_state unknown;
-    const struct cluster_configuration *configuration = binlogs->sim_cluster->configuration;
+    const struct cluster_configuration *configuration =
+        sim_cluster_configuration(binlogs->sim_cluster);
     return configuration == NULL ? &unknown : &configuration->binlog;
 }
 
@@ -59,7 +61,7 @@ static int place_compare(const void *left, const void *right, void *unused) {
 
 /* Applies all that the readers have of the stream, and compares each sample in its place. */
 static void stream_check(struct binlogs *binlogs) {
-    const struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    const struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     struct yielding_sort sort = {
         .items = arena_array(&binlogs->stream_arena, const void *, history->sample_count),
         .compare = place_compare,
@@ -90,7 +92,7 @@ static void stream_check(struct binlogs *binlogs) {
 
 /* Checks the stream that has ended, and prepares to read the next one, if there is any. */
 static void stream_switch(struct binlogs *binlogs, uint32_t generation) {
-    struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     if (binlogs->generation != 0) stream_check(binlogs);
     arena_reset(&binlogs->stream_arena);
     binlogs->generation = generation;
@@ -117,7 +119,7 @@ static struct message request_of(struct binlogs *binlogs, enum message_kind kind
 }
 
 static void reader_poll(struct binlogs *binlogs, uint16_t node) {
-    const struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    const struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
     const uint64_t now_us = sim_now(sim_of(binlogs));
     if (reader->read_us <= now_us) {
@@ -142,7 +144,7 @@ static void reader_poll(struct binlogs *binlogs, uint16_t node) {
 }
 
 static void find_pulse(struct binlogs *binlogs, const struct buffer *file, size_t new_bytes) {
-    struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     const size_t size = strlen(history->pulse_mark), span = MIN(file->size, new_bytes + size);
     if (size == 0 || !memmem(file->data + file->size - span, span, history->pulse_mark, size))
         return;
@@ -184,7 +186,7 @@ static void reader_on_bytes(struct binlogs *binlogs, uint16_t node,
 
 static void reader_on_located(struct binlogs *binlogs, uint16_t node,
                               const struct binlog_located *reply) {
-    const struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    const struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
     reader->locate_us = sim_now(sim_of(binlogs)) + POLL_US;
     /* A sample may have been begun during the previous stream. */
@@ -241,7 +243,7 @@ static void on_stream_step(struct binlogs *binlogs, uint16_t node, const struct 
 /* ---- the operator ---- */
 
 static void command_send(struct binlogs *binlogs, enum admin_command command) {
-    const bool is_wide = binlogs->sim_cluster->options.bulk_client_count > 0;
+    const bool is_wide = sim_cluster_options(binlogs->sim_cluster)->bulk_client_count > 0;
     const struct binlog_limits limits = {.file_bytes = (is_wide ? 256 * KIB : BINLOG_FILE_BYTES_MIN)
                                                        << random_below(&binlogs->random, 7)};
     uint8_t payload[BINLOG_LIMITS_BYTES];
@@ -292,7 +294,7 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
     if (generation != binlogs->generation) {
         const bool is_excused = binlogs->generation == binlogs->ended_generation ||
                                 binlogs->counts.losses + binlogs->counts.wipes > 0 ||
-                                binlogs->sim_cluster->options.founder_count != 0;
+                                sim_cluster_options(binlogs->sim_cluster)->founder_count != 0;
         if (binlogs->generation != 0 && !is_excused)
             history_violation(history_of(binlogs), FOUND_BINLOG, "stream %u has ended by itself",
                               binlogs->generation);
@@ -311,10 +313,10 @@ static void binlogs_observe(void *context, uint16_t node, const struct message *
 
 void binlogs_open(struct binlogs *binlogs, struct sim_cluster *sim_cluster) {
     *binlogs = (struct binlogs){.source = sim_cluster_scratch()};
-    if (sim_cluster->options.stream_count == 0) return;
+    if (sim_cluster_options(sim_cluster)->stream_count == 0) return;
     binlogs->sim_cluster = sim_cluster;
     struct random *random = &binlogs->random;
-    *random = seed_stream(sim_cluster->options.seed, "binlog actions");
+    *random = seed_stream(sim_cluster_options(sim_cluster)->seed, "binlog actions");
     binlogs->on_us = random_chance(random, 0.3) ? 0 : random_below(random, ON_US_MAX);
     if (random_chance(random, 0.1)) binlogs->off_us = random_range(random, 1, PLAN_US_MAX);
     if (random_chance(random, 0.3)) binlogs->wipe_us = random_range(random, 1, PLAN_US_MAX);
@@ -337,25 +339,25 @@ static bool members_have_files(const struct binlog_state *state) {
 static void mislead(struct binlogs *binlogs, uint32_t stream) {
     struct sim_cluster *sim_cluster = binlogs->sim_cluster;
     const uint32_t index =
-        (uint32_t)random_below(&binlogs->random, sim_cluster->options.store_count);
+        (uint32_t)random_below(&binlogs->random, sim_cluster_options(sim_cluster)->store_count);
     const uint32_t store = sim_cluster_process_of_store(sim_cluster, index);
     const uint32_t leader = sim_cluster_process_of_leader(sim_cluster);
-    if (sim_cluster->stores[index].node == sim_cluster->checker.system_node) return;
+    if (NODE_STORAGE_FIRST + index == sim_cluster_checker(sim_cluster)->system_node) return;
     /* A primary with an unconfirmed record covers nothing, so its clients are cut off first. */
-    for (uint32_t i = 0; i < sim_cluster->options.sql_node_count; i++)
-        sim_cut(sim_cluster->sim, sim_cluster_process_of_sql_node(sim_cluster, i), store, SIM_CUT);
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)
+        sim_cut(sim_of(binlogs), sim_cluster_process_of_sql_node(sim_cluster, i), store, SIM_CUT);
     outage_wait(sim_cluster, QUIET_US);
     for (int cut = SIM_CUT; cut >= SIM_HEAL; cut--) {
-        sim_cut(sim_cluster->sim, leader, stream, (enum sim_cut)cut);
+        sim_cut(sim_of(binlogs), leader, stream, (enum sim_cut)cut);
         for (uint32_t other = 0; other < sim_cluster_process_count(sim_cluster); other++) {
             if (other == stream || other == store) continue;
-            sim_cut(sim_cluster->sim, other, store, (enum sim_cut)cut);
-            sim_cut(sim_cluster->sim, store, other, (enum sim_cut)cut);
+            sim_cut(sim_of(binlogs), other, store, (enum sim_cut)cut);
+            sim_cut(sim_of(binlogs), store, other, (enum sim_cut)cut);
         }
         if (cut == SIM_CUT) outage_wait(sim_cluster, MISLED_US);
     }
-    sim_break_connections(sim_cluster->sim, store);
-    sim_break_connections(sim_cluster->sim, stream);
+    sim_break_connections(sim_of(binlogs), store);
+    sim_break_connections(sim_of(binlogs), stream);
 }
 
 /* A stream node is a small share of all processes, so it gets further faults here. */
@@ -422,8 +424,8 @@ static void lose_host(struct binlogs *binlogs) {
     struct sim_cluster *sim_cluster = binlogs->sim_cluster;
     for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
         if (sim_cluster_host_of(sim_cluster, process) == 1 &&
-            sim_state(sim_cluster->sim, process) == SIM_UP)
-            sim_crash(sim_cluster->sim, process);
+            sim_state(sim_of(binlogs), process) == SIM_UP)
+            sim_crash(sim_of(binlogs), process);
     binlogs->counts.hosts_lost++;
     check_pulses(binlogs, FAILOVER_US_MAX, "after a host had failed");
     outage_start_all(sim_cluster);
@@ -432,7 +434,7 @@ static void lose_host(struct binlogs *binlogs) {
 void binlogs_settle(struct binlogs *binlogs) {
     struct sim_cluster *sim_cluster = binlogs->sim_cluster;
     if (sim_cluster == NULL) return;
-    const struct sim_cluster_options *options = &sim_cluster->options;
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     binlogs->off_us = 0;
     if (!await(binlogs, is_running, "not all stream nodes have the binlog")) return;
     /* The disks of the bulk workload are too slow for the limits, and its memory may be full. */
@@ -440,7 +442,7 @@ void binlogs_settle(struct binlogs *binlogs) {
     if (options->founder_count == 0 && !outage_await_in_sync(sim_cluster)) return;
     /* A new stream waits for the XA branches that the clients have prepared. */
     sim_cluster_work(sim_cluster, 0);
-    sim_cluster->binlog_history.wants_pulses = true;
+    sim_cluster_binlog_history(sim_cluster)->wants_pulses = true;
     check_pulses(binlogs, UINT64_MAX, "while the stream nodes caught up");
     sim_cluster_quiet(sim_cluster);
     check_pulses(binlogs, UINT64_MAX, "while the clients stopped");
@@ -450,11 +452,11 @@ void binlogs_settle(struct binlogs *binlogs) {
     if (options->founder_count == 0 && options->stream_count > 1 && is_running(binlogs) &&
         outage_is_in_sync(sim_cluster) && random_chance(&binlogs->random, 0.3))
         lose_host(binlogs);
-    sim_cluster->binlog_history.wants_pulses = false;
+    sim_cluster_binlog_history(sim_cluster)->wants_pulses = false;
 }
 
 static bool is_read(const struct binlogs *binlogs) {
-    const struct binlog_history *history = &binlogs->sim_cluster->binlog_history;
+    const struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     const struct binlog_state *state = state_of(binlogs);
     for (uint32_t i = 0; i < state->member_count; i++) {
         const struct binlog_reader *reader =
