@@ -6,6 +6,8 @@
  *
  *   (SIM-SQL-NODE-1) A crash discards the fibers together with the rest of the process's memory.
  *       Their unfinished commits stay HISTORY_PENDING in the history.
+ *   (SIM-SQL-NODE-2) No fiber keeps waiting with a deadline that has passed. It would occupy a core
+ *       of a real server, and would stop the virtual clock.
  */
 #include "cluster/cluster.h"
 #include "sim/cluster/sim_cluster_private.h"
@@ -18,7 +20,8 @@
 #include "sim/workload/replicated_client.h"
 #include "sim/workload/upgrade_client.h"
 
-#define SQL_CLIENTS_MAX 128 /* Enough for all workloads at once. */
+#define SQL_CLIENTS_MAX   128 /* Enough for all workloads at once. */
+#define OVERDUE_STEPS_MAX 1000
 
 struct sql_node_machine {
     struct sim_cluster_node *node;
@@ -56,6 +59,7 @@ struct sql_node_machine {
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[SQL_CLIENTS_MAX];
     uint32_t sql_client_count;
+    uint32_t overdue_step_count; /* The steps in a row that left a passed deadline set. */
     bool is_open; /* True once the accounts are loaded, so that sessions can start. */
 };
 
@@ -418,7 +422,8 @@ static struct waiter *sql_node_waiter(struct sql_node_machine *sql_node, uint32_
 }
 
 /* Wakes the clients whose deadline has passed, and runs fibers until none is ready. That takes a
- * loop, because one fiber can wake another. */
+ * loop, because one fiber can wake another. As in server/front/task.c, a deadline stays set,
+ * because the fiber compares it with the time to learn why it was woken. */
 static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) {
     struct sql_node_machine *sql_node = machine;
     cluster_bind(sql_node->cluster, out, now_us);
@@ -429,13 +434,15 @@ static void sql_node_after(void *machine, uint64_t now_us, struct effects *out) 
     uint32_t count = sql_node->client_count + sql_node->sql_client_count;
     for (uint32_t i = 0; i < count; i++) {
         struct waiter *waiter = sql_node_waiter(sql_node, i);
-        if (waiter_wake_at_us(waiter) > now_us) continue;
-        waiter->deadline_us = UINT64_MAX;
-        waiter_wake(waiter);
+        if (waiter_wake_at_us(waiter) <= now_us) waiter_wake(waiter);
     }
     while (wait_queue_run(&sql_node->queue, now_us) > 0) {}
+    uint64_t wake_at_us = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++)
-        effects_deadline(out, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
+        wake_at_us = MIN(wake_at_us, waiter_wake_at_us(sql_node_waiter(sql_node, i)));
+    effects_deadline(out, wake_at_us);
+    sql_node->overdue_step_count = wake_at_us <= now_us ? sql_node->overdue_step_count + 1 : 0;
+    CHECK(sql_node->overdue_step_count < OVERDUE_STEPS_MAX); /* SIM-SQL-NODE-2 */
 }
 
 /* Abandons the fibers of a SQL daemon that has crashed (SIM-SQL-NODE-1). */

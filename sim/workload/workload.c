@@ -207,8 +207,9 @@ static void rest(struct workload_client *client, uint64_t us) {
     uint64_t until = client->waiter.now_us + us;
     while (client->waiter.now_us < until) {
         client->waiter.deadline_us = until;
-        if (waiter_wait(&client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) return;
+        if (waiter_wait(&client->waiter, WAIT_DEADLINE) == WAIT_CANCELLED) break;
     }
+    client->waiter.deadline_us = UINT64_MAX;
 }
 
 static const struct txn_options autocommit = {.isolation = ISOLATION_REPEATABLE_READ,
