@@ -99,7 +99,13 @@ static int name_compare(const struct disk_file *a, const struct disk_file *b) {
 /* Returns the index at which `name` is, or would be inserted, in the sorted list of files. */
 static uint32_t file_place(const struct sim_disk *disk, const struct disk_file *name) {
     uint32_t place = 0;
-    while (place < disk->count && name_compare(&disk->files[place]->name, name) < 0) place++;
+    for (uint32_t end = disk->count; place < end;) {
+        const uint32_t middle = place + (end - place) / 2;
+        if (name_compare(&disk->files[middle]->name, name) < 0)
+            place = middle + 1;
+        else
+            end = middle;
+    }
     return place;
 }
 
