@@ -24,9 +24,9 @@ void decision_open(struct decision *decision, struct meta_state *state, struct a
     slice_map_open(&decision->by_key, state->source, 0);
     struct placement *proposed = &decision->proposed;
     proposed->shard_capacity = from->shard_count;
-    proposed->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
+    proposed->nodes = arena_alloc(arena, META_NODES_STORED_MAX * sizeof *proposed->nodes);
     proposed->shards = arena_array(arena, struct configuration_shard, proposed->shard_capacity);
-    proposed->ended = arena_array(arena, uint32_t, META_ENDED_MAX);
+    proposed->ended = arena_alloc(arena, META_ENDED_MAX * sizeof *proposed->ended);
     memcpy(proposed->nodes, from->nodes, from->node_count * sizeof *from->nodes);
     memcpy(proposed->shards, from->shards, from->shard_count * sizeof *from->shards);
     memcpy(proposed->ended, from->ended, from->ended_count * sizeof *from->ended);
