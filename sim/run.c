@@ -4,11 +4,8 @@
  *   2. The clients work while faults are injected.
  *   3. The faults stop, and all processes are restarted. A cluster with three controllers runs the
  *      checks of sim/fault/election.c, and goes on with one.
- *   4. Some seeds run scripted recovery checks (sim/fault/outage.c, sim/fault/mix_up.c,
- *   sim/fault/disaster.c), a
- *      partition (sim/fault/partition.c), a check of full or stalled disks
- *      (sim/fault/disk_trouble.c), orderly restarts (sim/operator/restart.c), or a long outage
- *      during a job.
+ *   4. Some seeds run the scripts of sim/fault/, such as outages, partitions and full disks, or
+ *      orderly restarts (sim/operator/restart.c).
  *   5. The clients finish, and an audit compares all data with the history.
  *   6. The idle storage nodes are checked for differences and leftovers.
  *   7. Some seeds cut all power just after a change of the dictionary, which must survive. Others
