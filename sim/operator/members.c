@@ -170,11 +170,19 @@ static bool member_is_crowded(const struct members *members, uint32_t store) {
     return false;
 }
 
+static bool host_has_registered(const struct members *members, uint32_t host) {
+    for (uint32_t i = 0; i < options_of(members)->store_count; i++)
+        if (host_of(members, i) == host && (seen_by(members)->ever_listed & BIT(i)) != 0)
+            return true;
+    return false;
+}
+
 /* Returns whether the process runs a stream node that stands for one of a later host. These hosts
- * have no records, so their stream nodes are numbered in order, and shift when a host leaves. */
+ * have no records, so their stream nodes are numbered in order, and shift when a host leaves.
+ * A host whose storage nodes have never registered has no number, so the next host takes it. */
 static bool is_renumbered(const struct members *members, uint32_t host, uint32_t process) {
     const struct binlog_state *binlog = &sim_cluster_configuration(members->sim_cluster)->binlog;
-    if ((members->asked & (BIT(host) - 1)) == 0) return false;
+    if ((members->asked & (BIT(host) - 1)) == 0 && host_has_registered(members, host)) return false;
     for (uint32_t i = 0; i < binlog->member_count; i++)
         if (sim_cluster_process_of_stream(members->sim_cluster, binlog->members[i].node) == process)
             return true;
