@@ -71,10 +71,11 @@ static void add_own(struct gtid_set *set, const struct binlog_client *client, ui
     gtid_set_add_range(set, &(struct gtid_range){gtid_source_of(client->uuid), 1, count});
 }
 
-enum status binlog_position_at(struct session *session, struct txn *txn,
-                               struct binlog_status *status_out) {
+/* `client` is NULL without a binlog. If its stream has ended, this returns OLD_TERM and leaves the
+ * report to the caller. */
+static enum status position_find(struct session *session, struct txn *txn,
+                                 struct binlog_client *client, struct binlog_status *status_out) {
     struct arena *arena = session->frame->arena;
-    struct binlog_client client;
     struct binlog_boundary boundary;
     *status_out = (struct binlog_status){.purged = gtid_set_empty(arena)};
     struct gtid_set loaded;
@@ -82,31 +83,51 @@ enum status binlog_position_at(struct session *session, struct txn *txn,
     if (status != STATUS_OK) return status;
     /* With a binlog, the foreign GTIDs do not count as purged. Consumers never receive them, and
      * Debezium would take each new one for a transaction that it has missed. */
-    if (txn == NULL || !binlog_client_open(&client, session_cluster(session), session->waiter)) {
+    if (client == NULL) {
         status_out->purged = gtid_set_copy(&status_out->executed, arena);
         return STATUS_OK;
     }
-    status = binlog_client_at_snapshot(&client, txn_numbers_of(txn).snapshot, &boundary);
-    if (status != STATUS_OK) return binlog_refused(session, status);
-    status_out->file = binlog_client_name(&client, boundary.at.file, arena);
+    status = binlog_client_at_snapshot(client, txn_numbers_of(txn).snapshot, &boundary);
+    if (status != STATUS_OK)
+        return status == STATUS_OLD_TERM ? status : binlog_refused(session, status);
+    status_out->file = binlog_client_name(client, boundary.at.file, arena);
     status_out->position = boundary.at.offset;
-    add_own(&status_out->executed, &client, boundary.count);
-    add_own(&status_out->purged, &client, boundary.purged_count);
+    add_own(&status_out->executed, client, boundary.count);
+    add_own(&status_out->purged, client, boundary.purged_count);
     return STATUS_OK;
 }
 
-static enum status position_now(struct session *session, struct binlog_status *status_out) {
+enum status binlog_position_at(struct session *session, struct txn *txn,
+                               struct binlog_status *status_out) {
     struct binlog_client client;
-    if (!binlog_client_open(&client, session_cluster(session), session->waiter))
-        return binlog_position_at(session, NULL, status_out);
-    enum status status = await_stream(&client);
-    if (status != STATUS_OK) return binlog_refused(session, status);
-    struct txn *txn = snapshot_open(session_cluster(session), session->waiter);
-    status = txn_take_snapshot(txn);
-    status = status == STATUS_OK ? binlog_position_at(session, txn, status_out)
-                                 : diagnostics_status(session->frame->diagnostics, status);
-    snapshot_close(txn);
-    return status;
+    const bool is_on = binlog_client_open(&client, session_cluster(session), session->waiter);
+    const enum status status = position_find(session, txn, is_on ? &client : NULL, status_out);
+    return status == STATUS_OLD_TERM ? binlog_refused(session, status) : status;
+}
+
+/* Starts over if the stream ends meanwhile, because the caller has asked for no particular one. */
+static enum status position_now(struct session *session, struct binlog_status *status_out) {
+    struct cluster *cluster = session_cluster(session);
+    struct waiter *waiter = session->waiter;
+    const uint64_t began_us = waiter->now_us;
+    struct binlog_client client;
+    while (binlog_client_open(&client, cluster, waiter)) {
+        enum status status = await_stream(&client);
+        if (status != STATUS_OK) return binlog_refused(session, status);
+        struct txn *txn = snapshot_open(cluster, waiter);
+        status = txn_take_snapshot(txn);
+        status = status == STATUS_OK ? position_find(session, txn, &client, status_out)
+                                     : diagnostics_status(session->frame->diagnostics, status);
+        snapshot_close(txn);
+        if (status != STATUS_OLD_TERM) return status;
+        /* A stream node may learn of the end before this daemon does. */
+        status =
+            waiter->now_us - began_us >= (uint64_t)client.patience_ms * 1000
+                ? STATUS_UNAVAILABLE
+                : cluster_wait_change(cluster, waiter, WAIT_BINLOG, waiter->now_us + POLL_US_MAX);
+        if (status != STATUS_OK) return binlog_refused(session, status);
+    }
+    return position_find(session, NULL, NULL, status_out);
 }
 
 enum status binlog_position(struct session *session, struct binlog_status *status_out) {

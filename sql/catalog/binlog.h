@@ -22,8 +22,7 @@ struct binlog_status {
     /* gtid_executed and gtid_purged. The first includes the GTIDs of this cluster's sources. */
     struct gtid_set executed, purged;
 };
-/* Finds the position of the transaction's snapshot, which it must already have. If `txn` is NULL,
- * the result has only the newest GTIDs of other servers, as if the binlog were off. */
+/* Finds the position of the transaction's snapshot, which it must already have. */
 MUST_USE enum status binlog_position_at(struct session *session, struct txn *txn,
                                         struct binlog_status *status_out);
 /* Finds the position of the session's transaction if that began WITH CONSISTENT SNAPSHOT, and

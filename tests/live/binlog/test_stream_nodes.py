@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -44,6 +45,17 @@ def followed_load(cluster, check):
 
 def expect_equal_files(cluster, one, other):
     assert wait_until(lambda: files_of(f"{cluster.data}/{one}") == files_of(f"{cluster.data}/{other}") != {})
+
+
+def test_a_statement_that_waits_for_a_position_outlasts_the_end_of_the_binlog():
+    with Cluster() as cluster, ThreadPoolExecutor() as pool:
+        ledger.create(cluster.port)
+        cluster.tool("binlog", "on")
+        cluster.tool("kill", "stream1")
+        row_count = pool.submit(cursor_of(cluster).execute, "SELECT @@gtid_executed")
+        assert wait_until(lambda: "Waiting for binlog" in cluster.mysql("SHOW PROCESSLIST"))
+        cluster.tool("binlog", "off")
+        assert row_count.result() == 1
 
 
 def test_a_consumer_goes_on_while_stream_daemons_are_killed_and_lose_their_files(check):
