@@ -227,6 +227,7 @@ static void check_losses(struct binlogs *binlogs, uint16_t node, const struct me
 
 static void on_stream_step(struct binlogs *binlogs, uint16_t node, const struct effects *effects) {
     const struct binlog_reader *reader = &binlogs->readers[node - NODE_STREAM_FIRST];
+    binlogs->dismissed &= ~BIT(node - NODE_STREAM_FIRST);
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind == EFFECT_STOP)
             binlogs->dismissed |= BIT(node - NODE_STREAM_FIRST);
@@ -266,9 +267,7 @@ static void members_start(struct binlogs *binlogs) {
         const uint16_t node = state.members[i].node;
         const uint32_t process = sim_cluster_process_of_stream(binlogs->sim_cluster, node);
         if ((binlogs->dismissed & BIT(node - NODE_STREAM_FIRST)) == 0) continue;
-        if (sim_state(sim_of(binlogs), process) != SIM_DOWN) continue;
-        binlogs->dismissed &= ~BIT(node - NODE_STREAM_FIRST);
-        sim_start(sim_of(binlogs), process);
+        if (sim_state(sim_of(binlogs), process) == SIM_DOWN) sim_start(sim_of(binlogs), process);
     }
 }
 
