@@ -128,7 +128,8 @@ struct history {
     uint64_t interruptions;
     char interruption[160];
     struct history_probes probes;
-    uint64_t term_sum; /* Of all shards in the newest configuration. Each failover raises it. */
+    uint64_t term_sum;     /* Of all shards in the newest configuration. Each failover raises it. */
+    uint64_t closed_links; /* How often a SQL daemon has lost its link to a storage node. */
     bool expects_power_failures, expects_bucket_moves;
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */

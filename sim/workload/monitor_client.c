@@ -66,9 +66,15 @@ static struct seen_wait wait_seen(struct sql_client *client) {
     return seen;
 }
 
-/* `term_sum` is from before the wait. A wait at a primary that fails counts as failover time. */
+/* Counts the events that make a daemon give up its requests, whose waits it then never learns. */
+static uint64_t count_losses(const struct sql_client *client) {
+    const struct history *history = client->options.common.history;
+    return history->term_sum + history->closed_links;
+}
+
+/* `loss_count` is from before the wait. The wait of a lost request counts as failover time. */
 static void check_lock_time(struct sql_client *client, const struct seen_wait *seen,
-                            uint64_t term_sum) {
+                            uint64_t loss_count) {
     if (seen->waited_us <= 0) return;
     sql_client_sleep(client, PAUSE_US_MAX / 4);
     /* Clocks drift, so half of the time must do. */
@@ -79,7 +85,7 @@ static void check_lock_time(struct sql_client *client, const struct seen_wait *s
                      "AND lock_time DIV 1000000 < %lld AND timer_wait DIV 1000000 < %d",
                      (long long)seen->thread, (long long)seen->event,
                      (long long)seen->waited_us / 2, UNTROUBLED_US_MAX);
-    if (number_seen(client, query) > 0 && client->options.common.history->term_sum == term_sum)
+    if (number_seen(client, query) > 0 && count_losses(client) == loss_count)
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: a statement's LOCK_TIME lacks its wait of %lld us",
                           (long long)seen->waited_us);
@@ -87,7 +93,7 @@ static void check_lock_time(struct sql_client *client, const struct seen_wait *s
 
 static void check_own_locks(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
-    const uint64_t term_sum = client->options.common.history->term_sum;
+    const uint64_t loss_count = count_losses(client);
     const int64_t held = sql_run(&answer, "BEGIN") ? locks_take(client) : 0;
     if (held == 0) {
         sql_roll_back(&answer);
@@ -109,7 +115,7 @@ static void check_own_locks(struct sql_client *client) {
         history_violation(client->options.common.history, FOUND_REPORT,
                           "monitor: of %lld locks, %lld were listed and %lld counted",
                           (long long)held, (long long)listed, (long long)counted);
-    check_lock_time(client, &seen, term_sum);
+    check_lock_time(client, &seen, loss_count);
 }
 
 static void check_others(struct sql_client *client) {
