@@ -7,8 +7,9 @@
  * distributed by hash, so all shards work on each chunk in parallel.
  *
  *   (BACKFILL-1) A chunk never waits for a running transaction while it holds a lock, so it is
- *       never part of a deadlock. It skips a locked row, and that row later gets a chunk of its
- *       own. If it meets a lock in the target, it rolls back and tries again with half its rows.
+ *       never part of a deadlock. It skips locked rows, and the first of them then gets a chunk of
+ *       its own, which waits. If a chunk meets a lock in the target, it rolls back and tries again
+ *       with half its rows.
  *   (BACKFILL-2) Every row of the target is derived from a current row. An equal row is therefore
  *       the work of a writer or of an earlier attempt, and a row with the same key but other bytes
  *       proves a duplicate.
@@ -314,6 +315,13 @@ static uint32_t chunk_drop_done(const struct chunk *chunk) {
     return kept_at;
 }
 
+/* Lets the skipped keys from `at` on share a chunk again, after a wait for one row has ended. One
+ * transaction has probably locked them all, and a commit for each would be slow. */
+static void keys_retry_skipped(struct backfill_keys *keys, uint32_t at) {
+    for (; at < keys->count && keys->items[at].state == BACKFILL_SKIPPED; at++)
+        keys->items[at].state = BACKFILL_UNTRIED;
+}
+
 /* Adapts the size of the chunks to the time that the last one took (BACKFILL-3). */
 static enum status backfill_pace(struct backfill *backfill, uint64_t elapsed_us) {
     if (elapsed_us <= CHUNK_TARGET_US) {
@@ -331,9 +339,11 @@ enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *k
     for (uint32_t at = 0; at < keys->count && status == STATUS_OK;) {
         struct chunk chunk = {.keys = keys->items + at};
         chunk.key_count = chunk_key_count(backfill, chunk.keys, keys->count - at);
+        const bool waits = chunk.keys[0].state == BACKFILL_SKIPPED;
         status = backfill_step(backfill, chunk_work, &chunk);
         uint32_t done_count = chunk_drop_done(&chunk);
         at += done_count;
+        if (waits && chunk.locked_count > 0) keys_retry_skipped(keys, at);
         if (backfill->row_count != NULL) *backfill->row_count += done_count;
         /* The time of a single row may be a lock wait, which says nothing about the load. */
         if (status == STATUS_OK && chunk.key_count > 1)
