@@ -296,14 +296,23 @@ static void job_fail_shards(struct controller *controller, struct running_job *r
 
 /* ---- cancellation and timeouts (JOB-4) ---- */
 
+/* Returns whether every shard is filling the new indexes or has done so. */
+static bool run_only_backfills(const struct schema_run *run) {
+    if (!run->is_active || run->item_count == 0) return false;
+    for (uint32_t i = 0; i < run->shard_count; i++)
+        if (run->items[MIN(run->shards[i].item, run->item_count - 1)].change != SCHEMA_BACKFILL)
+            return false;
+    return true;
+}
+
 /* Returns when the current phase of the schema change times out. The timeout does not run while the
- * requesting SQL daemon backfills, copies or validates rows. After a restart of the controller, it
- * begins when the requester is heard again, because the requester may have been working. */
+ * shards or the requesting SQL daemon backfill, copy or validate rows. After a restart of the
+ * controller, it begins when the requester is heard again, which may have been working. */
 uint64_t job_timeout_at(const struct running_job *running) {
     uint32_t wait_s = running->wait_s;
     bool is_awaited = running->job.kind == DDL_ALTER_TABLE && running->request.request_id != 0;
     bool waits = running->job.kind != 0 && (!job_alter_is_settled(&running->job) || is_awaited) &&
-                 wait_s != 0 && !running->is_fill_requested;
+                 wait_s != 0 && !running->is_fill_requested && !run_only_backfills(&running->run);
     return waits ? running->since_us + (uint64_t)wait_s * 1000000 : UINT64_MAX;
 }
 
@@ -426,6 +435,8 @@ static void job_answer_early(struct controller *controller, struct running_job *
 
 void job_work(struct controller *controller, struct running_job *running) {
     if (running->job.kind == 0) return;
+    /* A shard that is added during a backfill begins with a wait, which gets the full timeout. */
+    if (run_only_backfills(&running->run)) running->since_us = controller->now_us;
     job_answer_early(controller, running);
     if (controller->now_us >= job_timeout_at(running)) controller->is_decision_wanted = true;
     run_work(controller, &running->run);

@@ -571,6 +571,68 @@ Test(ddl, a_change_waits_for_transactions_until_its_timeout) {
     give_up_beside_a_transaction(add_unique, 1, STATUS_TIMEOUT);
 }
 
+/* Keeps the shards from filling an index. The controller asks them again after three seconds. */
+static bool delay_backfill(struct test_cluster *test_cluster, const struct message *message) {
+    (void)test_cluster;
+    return message->header.kind == MESSAGE_SCHEMA &&
+           message->put_schema.schema_change == SCHEMA_BACKFILL;
+}
+
+static void build_slowly(void (*change)(struct test_cluster_fiber *)) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
+    enum status status = STATUS_BUSY;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster->ddl_wait_s = 1;
+    test_cluster->drops = delay_backfill;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, change, &status);
+    test_cluster_run_for(test_cluster, 2000000);
+    cr_assert_eq(status, STATUS_BUSY, "%s", status_name(status));
+    test_cluster->drops = NULL;
+    test_cluster_run_fibers(test_cluster, 10000000);
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+    test_cluster_close(test_cluster);
+}
+
+Test(ddl, the_timeout_does_not_limit_the_build_of_an_index) {
+    build_slowly(add_plain);
+    build_slowly(add_unique);
+}
+
+static void delete_all_and_roll_back(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    uint64_t floor;
+    for (int64_t id = 0; id < 700; id++)
+        CHECK(test_cluster_delete(fiber, txn, table, id) == STATUS_OK);
+    rest(fiber, 4000000);
+    txn_rollback(txn, &floor);
+}
+
+static bool count_writes(struct test_cluster *test_cluster, const struct message *message) {
+    uint32_t *count = test_cluster->drops_argument;
+    *count += message->header.kind == MESSAGE_WRITE && message->header.from_node == NODE_SQL_FIRST;
+    return false;
+}
+
+Test(ddl, rows_that_were_locked_together_are_backfilled_together) {
+    struct test_cluster *test_cluster = test_cluster_open(&wide);
+    enum status status = STATUS_BUSY;
+    uint32_t write_count = 0;
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
+    test_cluster->drops = delay_backfill;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, add_unique, &status);
+    test_cluster_run_for(test_cluster, 500000);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, delete_all_and_roll_back, NULL);
+    test_cluster->drops = count_writes;
+    test_cluster->drops_argument = &write_count;
+    test_cluster_run_fibers(test_cluster, 60000000);
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+    cr_assert(write_count > 0 && write_count < 30, "%u writes", write_count);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, expect_unique, NULL);
+    test_cluster_close(test_cluster);
+}
+
 /* A writer that runs two-row transactions one after the other, and keeps each open for stay_us. */
 struct steady {
     int64_t next_id;
