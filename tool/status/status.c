@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "server/process/directory_level.h"
 #include "tool/backup/schedule.h"
 #include "tool/host/etcd_member.h"
 #include "tool/status/disk_note.h"
@@ -250,6 +251,16 @@ static int status_finish(struct status_report *report, const struct status_optio
     UNREACHABLE();
 }
 
+/* Returns false after logging what to do if the directory has another format level. While a daemon
+ * runs, the others' directories are not checked, so that one bad disk cannot hide the report. */
+static bool level_check(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (deployment_node_pid(deployment, &nodes[i]) != 0)
+            return directory_level_accept(deployment->directory, deployment->format_level);
+    return deployment_check_level(deployment);
+}
+
 static const char usage[] =
     "tessera status [--data DIR] [--json]\n"
     "       tessera status --meta ADDRESS --secret-file FILE [--json]\n\n"
@@ -290,6 +301,7 @@ int tool_status(int argument_count, char **arguments) {
         return report == NULL ? 1 : status_finish(report, &options);
     }
     if (!tool_read_cluster(&call)) return call.exit_status;
+    if (!level_check(&call.deployment)) return 1;
     tool_data_option(call.directory, options.data_option);
     return status_finish(report_survey_directory(&call.deployment), &options);
 }

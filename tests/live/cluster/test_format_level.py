@@ -14,7 +14,7 @@ from releases import FORMAT_LEVEL
 EXIT_REFUSED = 7
 LEVELS = [(None, "an older version"), (FORMAT_LEVEL - 1, "an older version"), (FORMAT_LEVEL + 1, "a newer version")]
 COMMANDS = ["up --background", "start", "restart", "supervise sql1", "recover", "reset-root", "scale --sql 2", "upgrade",
-            "upgrade --finish", "replicas 1", "binlog on", "invite", "console", "archiver"]
+            "upgrade --finish", "replicas 1", "binlog on", "invite", "console", "archiver", "status"]
 PROGRAMS = {"meta1": "metad", "store1": "stored", "sql1": "sqld", "stream1": "streamd"}
 
 
@@ -86,6 +86,7 @@ def test_down_stops_an_older_cluster():
     with Cluster("--embedded", "--memory", "256M") as cluster:
         set_level_of_host(Path(cluster.data), None)
         set_level_of_daemons(Path(cluster.data), FORMAT_LEVEL - 1)
+        assert "an older version" in cluster.tool("status", check=False)
         assert "stopping sql1" in cluster.tool("down")
         assert "is not running" in cluster.tool("pid", "sql1", check=False)
 
