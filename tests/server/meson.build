@@ -5,8 +5,8 @@ server_tests = {
     'front': ['front', 'zone'],
 }
 
-# server/ is tested without the state machines that it runs.
-server_test_below = [io_dep, binlog_format_dep, protocol_dep, wire_dep, row_dep, base_dep, criterion_dep]
+# server/ is tested without the state machines that it runs. The tool is one of the daemons' peers.
+server_test_below = [tool_dep, criterion_dep]
 # The fakes for sql/ and cluster/ are linked before those archives, so that they replace them.
 server_fakes = {'front': files('fake_cluster.c', 'fake_sql.c')}
 
@@ -14,7 +14,7 @@ foreach module, names : server_tests
     foreach name : names
         test(module + '/' + name,
             executable('test_' + module + '_' + name, module / 'test_' + name + '.c', server_fakes.get(name, []),
-                link_with: server_lib, dependencies: server_test_below),
+                dependencies: server_test_below),
             suite: ['unit', 'server'], timeout: 120)
     endforeach
 endforeach
