@@ -53,7 +53,7 @@ struct inspect_shard {
     bool is_primary;
     bool leads; /* It is the primary, or waits for other shards to finish its failover. */
     /* Whether the rows match one log position. It is false while this replica is receiving a full
-     * copy of the shard from its primary (BACKUP-4). */
+     * copy of the shard from its primary (BACKUP-REPLICA-4). */
     bool is_whole;
     uint64_t applied, appended; /* log positions */
     /* hash of all tables and rows; replicas with equal `applied` must agree on it */

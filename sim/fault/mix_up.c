@@ -7,7 +7,7 @@
  *   (MIX-UP-2) A node stops for good if it has the directory of another node or another cluster.
  *   (MIX-UP-3) A copy that was taken while the controller was down destroys no commit. It waits for
  *       the other replicas, and then catches up (R5). Only if they are late in `sync` mode does it
- *       lead, and they then stop (BACKUP-7).
+ *       lead, and they then stop (BACKUP-REPLICA-7).
  */
 #include "sim/fault/mix_up.h"
 

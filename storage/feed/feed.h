@@ -5,7 +5,7 @@
  *       one piece of the redo log in memory, however far behind it is.
  *   (FEED-2) A backup cannot tell which records are durable. It serves a record only up to a
  *       position that the primary has called durable, and only if its own record there has the same
- *       term. The two logs are then equal up to that position (BACKUP-1).
+ *       term. The two logs are then equal up to that position (BACKUP-REPLICA-1).
  */
 #ifndef STORAGE_FEED_FEED_H
 #define STORAGE_FEED_FEED_H

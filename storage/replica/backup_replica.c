@@ -82,7 +82,7 @@ static size_t backup_tail_bytes_max(const struct shard *shard) {
     return bytes == 0 ? BACKUP_TAIL_BYTES_MAX : (size_t)4 * bytes;
 }
 
-/* Returns the highest position that this replica may confirm (BACKUP-3). */
+/* Returns the highest position that this replica may confirm (BACKUP-REPLICA-3). */
 static uint64_t backup_held(const struct shard *shard) {
     const struct shard_log *log = &shard->log;
     uint64_t held = MIN(log->kept, shard->following->matched);
@@ -95,7 +95,7 @@ static void backup_confirm(struct shard *shard, uint64_t held, struct effects *o
     struct following *following = shard->following;
     struct confirm *confirm = backup_answer(shard, STATUS_OK, out);
     /* While a full copy of the shard is incomplete, confirm position 0, so that the primary does
-     * not count this node as a replica (BACKUP-4). */
+     * not count this node as a replica (BACKUP-REPLICA-4). */
     confirm->position = backup_replica_is_complete(shard) ? held : 0;
     confirm->held_position = held;
     confirm->synced_position = following->synced_sent = MIN(shard->log.synced, confirm->position);
@@ -123,7 +123,7 @@ static uint64_t backup_agree_at_most(const struct shard *shard, uint64_t positio
     uint64_t agreed = 0;
     for (uint32_t i = 0; i < log->term_count; i++)
         if (log->terms[i].first_position <= position) agreed = log->terms[i].first_position - 1;
-    return MAX(agreed, log->confirmed); /* confirmed records always agree (BACKUP-2) */
+    return MAX(agreed, log->confirmed); /* confirmed records always agree (BACKUP-REPLICA-2) */
 }
 
 static void backup_cut(struct shard *shard, uint64_t position) {
@@ -145,7 +145,8 @@ static bool backup_take_records(struct shard *shard, const struct append *append
             return false;
         if (position <= shard->log.appended) {
             if (shard_log_term(shard, position) == record.term) continue; /* a duplicate */
-            /* A confirmed record is on all in-sync replicas and must never be truncated (BACKUP-2).
+            /* A confirmed record is on all in-sync replicas and must never be truncated
+             * (BACKUP-REPLICA-2).
              */
             if (position <= shard->log.confirmed) return false;
             backup_cut(shard, position - 1);
@@ -183,7 +184,7 @@ void backup_replica_on_applied(struct shard *shard) {
     following->copy_checkpoint = store_checkpoint_next(shard->store);
 }
 
-/* Returns whether this is the first reply to the latest request to catch up (BACKUP-5). */
+/* Returns whether this is the first reply to the latest request to catch up (BACKUP-REPLICA-5). */
 static bool backup_awaits(const struct shard *shard, const struct message *joined) {
     const struct following *following = shard->following;
     uint64_t request_id = joined->header.request_id;
@@ -205,7 +206,7 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
     CHECK(message->header.kind == MESSAGE_APPEND);
     const struct append *append = &message->append;
     struct following *following = shard->following;
-    if (shard_term_is_old(shard, message->header.term)) { /* a deposed primary (BACKUP-1) */
+    if (shard_term_is_old(shard, message->header.term)) { /* a deposed primary (BACKUP-REPLICA-1) */
         struct message *refusal = shard_answer(shard, message, MESSAGE_CONFIRM, out);
         refusal->confirm.status = STATUS_OLD_TERM;
         refusal->confirm.round = append->round;
@@ -252,12 +253,12 @@ void backup_replica_join(struct shard *shard, struct effects *out) {
         backup_replica_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
     if (backup_replica_is_complete(shard))
         message->join.term_history = shard_log_history(shard, out->arena);
-    /* identifies the reply to this JOIN (BACKUP-5) */
+    /* identifies the reply to this JOIN (BACKUP-REPLICA-5) */
     message->header.request_id = following->join_sent_us;
 }
 
 /* Returns whether the primary's log has another record at the position up to which this replica has
- * confirmed its own (BACKUP-7). */
+ * confirmed its own (BACKUP-REPLICA-7). */
 static bool backup_has_lost_commits(const struct shard *shard, struct slice primary_history) {
     uint64_t confirmed = shard->log.confirmed;
     if (!backup_replica_is_complete(shard) || !shard_log_is_history(primary_history)) return false;
@@ -271,7 +272,7 @@ static bool backup_has_lost_commits(const struct shard *shard, struct slice prim
 }
 
 /* Returns whether this replica may discard confirmed records that its primary lacks. Only
- * `replicated` durability allows a power failure to lose such commits (BACKUP-7). */
+ * `replicated` durability allows a power failure to lose such commits (BACKUP-REPLICA-7). */
 static bool backup_may_lose_commits(const struct shard *shard) {
     if (PLANTED(OVERWRITE_AHEAD)) return true;
     return shard->store->configuration->durability == DURABILITY_REPLICATED &&
@@ -314,7 +315,7 @@ void backup_replica_on_joined(struct shard *shard, const struct message *message
     backup_follow(shard, message);
     following->heard_us = shard->store->now_us;
     /* Only an empty replica can receive a full copy of the shard. The replica therefore discards
-     * its data first, and then joins again (BACKUP-6). */
+     * its data first, and then joins again (BACKUP-REPLICA-6). */
     if (has_lost_commits || (joined->copy && following->copy_stage != COPY_EMPTY)) {
         backup_replica_give_up(shard);
         return;
@@ -325,7 +326,8 @@ void backup_replica_on_joined(struct shard *shard, const struct message *message
         following->copy_part = 0;
         return;
     }
-    if (joined->cut_position < following->matched) return; /* the reply is outdated (BACKUP-5) */
+    if (joined->cut_position < following->matched)
+        return; /* the reply is outdated (BACKUP-REPLICA-5) */
     if (joined->cut_position < shard->log.confirmed || joined->cut_position > shard->log.appended) {
         backup_replica_give_up(
             shard); /* the logs have diverged, so only a copy can repair this replica */
@@ -353,7 +355,7 @@ bool backup_replica_wants_part(struct shard *shard, const struct message *messag
     if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_RECEIVING) return false;
     if (message->header.term != shard->term) return false;
     /* Ignore the parts of an earlier copy of the shard, which carry the request id of an earlier
-     * JOIN (BACKUP-5). */
+     * JOIN (BACKUP-REPLICA-5). */
     if (message->header.request_id != following->joined_us) return false;
     following->heard_us = shard->store->now_us;
     if (copy->part_number == following->copy_part + 1) return true;
@@ -394,7 +396,7 @@ void backup_replica_on_checkpoint(struct shard *shard, struct effects *out) {
         store_want_checkpoint(shard->store);
         return;
     }
-    following->copy_stage = COPY_COMPLETE; /* the copy is now durable (BACKUP-4) */
+    following->copy_stage = COPY_COMPLETE; /* the copy is now durable (BACKUP-REPLICA-4) */
     following->heard_us = shard->store->now_us;
     /* Confirm the whole log again. While the copy was incomplete, this replica confirmed only
      * position 0, so the primary has counted nothing yet. */

@@ -3,27 +3,27 @@
  * stored by all in-sync replicas (R3). A learner is a replica that is catching up, which it
  * requests with JOIN.
  *
- *   (BACKUP-1) A replica refuses an APPEND of an older term with OLD_TERM (R2). If its log does not
- *       contain the record that precedes the APPEND, it answers CORRUPT with the last position at
- *       which the logs may agree, and the primary resends from there. This is Raft's log matching
- *       check.
- *   (BACKUP-2) A record at or below `confirmed` is never truncated. A primary of a later term may
- *       truncate records above it.
- *   (BACKUP-3) A replica confirms a position when its disk has stored it and its log is known to
- *       match the primary's up to there. It answers an APPEND without records, or a repeated one,
- *       at once. A replica with a large backlog confirms only what it has applied, which slows the
- *       primary and bounds the log in memory.
- *   (BACKUP-4) A full copy replaces all data of the replica. The replica confirms nothing until the
- *       copied rows are consistent and a checkpoint that began after that moment is published (enum
- *       copy_stage).
- *   (BACKUP-5) A learner accepts only the reply to its latest JOIN, and only once. That reply never
- *       truncates records that the same primary has sent since, because they may already be
- *       confirmed.
- *   (BACKUP-6) A replica must be empty before it receives a copy. It frees its rows over several
- *       steps and resets its log on disk last. If the reply to its JOIN announces a copy while it
- *       still has data, it empties itself and joins again.
- *   (BACKUP-7) The primary's log may lack a record that a learner knows to be confirmed. With
- *       `sync` durability, the primary has then started from an old copy. The learner stops,
+ *   (BACKUP-REPLICA-1) A replica refuses an APPEND of an older term with OLD_TERM (R2). If its log
+ *       does not contain the record that precedes the APPEND, it answers CORRUPT with the last
+ *       position at which the logs may agree, and the primary resends from there. This is Raft's
+ *       log matching check.
+ *   (BACKUP-REPLICA-2) A record at or below `confirmed` is never truncated. A primary of a later
+ *       term may truncate records above it.
+ *   (BACKUP-REPLICA-3) A replica confirms a position when its disk has stored it and its log is
+ *       known to match the primary's up to there. It answers an APPEND without records, or a
+ *       repeated one, at once. A replica with a large backlog confirms only what it has applied,
+ *       which slows the primary and bounds the log in memory.
+ *   (BACKUP-REPLICA-4) A full copy replaces all data of the replica. The replica confirms nothing
+ *       until the copied rows are consistent and a checkpoint that began after that moment is
+ *       published (enum copy_stage).
+ *   (BACKUP-REPLICA-5) A learner accepts only the reply to its latest JOIN, and only once. That
+ *       reply never truncates records that the same primary has sent since, because they may
+ *       already be confirmed.
+ *   (BACKUP-REPLICA-6) A replica must be empty before it receives a copy. It frees its rows over
+ *       several steps and resets its log on disk last. If the reply to its JOIN announces a copy
+ *       while it still has data, it empties itself and joins again.
+ *   (BACKUP-REPLICA-7) The primary's log may lack a record that a learner knows to be confirmed.
+ *       With `sync` durability, the primary has then started from an old copy. The learner stops,
  *       because it has the only copy of an acknowledged commit (N4b). With `replicated` durability,
  *       a power failure has cost the shard that record, and the learner asks for a full copy (D5).
  */
@@ -36,7 +36,7 @@
 
 #define BACKUP_JOIN_US 300000 /* silence after which a request to catch up is repeated */
 /* A backup with more log than this in memory acknowledges only the records that it has applied,
- * which slows the primary down (BACKUP-3). */
+ * which slows the primary down (BACKUP-REPLICA-3). */
 #define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20)
 
 /* A backup's or learner's replication state towards its current primary. */
@@ -53,7 +53,7 @@ struct following {
     bool is_confirm_owed;
     /* when the request to catch up (JOIN) was last sent, which is also its id; 0 if one is due */
     uint64_t join_sent_us;
-    uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-5) */
+    uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-REPLICA-5) */
     enum copy_stage copy_stage;
     uint64_t copy_part; /* the number of the last applied part of a full copy of the shard */
     /* A received copy of the shard becomes durable with a checkpoint. In COPY_CHECKPOINTING, this
@@ -67,14 +67,14 @@ void backup_replica_forget(struct shard *shard);
 /* Resets the replication state when this replica becomes the primary. */
 void backup_replica_take_over(struct shard *shard);
 /* Returns whether the replica's data is complete. It is incomplete during every stage of receiving
- * a full copy of the shard from the primary (BACKUP-4). */
+ * a full copy of the shard from the primary (BACKUP-REPLICA-4). */
 bool backup_replica_is_complete(const struct shard *shard);
 enum copy_stage backup_replica_copy_stage(const struct shard *shard);
 /* Returns whether log records may be applied. They may not while the rows are being discarded or
  * copied. */
 bool backup_replica_follows_log(const struct shard *shard);
 /* Starts to discard the replica's data. When it is empty, the replica requests a full copy of the
- * shard from the primary (BACKUP-6). */
+ * shard from the primary (BACKUP-REPLICA-6). */
 void backup_replica_give_up(struct shard *shard);
 void backup_replica_on_emptied(struct shard *shard);
 /* Makes a learner send a new JOIN at once, which is its request to the primary to catch up. */
@@ -105,7 +105,7 @@ void backup_replica_on_applied(struct shard *shard);
 /* Acknowledges to the primary any further log records that the local disk has stored. */
 void backup_replica_on_kept(struct shard *shard, struct effects *out);
 /* Marks a received copy of the shard as complete if the checkpoint that makes it durable has been
- * published (BACKUP-4). */
+ * published (BACKUP-REPLICA-4). */
 void backup_replica_on_checkpoint(struct shard *shard, struct effects *out);
 /* Sends JOIN, which asks the primary for the log records that this learner lacks. */
 void backup_replica_join(struct shard *shard, struct effects *out);

@@ -14,7 +14,7 @@
  *       shard never waits behind such a record.
  *   (DURABLE-4) A learner applies only durable records. The choice of a primary (R5) ignores its
  *       log after a power failure, so it would otherwise hold commits that the shard has lost, and
- *       need a copy (BACKUP-7).
+ *       need a copy (BACKUP-REPLICA-7).
  */
 #ifndef STORAGE_REPLICA_DURABLE_H
 #define STORAGE_REPLICA_DURABLE_H

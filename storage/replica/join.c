@@ -34,7 +34,7 @@ static void replica_add_in_sync(struct shard *shard) {
             replica_add(shard, replica->node, replica->incarnation, REPLICA_IN_SYNC);
         CHECK(peer != NULL);
         /* Assume that the peer has our whole log. If it does not, it rejects the next APPEND and
-         * says where to resume (BACKUP-1). */
+         * says where to resume (BACKUP-REPLICA-1). */
         peer->sent = shard->log.appended;
         /* every in-sync replica has all confirmed records (R1) */
         peer->base = shard->log.confirmed;

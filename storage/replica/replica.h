@@ -76,7 +76,7 @@ struct replica_pace {
 
 struct replica_peer {
     /* The id of the peer's current request to catch up, so that a duplicate is ignored
-     * (BACKUP-5). */
+     * (BACKUP-REPLICA-5). */
     uint64_t join_id;
     struct machine machine; /* enum replica_peer_state */
     uint16_t node;
@@ -86,7 +86,7 @@ struct replica_peer {
     uint64_t confirmed; /* the last position that the peer has stored and confirmed */
     uint64_t synced;    /* the last confirmed position that the peer has also synced */
     /* The last log position that the peer has reported as stored. Unlike `confirmed`, it also
-     * advances while the peer's full copy of the shard is not durable yet (BACKUP-4). */
+     * advances while the peer's full copy of the shard is not durable yet (BACKUP-REPLICA-4). */
     uint64_t held;
     /* The peer's lag in records at the last measurement, and its largest lag (pace.c). */
     uint64_t distance, distance_max;

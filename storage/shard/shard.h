@@ -131,7 +131,7 @@ MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *it
  * next part of that copy. The parts are sent at the end of the event loop's turn. */
 void shard_read_copies(struct shard *shard, struct effects *out);
 /* Discards some of this replica's data in each turn of the event loop. When the replica is empty,
- * it can request a full copy of the shard from the primary (BACKUP-6). */
+ * it can request a full copy of the shard from the primary (BACKUP-REPLICA-6). */
 void shard_discard_data(struct shard *shard, struct effects *out);
 /* Applies one part of a full copy of the shard that the primary is sending. The first part discards
  * the replica's previous state. */

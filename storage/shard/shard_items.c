@@ -448,7 +448,7 @@ void shard_discard_data(struct shard *shard, struct effects *out) {
 }
 
 /* Discards the replica's state and restarts its log at the copy's position. `item` must be the
- * SHARD item that begins the copy (BACKUP-4). */
+ * SHARD item that begins the copy (BACKUP-REPLICA-4). */
 static enum status copy_begin(struct shard *shard, const struct item *item, struct effects *out) {
     CHECK(backup_replica_copy_stage(shard) == COPY_RECEIVING);
     if (item->kind != ITEM_SHARD || item->shard.shard != shard->id) return STATUS_CORRUPT;

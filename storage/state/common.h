@@ -68,7 +68,7 @@ static inline void store_want_turn_end(struct store_common *store) {
     store->is_turn_end_wanted = true;
 }
 /* Requests a checkpoint that begins after this call, even if none is due. A replica needs one to
- * make a received copy of a shard durable (BACKUP-4). */
+ * make a received copy of a shard durable (BACKUP-REPLICA-4). */
 static inline void store_want_checkpoint(struct store_common *store) {
     store->is_checkpoint_wanted = true;
     store->is_turn_end_wanted = true;
