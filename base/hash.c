@@ -20,8 +20,6 @@ FLATTEN uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed) {
     return XXH3_64bits_withSeed(bytes.data, bytes.size, seed);
 }
 
-FLATTEN uint64_t hash_u64(uint64_t value) { return XXH3_64bits(&value, sizeof(value)); }
-
 FLATTEN uint64_t hash_pair(uint64_t first, uint64_t second) {
     uint64_t both[2] = {first, second};
     return XXH3_64bits(both, sizeof(both));

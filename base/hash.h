@@ -13,8 +13,12 @@
 
 HASH_PURE uint64_t hash_bytes(struct slice bytes);
 HASH_PURE uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed);
-/* Hashes the 8 little-endian bytes of the value. */
-HASH_PURE uint64_t hash_u64(uint64_t value);
+/* Mixes the bits of an integer with the finalizer of Appleby's MurmurHash3, which is a bijection. */
+static inline uint64_t hash_u64(uint64_t value) {
+    value = (value ^ value >> 33) * 0xff51afd7ed558ccdu;
+    value = (value ^ value >> 33) * 0xc4ceb9fe1a85ec53u;
+    return value ^ value >> 33;
+}
 /* Combines two hashes into one. The order of the two matters. */
 HASH_PURE uint64_t hash_pair(uint64_t first, uint64_t second);
 

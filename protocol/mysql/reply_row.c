@@ -126,8 +126,11 @@ static void binary_begin(struct protocol *protocol, uint32_t column_count) {
     output_u8(output, 0x00);
     protocol->row.has_null_map = true;
     protocol->row.column_index = 0;
-    size_t size = NULL_MAP_SIZE(column_count);
-    memset(output_room(output, size), 0, size);
+    /* A memset of a constant size is one instruction, and covers the maps of up to 62 columns. */
+    const size_t size = NULL_MAP_SIZE(column_count);
+    uint8_t *map = output_room(output, size + sizeof(uint64_t));
+    memset(map, 0, sizeof(uint64_t));
+    if (size > sizeof(uint64_t)) memset(map, 0, size);
     output->size += size;
 }
 
