@@ -24,10 +24,8 @@
 #include <stdio.h>
 
 #include "sim/fault/daemon_pause.h"
-#include "sim/fault/disaster.h"
 #include "sim/fault/disk_trouble.h"
 #include "sim/fault/link_cut.h"
-#include "sim/fault/mix_up.h"
 #include "sim/fault/outage.h"
 #include "sim/fault/power.h"
 

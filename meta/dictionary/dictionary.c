@@ -37,7 +37,6 @@
 #include "meta/job/ddl_state.h"
 #include "meta/job/job.h"
 #include "row/json/json_build.h"
-#include "wire/pack.h"
 
 /* How long a DDL request from a session with a table lock waits for a running schema change. The
  * time is short because that change may itself be waiting for the lock (DICTIONARY-8). */

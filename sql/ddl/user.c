@@ -7,7 +7,6 @@
 #include "base/codec/hex.h"
 #include "row/text/collation.h"
 #include "sql/catalog/account.h"
-#include "sql/catalog/role.h"
 
 void user_name(const struct session *session, const struct ast_account *ast, struct slice *user_out,
                struct slice *host_out) {

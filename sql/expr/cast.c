@@ -28,7 +28,6 @@
 #include "base/yielding_copy.h"
 #include "row/json/json.h"
 #include "row/type/temporal.h"
-#include "sql/expr/coerce.h"
 #include "sql/expr/function_read.h"
 #include "sql/expr/timezone.h"
 

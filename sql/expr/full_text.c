@@ -11,7 +11,6 @@
 
 #include <stdlib.h>
 
-#include "row/format/key.h"
 #include "row/text/collation.h"
 #include "sql/expr/function_read.h"
 

@@ -7,7 +7,6 @@
 #include "sql/expr/bits.h"
 #include "sql/expr/coerce.h"
 #include "sql/expr/json/args.h"
-#include "sql/expr/node.h"
 
 /* As in MySQL, the result of SUM has this many more digits than its argument. */
 #define SUM_DIGITS_MORE 22

@@ -6,7 +6,6 @@
  */
 #include "sql/function/private.h"
 
-#include "sql/expr/node.h"
 #include "sql/expr/timezone.h"
 
 #define UNIX_SECONDS_MAX INT64_C(32536771199)

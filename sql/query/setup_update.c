@@ -7,7 +7,6 @@
  */
 #include "sql/query/private.h"
 
-#include "sql/catalog/catalog.h"
 #include "sql/parse/ast_make.h"
 #include "sql/parse/parse.h"
 

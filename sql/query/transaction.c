@@ -28,7 +28,6 @@
 #include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
-#include "sql/query/query.h"
 #include "sql/query/read_group.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"

@@ -7,7 +7,6 @@
  */
 #include "sql/session/plan_cache.h"
 
-#include "base/list.h"
 #include "base/meter.h"
 #include "base/slice_map.h"
 #include "sql/session/digest_table.h"

@@ -8,7 +8,6 @@
 
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
-#include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 #include "sql/session/stage.h"
 #include "sql/statement/authorize.h"

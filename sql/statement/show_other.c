@@ -9,7 +9,6 @@
 #include "sql/statement/replica/replica.h"
 #include "sql/statement/show.h"
 #include "sql/statement/show_private.h"
-#include "sql/statement/statement.h"
 
 void show_send_columns(struct session *session, const struct text_column *list, uint32_t count) {
     struct result_column *columns = arena_array(session->frame->arena, struct result_column, count);
