@@ -59,7 +59,7 @@ static enum status backfill_yield(const struct backfill *backfill, uint32_t row_
     return waiter_wait(backfill->waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
-static enum status step_try(struct backfill *backfill, backfill_work *work, void *context) {
+static enum status step_try(struct backfill *backfill, backfill_work *step_work, void *context) {
     backfill->is_committed = false;
     enum status status = backfill->methods->begin(backfill);
     if (status == STATUS_OK) {
@@ -69,7 +69,7 @@ static enum status step_try(struct backfill *backfill, backfill_work *work, void
         backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);
         txn_set_expired(backfill->txn, EXPIRED_SHOWN);
         txn_begin_statement(backfill->txn);
-        status = work(backfill, context);
+        status = step_work(backfill, context);
         if (backfill->txn != NULL) txn_rollback(backfill->txn, &backfill->floor);
         backfill->txn = NULL;
     }

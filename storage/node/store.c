@@ -53,11 +53,26 @@ size_t store_spare_bytes(size_t memory_bytes) {
     return memory_bytes / 2 + (size_t)MEMORY_CLASS_MAX * MEMORY_PAGE_BYTES;
 }
 
+static bool store_make_room(struct shard *shard) {
+    if (shard_make_room(shard)) return true;
+    struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *other = store->shards[i];
+        /* A shard that is receiving a full copy from its primary is skipped, because it must keep
+         * its tombstones until the copy is complete. */
+        bool may_collect = !store->common.is_recovered || backup_replica_follows_log(other);
+        if (other != shard && may_collect && shard_make_room(other)) return true;
+    }
+    return false;
+}
+
 struct store *store_open(const struct store_options *options, uint64_t now_us,
                          struct effects *out) {
     struct arena arena;
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
+    store->common.make_room = store_make_room;
     store->common.options = *options;
     if (options->step_work == 0) store->common.options.step_work = STEP_WORK_MAX;
     if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;
@@ -165,20 +180,6 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
     store->common.even_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
     schedule_enter(store, shard);
     return shard;
-}
-
-bool store_make_room(struct shard *shard) {
-    if (shard_make_room(shard)) return true;
-    struct store *store = CONTAINER_OF(shard->store, struct store, common);
-    schedule_enter_all(store);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        struct shard *other = store->shards[i];
-        /* A shard that is receiving a full copy from its primary is skipped, because it must keep
-         * its tombstones until the copy is complete. */
-        bool may_collect = !store->common.is_recovered || backup_replica_follows_log(other);
-        if (other != shard && may_collect && shard_make_room(other)) return true;
-    }
-    return false;
 }
 
 /* Counts the other nodes of the group. Each may lead some shards and accept rows that this node

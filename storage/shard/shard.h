@@ -88,9 +88,6 @@ void shard_work_on_deadline(struct shard *shard);
  * primary ignores live snapshots here. It frees any old version and then refuses the snapshots that
  * needed it (V1). Returns false if nothing more can be freed. */
 bool shard_make_room(struct shard *shard);
-/* Frees some memory in this shard or else in another one, because all shards of a store share its
- * memory. Returns false if no shard can free any. */
-bool store_make_room(struct shard *shard);
 void shard_on_schema(struct shard *shard, const struct message *message, struct effects *out);
 void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out);

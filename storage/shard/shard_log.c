@@ -53,7 +53,7 @@ static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes
     if (record_decode(bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
     enum status status = shard_apply_record(shard, &record, bytes);
     bool lacks_room = status == STATUS_FULL || status == STATUS_BUSY;
-    return lacks_room && store_make_room(shard) ? STATUS_END : status;
+    return lacks_room && shard->store->make_room(shard) ? STATUS_END : status;
 }
 
 /* Applies the record at the next position and notifies its waiter. Returns false if the record

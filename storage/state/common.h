@@ -13,12 +13,16 @@
 #include "wire/node_clock.h"
 
 struct redo;
+struct shard;
 struct checkpoint;
 
 struct store_common {
     struct store_options options;
     struct arena store_arena; /* freed when the store closes */
     struct memory memory;
+    /* Frees some memory in the shard or else in another one, because all shards share the memory.
+     * Returns false if none can free any. Only the store knows all shards, so it supplies this. */
+    bool (*make_room)(struct shard *shard);
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct group_disks disks;
