@@ -13,7 +13,8 @@
 
 HASH_PURE uint64_t hash_bytes(struct slice bytes);
 HASH_PURE uint64_t hash_bytes_seeded(struct slice bytes, uint64_t seed);
-/* Mixes the bits of an integer with the finalizer of Appleby's MurmurHash3, which is a bijection. */
+/* Mixes the bits of an integer with the finalizer of Appleby's MurmurHash3, which is a
+ * bijection. */
 static inline uint64_t hash_u64(uint64_t value) {
     value = (value ^ value >> 33) * 0xff51afd7ed558ccdu;
     value = (value ^ value >> 33) * 0xc4ceb9fe1a85ec53u;

@@ -59,9 +59,9 @@ static enum status backfill_yield(const struct backfill *backfill, uint32_t row_
     return waiter_wait(backfill->waiter, WAIT_YIELD) == WAIT_WOKEN ? STATUS_OK : STATUS_CANCELLED;
 }
 
-static enum status step_try(struct backfill *backfill, backfill_work *step_work, void *context) {
+static enum status step_try(struct backfill *backfill, backfill_work *work, void *context) {
     backfill->is_committed = false;
-    enum status status = backfill->methods->begin(backfill);
+    enum status status = backfill->methods->begin_step(backfill);
     if (status == STATUS_OK) {
         const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
                                             .lock_wait_ms = LOCK_WAIT_MS,
@@ -69,11 +69,11 @@ static enum status step_try(struct backfill *backfill, backfill_work *step_work,
         backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);
         txn_set_expired(backfill->txn, EXPIRED_SHOWN);
         txn_begin_statement(backfill->txn);
-        status = step_work(backfill, context);
+        status = work(backfill, context);
         if (backfill->txn != NULL) txn_rollback(backfill->txn, &backfill->floor);
         backfill->txn = NULL;
     }
-    backfill->methods->end(backfill);
+    backfill->methods->end_step(backfill);
     return status;
 }
 

@@ -19,9 +19,9 @@ struct write_spec;
 
 struct backfill_methods {
     /* Sets the tables and the arena for a step. */
-    enum status (*begin)(struct backfill *backfill);
-    /* Frees the step's memory after its transaction has ended, or after `begin` has failed. */
-    void (*end)(struct backfill *backfill);
+    enum status (*begin_step)(struct backfill *backfill);
+    /* Frees the step's memory after its transaction has ended, or after `begin_step` has failed. */
+    void (*end_step)(struct backfill *backfill);
     /* Is called at intervals, and returns an error if the work has become useless. May be NULL. */
     enum status (*check)(struct backfill *backfill);
     /* Computes a derived row in the step's arena. It is left empty if the row has none. */
@@ -48,7 +48,7 @@ struct backfill {
     struct txn *txn;
     bool is_committed;
 
-    uint64_t floor;      /* The session floor of the next transaction (T4). `begin` may raise it. */
+    uint64_t floor; /* The session floor of the next transaction (T4). `begin_step` may raise it. */
     uint32_t chunk_rows; /* The size of the next chunk (BACKFILL-3). */
 };
 

@@ -82,8 +82,8 @@ static enum status insert_entries(struct backfill *backfill, const struct write_
     return report_duplicate(backfill, txn_error(backfill->txn)->row);
 }
 
-static const struct backfill_methods methods = {.begin = step_begin,
-                                                .end = step_end,
+static const struct backfill_methods methods = {.begin_step = step_begin,
+                                                .end_step = step_end,
                                                 .derive = derive_entry,
                                                 .insert = insert_entries,
                                                 .report_duplicate = report_duplicate};

@@ -112,8 +112,8 @@ static enum status insert_images(struct backfill *backfill, const struct write_s
 }
 
 struct backfill rebuild_backfill(struct session *session) {
-    static const struct backfill_methods methods = {.begin = step_begin,
-                                                    .end = step_end,
+    static const struct backfill_methods methods = {.begin_step = step_begin,
+                                                    .end_step = step_end,
                                                     .check = check_stale,
                                                     .derive = derive_image,
                                                     .insert = insert_images,
