@@ -9,11 +9,13 @@ die() {
 
 # progress TITLE COMMAND...: runs the command under one line of progress. On a terminal, the line ends
 # with the command's latest output. All other output is shown only if the command fails.
-progress() {
-    local title=$1 output line status=0 width=$((75 - ${#1}))
+progress() (
+    local title=$1 line status=0 width=$((75 - ${#1}))
     shift
     output=$(mktemp)
+    trap 'rm -f "$output"' EXIT
     if [ -t 1 ]; then
+        printf '== %s' "$title"
         (set -o pipefail; "$@" 2>&1 | tee "$output" | while read -r line; do
             printf '\r== %s %.*s\033[K' "$title" $width "${line%%$'\r'*}"
         done) || status=$?
@@ -23,9 +25,8 @@ progress() {
         "$@" >"$output" 2>&1 || status=$?
     fi
     if [ $status != 0 ]; then sed -E '/^\[[0-9]+\/[0-9]+\]/d' "$output" | tail -n 60 >&2; fi
-    rm -f "$output"
     return $status
-}
+)
 
 # packages_missing: reads a list of packages, and prints those that are not installed. An entry may
 # have a condition:
@@ -33,9 +34,10 @@ progress() {
 #                             would conflict with one from another source.
 #   mydumper (if available)   Only some of the supported systems have the package.
 packages_missing() {
-    local package condition argument
+    local package condition argument states
+    states=$(dpkg-query -W -f '${Package} ${db:Status-Status}\n')
     while read -r package condition argument; do
-        if dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed; then continue; fi
+        if grep -qxF "$package installed" <<<"$states"; then continue; fi
         if [ "$condition" = '(command' ] && command -v "${argument%)}" >/dev/null; then continue; fi
         if [ "$condition" = '(if' ] && [ -z "$(apt-cache madison "$package")" ]; then continue; fi
         printf '%s\n' "$package"
