@@ -202,7 +202,7 @@ static bool lacks_indexes(const struct table_definition *now,
     return false;
 }
 
-/* Returns whether all statements must enforce the new constraints before the commit. */
+/* Returns whether all statements must enforce the new constraints before the ALTER commits. */
 static bool enforces_early(const struct table_definition *target) {
     return table_has_constraint(target, CONSTRAINT_UNVALIDATED) ||
            table_has_constraint(target, CONSTRAINT_UNUSED);

@@ -29,9 +29,9 @@ bool directory_level_accept(const char *directory, uint64_t level) {
                   directory, found, range.highest);
     else
         log_error("%s was written by an older version of Tessera. It %s, and these programs need "
-                  "level %u. Nothing was changed. To keep the data, start the programs that wrote "
-                  "it, and copy it into a new cluster with mysqldump. Otherwise choose another "
-                  "--data, or delete the directory.",
+                  "level %u. Nothing was changed. To keep the data, run mysqldump while the "
+                  "programs that wrote it serve, and load the dump into a new cluster. Otherwise "
+                  "choose another --data, or run `tessera down` and delete the directory.",
                   directory, found, range.lowest);
     return false;
 }

@@ -441,7 +441,7 @@ static void archiver_open(struct archiver *archiver) {
         arena_open(&archiver->backups_arenas[i], &archiver->heap.source, 0);
     struct backup_schedule *schedule = &archiver->schedule;
     if (!schedule_read(archiver->deployment, &archiver->archiver_arena, schedule))
-        die("this host has no backup schedule. `tessera backup schedule DEST` makes one.");
+        die("this host has no backup schedule. `tessera backup schedule STORE` makes one.");
     /* The schedule is complete, so the environment of whoever has started the host must not
      * count. */
     (void)unsetenv("AWS_ENDPOINT_URL");

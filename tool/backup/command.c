@@ -13,9 +13,9 @@
 
 static const char take_usage[] =
     "tessera backup STORE [options]\n"
-    "tessera backup list STORE\n"
-    "tessera backup verify STORE [--backup ID]\n"
-    "tessera backup schedule STORE [options]\n\n"
+    "       tessera backup list STORE\n"
+    "       tessera backup verify STORE [--backup ID]\n"
+    "       tessera backup schedule STORE [options]\n\n"
     "Writes a consistent backup of the whole cluster, while writes and schema changes go on.\n"
     "STORE is a directory or s3://BUCKET/PREFIX. After an interruption, the same command\n"
     "continues the backup.";

@@ -21,13 +21,13 @@ enum { EVERY_S_DEFAULT = 86400, KEEP_S_DEFAULT = 7 * 86400, UPLOAD_S_DEFAULT = 5
 enum { UPLOAD_S_MAX = 3600, TRIAL_S = 5, FILE_BYTES_MAX = 65536 };
 
 static const char usage[] =
-    "tessera backup schedule DEST [options]\n"
+    "tessera backup schedule STORE [options]\n"
     "       tessera backup schedule [--off] [--data DIR]\n"
     "\n"
-    "Takes backups to DEST regularly, uploads the binlog in between, and removes what has "
+    "Takes backups to STORE regularly, uploads the binlog in between, and removes what has "
     "expired.\n"
     "`tessera restore --until` can then go to any moment. Run the command on two or more hosts,\n"
-    "so that another one takes over when a host dies. Without DEST, it shows the schedule.";
+    "so that another one takes over when a host dies. Without STORE, it shows the schedule.";
 
 struct schedule_call {
     struct node_call call;
@@ -241,7 +241,7 @@ static int schedule_run(struct schedule_call *own) {
     bool has_options = own->every || own->keep || own->upload || schedule->key_file ||
                        schedule->credentials_file || schedule->user || schedule->password_file;
     if (schedule->location == NULL ? has_options : own->is_off) {
-        log_error("give DEST and its options, or --off. See `tessera backup schedule --help`.");
+        log_error("give STORE and its options, or --off. See `tessera backup schedule --help`.");
         return 1;
     }
     if (schedule->location != NULL) return schedule_set(own);
