@@ -119,9 +119,22 @@ static inline void buffer_reserve(struct buffer *buffer, size_t more) {
     if (more > buffer->capacity - buffer->size) buffer_grow(buffer, more);
 }
 void buffer_append(struct buffer *buffer, struct slice bytes);
+static inline void buffer_append_text(struct buffer *buffer, const char *text) {
+    buffer_append(buffer, slice_of_text(text));
+}
 static inline void buffer_append_byte(struct buffer *buffer, uint8_t byte) {
     buffer_reserve(buffer, 1);
     buffer->data[buffer->size++] = byte;
+}
+static inline void buffer_append_le32(struct buffer *buffer, uint32_t number) {
+    uint8_t bytes[4];
+    store_le32(bytes, number);
+    buffer_append(buffer, slice_of(bytes, sizeof bytes));
+}
+static inline void buffer_append_le64(struct buffer *buffer, uint64_t number) {
+    uint8_t bytes[8];
+    store_le64(bytes, number);
+    buffer_append(buffer, slice_of(bytes, sizeof bytes));
 }
 static inline void buffer_append_varint(struct buffer *buffer, uint64_t number) {
     buffer_reserve(buffer, varint_size(number));
@@ -130,6 +143,11 @@ static inline void buffer_append_varint(struct buffer *buffer, uint64_t number) 
 /* Appends a varint size and then the bytes, for reader_slice. */
 static inline void buffer_append_sized(struct buffer *buffer, struct slice bytes) {
     buffer_append_varint(buffer, bytes.size);
+    buffer_append(buffer, bytes);
+}
+/* Appends a 32-bit length and then the bytes, for reader_slice32. */
+static inline void buffer_append_sized32(struct buffer *buffer, struct slice bytes) {
+    buffer_append_le32(buffer, (uint32_t)bytes.size);
     buffer_append(buffer, bytes);
 }
 void buffer_printf(struct buffer *buffer, const char *format, ...) PRINTF_LIKE(2, 3);

@@ -39,6 +39,14 @@ static inline int slice_compare(struct slice a, struct slice b) {
 }
 /* Returns whether the slices are equal, ignoring the case of ASCII letters. */
 bool slice_equal_nocase(struct slice a, struct slice b);
+/* Like slice_equal_nocase, for a word that ends with a NUL. */
+static inline bool slice_is_word(struct slice text, const char *word) {
+    return slice_equal_nocase(text, slice_of_text(word));
+}
+static inline bool ascii_is_digit(uint8_t byte) { return byte >= '0' && byte <= '9'; }
+static inline bool ascii_is_space(uint8_t byte) {
+    return byte == ' ' || (byte >= '\t' && byte <= '\r');
+}
 /* Returns base + size. C17 leaves NULL + 0 undefined, and the pointer of an empty slice may be
  * NULL. */
 static inline const uint8_t *bytes_after(const uint8_t *base, size_t size) {
@@ -49,6 +57,21 @@ static inline const uint8_t *bytes_after(const uint8_t *base, size_t size) {
 static inline struct slice slice_part(struct slice slice, size_t from, size_t size) {
     CHECK(from <= slice.size);
     return (struct slice){bytes_after(slice.data, from), MIN(size, slice.size - from)};
+}
+static inline bool slice_has_prefix(struct slice text, struct slice prefix) {
+    return slice_equal(slice_part(text, 0, prefix.size), prefix);
+}
+/* Returns the text without its trailing spaces. */
+static inline struct slice slice_trim_end(struct slice text) {
+    while (text.size > 0 && text.data[text.size - 1] == ' ') text.size--;
+    return text;
+}
+/* Copies the bytes to `*at`, advances `*at` past them, and returns the copy. */
+static inline struct slice slice_copy_to(uint8_t **at, struct slice bytes) {
+    struct slice copy = slice_of(*at, bytes.size);
+    if (bytes.size > 0) memcpy(*at, bytes.data, bytes.size);
+    *at += bytes.size;
+    return copy;
 }
 
 /* Unaligned loads and stores. Messages and files use little endian (le). Keys use big endian (be),
@@ -157,6 +180,10 @@ static inline uint64_t reader_varint(struct reader *reader) {
 static inline struct slice reader_slice(struct reader *reader) {
     uint64_t size = reader_varint(reader);
     return reader_take(reader, size);
+}
+/* Reads a 32-bit length, and then that many bytes. */
+static inline struct slice reader_slice32(struct reader *reader) {
+    return reader_take(reader, reader_u32(reader));
 }
 
 /* Writes into a fixed range of memory that it does not own. For output that grows, use struct

@@ -37,11 +37,6 @@ static void census_observe(void *context, uint16_t node, const struct message *m
     }
 }
 
-static void run_for(struct sim *sim, uint64_t us) {
-    uint64_t end_us = sim_now(sim) + us;
-    while (sim_step(sim, end_us)) {}
-}
-
 static struct sim_cluster *cluster_start(uint64_t seed, uint16_t store_count) {
     const struct sim_cluster_options options = {
         .seed = seed,
@@ -62,7 +57,7 @@ static struct sim_cluster *cluster_start(uint64_t seed, uint16_t store_count) {
     sim_cluster_start(sim_cluster);
     while (sim_cluster_history(sim_cluster)->commits == 0 && sim_step(sim, START_US)) {}
     sim_cluster_quiet(sim_cluster);
-    run_for(sim, SETTLE_US);
+    sim_run_for(sim, SETTLE_US);
     return sim_cluster;
 }
 
@@ -75,11 +70,11 @@ static struct census *census_take(uint64_t seed, uint16_t store_count) {
     sim_cluster_observe_too(sim_cluster, census_observe, census);
     census->node_count = sim_cluster_process_count(sim_cluster);
     census->current = &census->idle;
-    run_for(sim, IDLE_US);
+    sim_run_for(sim, IDLE_US);
     uint64_t commits = history->commits;
     sim_cluster_spread(sim_cluster);
     census->current = &census->load;
-    run_for(sim, LOAD_US);
+    sim_run_for(sim, LOAD_US);
     census->current = NULL;
     census->transaction_count = history->commits - commits;
     census->is_sound = history->found == FOUND_NOTHING && census->transaction_count > 0;

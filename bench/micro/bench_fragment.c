@@ -113,7 +113,7 @@ static struct slice row_make(struct bench *bench, uint32_t id, int32_t k) {
     static uint8_t pad[PAD_BYTES];
     memset(pad, 'x', sizeof(pad));
     struct value values[3] = {value_of_uint(id), value_of_int(k),
-                              value_of_string(slice_of(pad, sizeof(pad)), COLLATION_BINARY)};
+                              value_of_binary(slice_of(pad, sizeof(pad)))};
     struct buffer out = buffer_of(&bench->scratch);
     struct slice row;
     enum status status = row_encode(bench->schema->row, values, &out, &row);

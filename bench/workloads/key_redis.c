@@ -19,10 +19,10 @@ enum { NUMBER_BYTES = 8, FIELD_NAME_BYTES = 4 };
 
 static struct slice key_name(struct client *client, const struct keyed_table *table, uint32_t key) {
     struct buffer name = buffer_of(&client->arena);
-    buffer_append(&name, slice_of_text(client->bench->database));
+    buffer_append_text(&name, client->bench->database);
     buffer_append_byte(&name, ':');
     if (client->bench->api == API_REDIS) {
-        buffer_append(&name, slice_of_text(table->name));
+        buffer_append_text(&name, table->name);
         buffer_append_byte(&name, ':');
     }
     buffer_reserve(&name, TEXT_U64_BYTES_MAX);

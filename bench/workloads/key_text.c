@@ -7,10 +7,6 @@
 #include "bench/workloads/key_batch.h"
 #include "bench/workloads/statement.h"
 
-static void put_text(struct buffer *out, const char *text) {
-    buffer_append(out, slice_of_text(text));
-}
-
 static void put_number(struct buffer *out, int64_t number) {
     buffer_reserve(out, TEXT_I64_BYTES_MAX);
     out->size += text_format_i64((char *)out->data + out->size, number);
@@ -25,16 +21,16 @@ static void put_key(struct buffer *out, const struct keyed_table *table, uint32_
 }
 
 static void put_columns(struct buffer *out, const struct keyed_table *table) {
-    put_text(out, table->is_composite ? "tenant,id" : "id");
+    buffer_append_text(out, table->is_composite ? "tenant,id" : "id");
     for (uint32_t i = 0; i < table->column_count; i++) {
         buffer_append_byte(out, ',');
-        put_text(out, table->columns[i].name);
+        buffer_append_text(out, table->columns[i].name);
     }
 }
 
 static void put_select(struct buffer *out, const struct keyed_table *table,
                        const struct key_request *request) {
-    put_text(out, "SELECT ");
+    buffer_append_text(out, "SELECT ");
     put_columns(out, table);
     buffer_printf(out, " FROM %s WHERE ", table->name);
     if (request->key_count == 1) {
@@ -45,12 +41,12 @@ static void put_select(struct buffer *out, const struct keyed_table *table,
             buffer_printf(out, "id = %u", parts[0]);
         return;
     }
-    put_text(out, table->is_composite ? "(tenant,id) IN ((" : "id IN (");
+    buffer_append_text(out, table->is_composite ? "(tenant,id) IN ((" : "id IN (");
     for (uint32_t i = 0; i < request->key_count; i++) {
-        if (i > 0) put_text(out, table->is_composite ? "),(" : ",");
+        if (i > 0) buffer_append_text(out, table->is_composite ? "),(" : ",");
         put_key(out, table, request->keys[i]);
     }
-    put_text(out, table->is_composite ? "))" : ")");
+    buffer_append_text(out, table->is_composite ? "))" : ")");
 }
 
 static void put_cell(struct buffer *out, enum key_type type, const union key_cell *cell) {
@@ -70,7 +66,7 @@ static void put_upsert(struct buffer *out, const struct key_set *set,
     for (uint32_t i = 0; i < request->key_count; i++) {
         struct key_row row;
         key_row_make(set, request->first_table, request->keys[i], request->version, &row);
-        put_text(out, i == 0 ? "(" : ",(");
+        buffer_append_text(out, i == 0 ? "(" : ",(");
         put_key(out, table, request->keys[i]);
         for (uint32_t k = 0; k < table->column_count; k++) {
             buffer_append_byte(out, ',');

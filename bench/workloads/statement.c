@@ -247,7 +247,7 @@ static void argument_print(struct client *client, const struct bench_argument *a
         buffer_reserve(out, TEXT_I64_BYTES_MAX);
         out->size += text_format_i64((char *)out->data + out->size, argument->number);
     } else if (argument->kind == ARGUMENT_DECIMAL) {
-        buffer_append(out, slice_of_text(argument->text));
+        buffer_append_text(out, argument->text);
     } else {
         const size_t size = strlen(argument->text);
         buffer_append_byte(out, '\'');
@@ -270,7 +270,7 @@ static struct slice pattern_expand(struct client *client, const char *pattern,
             argument_print(client, arguments++, &text);
         pattern = placeholder_end(percent) + 1;
     }
-    buffer_append(&text, slice_of_text(pattern));
+    buffer_append_text(&text, pattern);
     return buffer_slice(&text);
 }
 

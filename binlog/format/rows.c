@@ -82,7 +82,7 @@ static enum status read_image(struct image_reader *reader, struct slice columns,
         if (is_diff) {
             const struct slice diff = value_read_bytes(column, &reader->bytes);
             cells[i].kind = BINLOG_CELL_JSON_DIFF;
-            cells[i].value = value_of_string(diff, COLLATION_BINARY);
+            cells[i].value = value_of_binary(diff);
             continue;
         }
         const enum status status =

@@ -172,7 +172,7 @@ static enum status apply_statement(const struct stream_schema *schema, struct sl
 /* An empty value deletes the pair. */
 static enum status apply_pair(struct stream_schema *schema, struct slice key, struct slice value,
                               struct stream_statement *statement_out) {
-    if (slice_equal(slice_part(key, 0, TABLE_KEY_PREFIX.size), TABLE_KEY_PREFIX))
+    if (slice_has_prefix(key, TABLE_KEY_PREFIX))
         return apply_table(schema, slice_part(key, TABLE_KEY_PREFIX.size, key.size), value);
     if (value.size == 0) return STATUS_OK;
     if (slice_equal(key, DICTIONARY_KEY_STREAM_TABLES)) return apply_repetition(schema, value);

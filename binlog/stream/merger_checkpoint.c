@@ -16,58 +16,54 @@
 enum { SHARD_IS_READY = 1, SHARD_IS_FINISHED = 2, SHARD_IS_OWNER = 4, SHARD_IS_MISSED = 8 };
 enum { TXN_IS_DECIDED = 1, TXN_IS_BRANCH = 2, TXN_IS_PREPARED = 4 };
 
-static void put(struct buffer *out, uint64_t number) {
-    buffer_reserve(out, varint_size(number));
-    out->size = (size_t)(varint_write(out->data + out->size, number) - out->data);
-}
-
 static void shares_save(const struct merged_share *share, struct buffer *out) {
     for (; share != NULL; share = share->next) {
-        put(out, share->shard);
-        put(out, share->begin);
-        put(out, share->end);
+        buffer_append_varint(out, share->shard);
+        buffer_append_varint(out, share->begin);
+        buffer_append_varint(out, share->end);
         for (const struct merged_ops *ops = share->first; ops != NULL; ops = ops->next) {
-            put(out, ops->size);
+            buffer_append_varint(out, ops->size);
             buffer_append(out, slice_of(ops->bytes, ops->size));
-            put(out, ops->count);
+            buffer_append_varint(out, ops->count);
         }
-        put(out, 0);
+        buffer_append_varint(out, 0);
     }
-    put(out, 0);
+    buffer_append_varint(out, 0);
 }
 
 static void txn_save(const struct merged_txn *txn, struct buffer *out) {
     buffer_append(out, slice_of(txn->id, sizeof txn->id));
-    put(out, (txn->is_decided ? TXN_IS_DECIDED : 0u) | (txn->is_branch ? TXN_IS_BRANCH : 0u) |
-                 (txn->is_prepared ? TXN_IS_PREPARED : 0u));
-    put(out, txn->timestamp);
-    put(out, txn->origin);
-    put(out, txn->wall_us);
+    buffer_append_varint(out, (txn->is_decided ? TXN_IS_DECIDED : 0u) |
+                                  (txn->is_branch ? TXN_IS_BRANCH : 0u) |
+                                  (txn->is_prepared ? TXN_IS_PREPARED : 0u));
+    buffer_append_varint(out, txn->timestamp);
+    buffer_append_varint(out, txn->origin);
+    buffer_append_varint(out, txn->wall_us);
     shares_save(txn->shares, out);
 }
 
 void merger_save(const struct merger *merger, struct buffer *out) {
     CHECK(list_is_empty(&merger->ordered));
     buffer_reserve(out, merger->held_bytes + (merger->shard_count + 1) * sizeof **merger->shards);
-    put(out, merger->closed);
-    put(out, merger->ready_timestamp);
-    put(out, merger->wall_us);
-    put(out, merger->shard_count);
+    buffer_append_varint(out, merger->closed);
+    buffer_append_varint(out, merger->ready_timestamp);
+    buffer_append_varint(out, merger->wall_us);
+    buffer_append_varint(out, merger->shard_count);
     for (uint32_t i = 0; i < merger->shard_count; i++) {
         const struct merger_shard *shard = merger->shards[i];
-        put(out, shard->id);
-        put(out, (shard->is_ready ? SHARD_IS_READY : 0u) |
-                     (shard->is_finished ? SHARD_IS_FINISHED : 0u) |
-                     (shard->is_owner ? SHARD_IS_OWNER : 0u) |
-                     (shard->is_missed ? SHARD_IS_MISSED : 0u));
-        put(out, shard->position);
-        put(out, shard->bound);
+        buffer_append_varint(out, shard->id);
+        buffer_append_varint(out, (shard->is_ready ? SHARD_IS_READY : 0u) |
+                                      (shard->is_finished ? SHARD_IS_FINISHED : 0u) |
+                                      (shard->is_owner ? SHARD_IS_OWNER : 0u) |
+                                      (shard->is_missed ? SHARD_IS_MISSED : 0u));
+        buffer_append_varint(out, shard->position);
+        buffer_append_varint(out, shard->bound);
         shares_save(shard->chains, out);
         shares_save(shard->last_chain, out);
     }
     uint64_t count = merger->decided.count;
     LIST_EACH(link, &merger->undecided) count++;
-    put(out, count);
+    buffer_append_varint(out, count);
     for (uint32_t i = 0; i < merger->decided.count; i++) txn_save(merger->decided.txns[i], out);
     LIST_EACH(link, &merger->undecided) txn_save(CONTAINER_OF(link, struct merged_txn, link), out);
 }

@@ -21,21 +21,14 @@ static size_t entry_bytes(const struct schema_entry *entry) {
     return sizeof *entry + entry->database.size + entry->name.size + entry->bytes.size;
 }
 
-static struct slice entry_keep(uint8_t **to, struct slice bytes) {
-    struct slice kept = slice_of(*to, bytes.size);
-    if (bytes.size > 0) memcpy(*to, bytes.data, bytes.size);
-    *to += bytes.size;
-    return kept;
-}
-
 struct schema_entry *schema_entry_make(struct chunk_source *source,
                                        const struct schema_entry *entry) {
     struct schema_entry *made = source->take(source, entry_bytes(entry));
     uint8_t *to = made->kept;
     *made = (struct schema_entry){.ref_count = 1, .table_id = entry->table_id};
-    made->database = entry_keep(&to, entry->database);
-    made->name = entry_keep(&to, entry->name);
-    made->bytes = entry_keep(&to, entry->bytes);
+    made->database = slice_copy_to(&to, entry->database);
+    made->name = slice_copy_to(&to, entry->name);
+    made->bytes = slice_copy_to(&to, entry->bytes);
     return made;
 }
 

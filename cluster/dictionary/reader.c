@@ -32,7 +32,7 @@ enum status dictionary_pair_read(struct txn *txn, struct slice name, struct aren
     const struct table *table = schema_table_decode(
         txn->cluster->schemas.newest, dictionary_table_encoded(DICTIONARY_TABLE_ID, arena), arena);
     CHECK(table != NULL);
-    const struct value named = value_of_string(name, COLLATION_BINARY);
+    const struct value named = value_of_binary(name);
     struct buffer key = buffer_of(arena), range = buffer_of(arena), value = buffer_of(arena);
     enum status status = key_of_values(table->index_keys[0], &named, 1, &key);
     CHECK(status == STATUS_OK);

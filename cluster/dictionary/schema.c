@@ -315,7 +315,7 @@ uint32_t schema_child_keys(const struct schema *schema, struct slice database, s
          (entry = cow_map_next(&schema->child_keys, &place)) != NULL;) {
         bool is_one = slice_equal(entry->database, database) &&
                       entry->name.size == name.size + CHILD_KEY_BYTES &&
-                      slice_equal(slice_part(entry->name, 0, prefix.size), prefix);
+                      slice_has_prefix(entry->name, prefix);
         if (!is_one) break;
         child_keys = array_grow(arena, child_keys, count, &capacity, sizeof *child_keys);
         const uint8_t *foreign_key = entry->name.data + entry->name.size - 2;

@@ -288,7 +288,7 @@ static void batch_add_entry(struct write_batch *batch, uint32_t index,
 static void batch_add_key(struct write_batch *batch, uint32_t index, enum write_kind kind,
                           struct slice key) {
     const struct index_table *index_table = &batch->entry->index_tables[index];
-    const struct value value = value_of_string(key, COLLATION_BINARY);
+    const struct value value = value_of_binary(key);
     struct buffer entry = buffer_of(batch->arena);
     struct batch_op op = {.kind = kind};
     enum status status = row_encode(index_table->layout, &value, &entry, &op.row);

@@ -68,8 +68,7 @@ static void object_append(struct buffer *entries, uint8_t kind, struct slice key
 }
 
 static bool key_after(struct slice key, struct slice prefix, struct slice *rest_out) {
-    if (key.size < prefix.size || !slice_equal(slice_part(key, 0, prefix.size), prefix))
-        return false;
+    if (key.size < prefix.size || !slice_has_prefix(key, prefix)) return false;
     *rest_out = slice_part(key, prefix.size, key.size);
     return true;
 }

@@ -32,12 +32,6 @@
 #include "meta/job/job.h"
 #include "meta/state/physical_table.h"
 
-const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id) {
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].id == id) return &definition->indexes[i];
-    return NULL;
-}
-
 /* Gives the definition a private array of indexes with room for `more`, and returns it. */
 static struct index_definition *own_indexes(struct table_definition *definition, uint32_t more,
                                             struct arena *arena) {
@@ -122,7 +116,7 @@ static bool add_hidden_columns(struct table_definition *next, const struct table
 /* ---- the steps before the commit point ---- */
 
 static bool is_missing(const struct table_definition *now, const struct index_definition *index) {
-    return alter_index(now, index->id) == NULL;
+    return table_secondary_index(now, index->id) == NULL;
 }
 
 static bool needs_new_columns(const struct table_definition *now,

@@ -47,8 +47,7 @@ static enum status ddl_drop_database(const struct ddl_run *run) {
     uint32_t at = 0;
     struct slice key;
     while (slice_map_next(&run->dictionary->objects, &at, &key) != NULL) {
-        bool is_inside =
-            key.size >= prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+        bool is_inside = slice_has_prefix(key, prefix);
         if (is_inside) decision_drop_object(run->decision, key);
     }
     return STATUS_OK;

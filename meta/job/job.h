@@ -234,7 +234,6 @@ enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
  */
 bool alter_has_unfilled(const struct table_definition *now, const struct table_definition *target,
                         enum index_filler filler);
-const struct index_definition *alter_index(const struct table_definition *definition, uint32_t id);
 
 /* ---- the job for an ALTER TABLE in place (job_alter.c) ---- */
 

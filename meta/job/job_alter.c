@@ -115,7 +115,8 @@ static void backfill_begin(struct controller *controller, struct running_job *ru
     if (alter_has_unfilled(now, target, FILLER_REQUESTER)) job_await_writers(running, now, 0);
     for (uint32_t i = 1; i < now->index_count; i++) {
         const struct index_definition *index = &now->indexes[i];
-        if (index->state != INDEX_WRITE_ONLY || alter_index(target, index->id) == NULL) continue;
+        if (index->state != INDEX_WRITE_ONLY || table_secondary_index(target, index->id) == NULL)
+            continue;
         struct physical_table physical = {0};
         while (table_next_physical(now, &physical)) {
             struct schema_item item = {.change = SCHEMA_BACKFILL,

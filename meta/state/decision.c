@@ -84,7 +84,7 @@ static struct slice key_numbered(struct decision *decision, const char *format, 
 
 static struct slice key_named(struct decision *decision, const char *prefix, struct slice name) {
     struct buffer key = buffer_of(decision->arena);
-    buffer_append(&key, slice_of_text(prefix));
+    buffer_append_text(&key, prefix);
     buffer_append(&key, name);
     return buffer_slice(&key);
 }

@@ -56,10 +56,6 @@ static bool is_token(struct slice text) {
     return text.size > 0;
 }
 
-static bool is_word(struct slice text, const char *word) {
-    return slice_equal_nocase(text, slice_of_text(word));
-}
-
 /* ---- the request line ---- */
 
 static enum http_method method_of(struct slice name) {
@@ -104,7 +100,7 @@ static enum http_code read_length(struct parser *parser, struct slice value) {
 }
 
 static enum http_code read_transfer_encoding(struct parser *parser, struct slice value) {
-    if (parser->head->is_chunked || parser->is_old || !is_word(value, "chunked"))
+    if (parser->head->is_chunked || parser->is_old || !slice_is_word(value, "chunked"))
         return refuse(parser, HTTP_NOT_IMPLEMENTED, "the only Transfer-Encoding is chunked");
     parser->head->is_chunked = true;
     return HTTP_OK;
@@ -113,8 +109,8 @@ static enum http_code read_transfer_encoding(struct parser *parser, struct slice
 static void read_connection(struct parser *parser, struct slice value) {
     while (value.size > 0) {
         const struct slice option = trim(take_until(&value, ','));
-        parser->asks_to_close |= is_word(option, "close");
-        parser->head->keeps_alive |= is_word(option, "keep-alive");
+        parser->asks_to_close |= slice_is_word(option, "close");
+        parser->head->keeps_alive |= slice_is_word(option, "keep-alive");
     }
 }
 
@@ -126,16 +122,16 @@ static enum http_code read_field(struct parser *parser, struct slice line) {
     if (name.size == line.size || !is_token(name) || has_control(value))
         return refuse(parser, HTTP_BAD_REQUEST, "a header field is malformed");
     value = trim(value);
-    if (is_word(name, "content-length")) return read_length(parser, value);
-    if (is_word(name, "transfer-encoding")) return read_transfer_encoding(parser, value);
-    if (is_word(name, "content-encoding") && !is_word(value, "identity"))
+    if (slice_is_word(name, "content-length")) return read_length(parser, value);
+    if (slice_is_word(name, "transfer-encoding")) return read_transfer_encoding(parser, value);
+    if (slice_is_word(name, "content-encoding") && !slice_is_word(value, "identity"))
         return refuse(parser, HTTP_UNSUPPORTED_MEDIA_TYPE, "send the body without compression");
-    if (is_word(name, "connection")) read_connection(parser, value);
-    if (is_word(name, "authorization")) head->authorization = value;
-    if (is_word(name, "x-api-key")) head->api_key = value;
-    if (is_word(name, "origin")) head->origin = value;
-    if (is_word(name, "expect"))
-        head->expects_continue = !parser->is_old && is_word(value, "100-continue");
+    if (slice_is_word(name, "connection")) read_connection(parser, value);
+    if (slice_is_word(name, "authorization")) head->authorization = value;
+    if (slice_is_word(name, "x-api-key")) head->api_key = value;
+    if (slice_is_word(name, "origin")) head->origin = value;
+    if (slice_is_word(name, "expect"))
+        head->expects_continue = !parser->is_old && slice_is_word(value, "100-continue");
     return HTTP_OK;
 }
 
@@ -156,7 +152,7 @@ enum http_code http_parse_head(struct slice text, struct http_head *head_out,
 
 bool http_find_field(const struct http_head *head, const char *name, struct slice *value_out) {
     for (struct slice rest = head->fields, line; (line = take_line(&rest)).size > 0;) {
-        if (!is_word(take_until(&line, ':'), name)) continue;
+        if (!slice_is_word(take_until(&line, ':'), name)) continue;
         *value_out = trim(line);
         return true;
     }
@@ -213,7 +209,7 @@ static bool login_split(struct slice text, uint8_t separator, struct http_login 
 bool http_read_login(const struct http_head *head, struct arena *arena,
                      struct http_login *login_out) {
     struct slice rest = head->authorization, pair;
-    if (!is_word(take_until(&rest, ' '), "basic"))
+    if (!slice_is_word(take_until(&rest, ' '), "basic"))
         return login_split(head->api_key, '.', login_out);
     return base64_decode(trim(rest), arena, &pair) && login_split(pair, ':', login_out);
 }

@@ -23,7 +23,7 @@ static const char *read_binary(const struct json *given, const struct column_typ
     struct slice bytes;
     if (given->kind != JSON_STRING || !base64_decode(given->text, arena, &bytes))
         return type->kind == COLUMN_BIT ? "a number, or a string in Base64" : "a string in Base64";
-    *value_out = value_of_string(bytes, COLLATION_BINARY);
+    *value_out = value_of_binary(bytes);
     return NULL;
 }
 
@@ -61,7 +61,7 @@ const char *rest_read_value(const struct json *given, const struct column_type *
 /* ---- values for the client ---- */
 
 static void put(struct json_writer *writer, const char *text) {
-    buffer_append(writer->text, slice_of_text(text));
+    buffer_append_text(writer->text, text);
 }
 
 static void put_string(struct json_writer *writer, struct slice text) {

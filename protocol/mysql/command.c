@@ -62,9 +62,9 @@ static void read_dump(struct reader *reader, struct client_command *command) {
 static void read_dump_gtid(struct reader *reader, struct client_command *command) {
     command->dump.flags = reader_u16(reader);
     command->dump.server_id = reader_u32(reader);
-    command->dump.file = reader_take(reader, reader_u32(reader));
+    command->dump.file = reader_slice32(reader);
     command->dump.position = reader_u64(reader);
-    command->dump.gtid_set = reader_take(reader, reader_u32(reader));
+    command->dump.gtid_set = reader_slice32(reader);
 }
 
 /* Decodes the arguments of the command. Returns false if the command is unknown. */

@@ -139,7 +139,7 @@ static struct slice string_guess(uint16_t collation, struct slice sort_key, stru
     for (uint32_t i = 0; i < PIECE_COUNT && text.size < STRING_CHARS_MAX;) {
         const struct slice weight =
             slice_part(buffer_slice(&weights), starts[i], starts[i + 1] - starts[i]);
-        if (weight.size == 0 || !slice_equal(slice_part(sort_key, 0, weight.size), weight)) {
+        if (weight.size == 0 || !slice_has_prefix(sort_key, weight)) {
             i++;
             continue;
         }

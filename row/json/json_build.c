@@ -66,6 +66,20 @@ uint64_t json_as_number(const struct json *value) {
     return value->kind == JSON_INT && value->i > 0 ? (uint64_t)value->i : 0;
 }
 
+uint64_t json_get_number(const struct json *object, const char *key) {
+    return json_as_number(json_get(object, key));
+}
+
+bool json_get_flag(const struct json *object, const char *key) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_TRUE;
+}
+
+const char *json_get_text(const struct json *object, const char *key, struct arena *arena) {
+    const struct json *value = json_get(object, key);
+    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
+}
+
 bool json_is_text(const struct json *value, const char *text) {
     return value != NULL && value->kind == JSON_STRING &&
            slice_equal(value->text, slice_of_text(text));

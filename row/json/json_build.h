@@ -46,6 +46,10 @@ const struct json *json_get(const struct json *object, const char *key);
 uint32_t json_array_length(const struct json *array);
 /* Returns the value of a non-negative integer, or 0. */
 uint64_t json_as_number(const struct json *value);
+/* These return a member's value, or 0, false or "" if it is missing or of another kind. */
+uint64_t json_get_number(const struct json *object, const char *key);
+bool json_get_flag(const struct json *object, const char *key);
+const char *json_get_text(const struct json *object, const char *key, struct arena *arena);
 /* Returns whether the value is a string that equals `text`. */
 bool json_is_text(const struct json *value, const char *text);
 

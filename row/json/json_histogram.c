@@ -15,7 +15,7 @@ void json_add_histogram(struct json_builder *builder, const char *key,
 
 void json_merge_histogram(const struct json *value, struct histogram *sum) {
     const struct json *counts = json_get(value, "counts");
-    sum->sum_us += json_as_number(json_get(value, "sum_us"));
+    sum->sum_us += json_get_number(value, "sum_us");
     for (uint32_t i = 0; i < json_array_length(counts) && i < HISTOGRAM_BUCKET_COUNT; i++)
         sum->counts[i] += json_as_number(&counts->items[i]);
 }

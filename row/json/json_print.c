@@ -31,7 +31,7 @@ static void print_escaped(struct slice text, struct buffer *out) {
         plain = i + 1;
         const char *escape = escape_of(byte);
         if (escape != NULL) {
-            buffer_append(out, slice_of_text(escape));
+            buffer_append_text(out, escape);
         } else {
             buffer_printf(out, "\\u%04x", byte);
         }

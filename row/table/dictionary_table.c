@@ -71,10 +71,6 @@ struct slice dictionary_table_encoded(uint32_t table_id, struct arena *arena) {
     return buffer_slice(&bytes);
 }
 
-static bool name_begins_with(struct slice name, struct slice prefix) {
-    return slice_equal(slice_part(name, 0, prefix.size), prefix);
-}
-
 bool table_name_is_published(struct slice database, struct slice name) {
     static const char *const own_names[] = {"event_attempt", "event_run", "replica_state"};
     /* The name of a copy ends with a space, which that of a client's table cannot. */
@@ -82,5 +78,5 @@ bool table_name_is_published(struct slice database, struct slice name) {
     if (!slice_equal(database, SLICE_LITERAL("mysql"))) return true;
     for (size_t i = 0; i < ARRAY_COUNT(own_names); i++)
         if (slice_equal(name, slice_of_text(own_names[i]))) return false;
-    return !name_begins_with(name, SLICE_LITERAL("tessera_"));
+    return !slice_has_prefix(name, SLICE_LITERAL("tessera_"));
 }

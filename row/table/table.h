@@ -96,7 +96,7 @@ static inline bool column_is_virtual(const struct column_definition *column) {
 static inline bool column_is_uncommitted(const struct column_definition *column) {
     const struct slice prefix = SLICE_LITERAL(COLUMN_UNCOMMITTED_PREFIX);
     return (column->options & COLUMN_HIDDEN) != 0 && column->name.size > prefix.size &&
-           slice_equal(slice_part(column->name, 0, prefix.size), prefix);
+           slice_has_prefix(column->name, prefix);
 }
 
 enum index_kind {
@@ -191,6 +191,12 @@ static inline uint16_t index_list_column(const struct index_definition *index) {
     int32_t part = index_array_part(index);
     return index->parts[part < 0 ? 0 : part].column;
 }
+/* Returns whether the index holds the column's full value, and not only a prefix. */
+static inline bool index_has_whole_column(const struct index_definition *index, uint32_t column) {
+    for (uint32_t i = 0; i < index->part_count; i++)
+        if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
+    return false;
+}
 
 /* A CHECK or FOREIGN KEY constraint that ALTER TABLE adds to an existing table is pending until it
  * becomes public, which means fully in force. A pending constraint is not shown to users and may
@@ -231,6 +237,10 @@ enum foreign_key_action {
     FOREIGN_KEY_CASCADE = 2,
     FOREIGN_KEY_SET_NULL = 3,
 };
+/* Returns whether the action changes rows of the child table. */
+static inline bool foreign_key_action_writes(uint8_t action) {
+    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
+}
 /* A FOREIGN KEY constraint. Unless one of them is NULL, the columns must match the referenced
  * columns of a row in the parent table. */
 struct foreign_key_definition {
@@ -428,6 +438,13 @@ struct table_definition {
     const struct table_slots *slots; /* NULL if the rows store the columns in their logical order */
     const struct table_shadow *shadow; /* NULL unless the table is being rebuilt online */
 };
+/* Returns the secondary index with this id, or NULL. */
+static inline const struct index_definition *
+table_secondary_index(const struct table_definition *definition, uint32_t id) {
+    for (uint32_t i = 1; i < definition->index_count; i++)
+        if (definition->indexes[i].id == id) return &definition->indexes[i];
+    return NULL;
+}
 
 static inline bool table_is_replicated(const struct table_definition *table) {
     return (table->options & TABLE_REPLICATED) != 0;

@@ -73,7 +73,7 @@ const struct charset *charset_find(uint8_t id) { return id < CHARSET_COUNT ? &ch
 const struct charset *charset_find_name(struct slice name) {
     if (slice_equal_nocase(name, SLICE_LITERAL("utf8"))) return &charsets[CHARSET_UTF8MB3];
     for (size_t i = 0; i < CHARSET_COUNT; i++) {
-        if (slice_equal_nocase(name, slice_of_text(charsets[i].name))) return &charsets[i];
+        if (slice_is_word(name, charsets[i].name)) return &charsets[i];
     }
     return NULL;
 }

@@ -460,14 +460,9 @@ static void hash_level(struct slice_hash *h, const struct collation *collation, 
     }
 }
 
-static struct slice without_trailing_spaces(struct slice text) {
-    while (text.size > 0 && text.data[text.size - 1] == ' ') text.size--;
-    return text;
-}
-
 uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed) {
     const struct collation *collation = collation_known(id);
-    if (collation->pad_space) text = without_trailing_spaces(text);
+    if (collation->pad_space) text = slice_trim_end(text);
     if (collation->order == COLLATION_ORDER_BYTES) return hash_bytes_seeded(text, seed);
     struct slice_hash h;
     h.hash = seed;

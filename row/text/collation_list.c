@@ -92,7 +92,7 @@ const struct collation *collation_find(uint32_t id) {
 
 const struct collation *collation_find_name(struct slice name) {
     for (size_t i = 0; i < ARRAY_COUNT(collations); i++) {
-        if (slice_equal_nocase(name, slice_of_text(collations[i].name))) return &collations[i];
+        if (slice_is_word(name, collations[i].name)) return &collations[i];
     }
     struct slice old = SLICE_LITERAL("utf8_"); /* the prefix utf8_ is an alias for utf8mb3_ */
     if (name.size <= old.size || !slice_equal_nocase(slice_part(name, 0, old.size), old)) {

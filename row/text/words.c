@@ -46,8 +46,6 @@ static enum status next_plain(struct word_reader *reader, struct word *word_out)
     return STATUS_OK;
 }
 
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-
 /* Reads the n-gram that starts at *at. Returns false if white space or the end of the text comes
  * first, and then moves *at past that point. */
 static bool take_ngram(const struct word_reader *reader, size_t *at, struct word *word_out,
@@ -57,7 +55,7 @@ static bool take_ngram(const struct word_reader *reader, size_t *at, struct word
     for (uint32_t i = 0; i < reader->ngram; i++) {
         uint32_t size;
         *at = to + 1;
-        if (to >= reader->text.size || is_space(reader->text.data[to])) return false;
+        if (to >= reader->text.size || ascii_is_space(reader->text.data[to])) return false;
         (void)char_at(reader->charset, reader->text.data + to, end, &size);
         if (i == 0) *first_size_out = size;
         to += size;

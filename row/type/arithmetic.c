@@ -225,10 +225,6 @@ static enum status bit_operate(enum arithmetic_op op, const struct value *a, con
 
 /* --- entry points --- */
 
-static bool is_bit_op(enum arithmetic_op op) {
-    return op >= ARITHMETIC_BIT_AND && op <= ARITHMETIC_SHIFT_RIGHT;
-}
-
 /* Returns whether an integer result is unsigned. A remainder is unsigned only if its dividend is.
  */
 static bool is_unsigned_result(enum arithmetic_op op, enum number_class a, enum number_class b) {
@@ -290,7 +286,7 @@ enum status value_arithmetic(enum arithmetic_op op, const struct value *a, const
         *out = value_null();
         return STATUS_OK;
     }
-    if (is_bit_op(op)) return bit_operate(op, a, b, out);
+    if (arithmetic_is_bit_op(op)) return bit_operate(op, a, b, out);
     enum number_class a_class = class_of(a), b_class = class_of(b), class = MAX(a_class, b_class);
     enum number_class int_class = is_unsigned_result(op, a_class, b_class) ? CLASS_UINT : CLASS_INT;
     if (op == ARITHMETIC_SUB_SIGNED) op = ARITHMETIC_SUB;

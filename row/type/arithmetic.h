@@ -51,5 +51,8 @@ MUST_USE enum status value_round(const struct value *a, int64_t places,
                                  struct value *out);
 /* Returns the operator's SQL spelling with a space on each side, such as " + ". */
 const char *arithmetic_op_text(enum arithmetic_op op);
+static inline bool arithmetic_is_bit_op(enum arithmetic_op op) {
+    return op >= ARITHMETIC_BIT_AND && op <= ARITHMETIC_SHIFT_RIGHT;
+}
 
 #endif

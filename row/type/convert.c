@@ -247,11 +247,6 @@ static enum status to_string(const struct conversion *c, struct value *out) {
     return read != STATUS_OK ? read : cut;
 }
 
-static struct slice trim_trailing_spaces(struct slice text) {
-    while (text.size > 0 && text.data[text.size - 1] == ' ') text.size--;
-    return text;
-}
-
 /* Returns the 1-based number of the ENUM or SET member with this name, or 0 if there is none. */
 static uint32_t member_of(const struct conversion *c, struct slice name) {
     const struct column_type *type = c->type;
@@ -274,7 +269,7 @@ static enum status to_enum(const struct conversion *c, struct value *out) {
     struct slice text;
     if (c->value->kind == VALUE_ENUM || value_is_number(c->value)) return enum_of_number(c, out);
     enum status status = text_of(c, &text);
-    uint32_t member = member_of(c, trim_trailing_spaces(text));
+    uint32_t member = member_of(c, slice_trim_end(text));
     if (member != 0) {
         *out = (struct value){.kind = VALUE_ENUM, .u = member};
         return status;
@@ -300,7 +295,7 @@ static enum status set_of_text(const struct conversion *c, struct slice text, ui
         if (count == SET_NAMES_MAX) return STATUS_TRUNCATED;
         const uint8_t *comma = memchr(text.data, ',', text.size);
         size_t size = comma == NULL ? text.size : (size_t)(comma - text.data);
-        uint32_t member = member_of(c, trim_trailing_spaces(slice_part(text, 0, size)));
+        uint32_t member = member_of(c, slice_trim_end(slice_part(text, 0, size)));
         if (member == 0) {
             status = STATUS_TRUNCATED;
         } else {

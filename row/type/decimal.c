@@ -242,12 +242,10 @@ static const uint8_t *scan_exponent(const uint8_t *at, const uint8_t *end, int64
     return at;
 }
 
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-
 /* Finds the sign, digits and exponent of a number. Returns false if there is no digit. */
 static bool decimal_scan(struct slice text, struct decimal_scan *scan) {
     const uint8_t *at = text.data, *end = text.data + text.size;
-    while (at < end && is_space(*at)) at++;
+    while (at < end && ascii_is_space(*at)) at++;
     scan->negative = at < end && *at == '-';
     if (at < end && (*at == '-' || *at == '+')) at++;
     scan->digits = at;
@@ -268,7 +266,7 @@ static bool decimal_scan(struct slice text, struct decimal_scan *scan) {
     int64_t exponent;
     at = scan_exponent(at, end, &exponent);
     scan->point += exponent;
-    while (at < end && is_space(*at)) at++;
+    while (at < end && ascii_is_space(*at)) at++;
     scan->has_trailing_garbage = at < end;
     return true;
 }

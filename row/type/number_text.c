@@ -92,27 +92,24 @@ size_t float_to_text(double number, uint8_t scale, uint8_t *memory) {
 
 /* --- parsing numbers --- */
 
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-static bool is_digit(uint8_t byte) { return byte >= '0' && byte <= '9'; }
-
 /* Returns the end of the longest number that starts at `at`. The caller has skipped leading spaces.
  */
 static const uint8_t *number_end(const uint8_t *at, const uint8_t *end) {
     if (at < end && (*at == '-' || *at == '+')) at++;
     const uint8_t *digits = at;
-    while (at < end && is_digit(*at)) at++;
+    while (at < end && ascii_is_digit(*at)) at++;
     size_t count = (size_t)(at - digits);
     if (at < end && *at == '.') {
         at++;
-        while (at < end && is_digit(*at)) at++;
+        while (at < end && ascii_is_digit(*at)) at++;
         count = (size_t)(at - digits) - 1;
     }
     if (count == 0) return digits;
     if (at < end && (*at == 'e' || *at == 'E')) {
         const uint8_t *exponent = at + 1;
         if (exponent < end && (*exponent == '-' || *exponent == '+')) exponent++;
-        if (exponent < end && is_digit(*exponent)) {
-            while (exponent < end && is_digit(*exponent)) exponent++;
+        if (exponent < end && ascii_is_digit(*exponent)) {
+            while (exponent < end && ascii_is_digit(*exponent)) exponent++;
             at = exponent;
         }
     }
@@ -120,7 +117,7 @@ static const uint8_t *number_end(const uint8_t *at, const uint8_t *end) {
 }
 
 static bool has_digit(const uint8_t *at, const uint8_t *end) {
-    while (at < end && !is_digit(*at)) at++;
+    while (at < end && !ascii_is_digit(*at)) at++;
     return at < end;
 }
 
@@ -150,13 +147,13 @@ static enum status long_double_of(const uint8_t *at, const uint8_t *end, double 
 enum status text_to_double(struct slice text, double *out) {
     const uint8_t *at = text.data, *end = text.data + text.size;
     *out = 0;
-    while (at < end && is_space(*at)) at++;
+    while (at < end && ascii_is_space(*at)) at++;
     const uint8_t *stop = number_end(at, end);
     if (!has_digit(at, stop)) return STATUS_INVALID;
     enum status status = text_parse_double(slice_of(at, (size_t)(stop - at)), out);
     if (status == STATUS_TOO_LARGE) status = long_double_of(at, stop, out);
     if (status != STATUS_OK) return status;
-    while (stop < end && is_space(*stop)) stop++;
+    while (stop < end && ascii_is_space(*stop)) stop++;
     return stop == end ? STATUS_OK : STATUS_TRUNCATED;
 }
 
@@ -165,7 +162,7 @@ static bool text_plain_uint(const uint8_t *at, const uint8_t *end, uint64_t *out
     uint64_t integer = 0;
     if (at == end || end - at > 18) return false;
     for (; at < end; at++) {
-        if (!is_digit(*at)) return false;
+        if (!ascii_is_digit(*at)) return false;
         integer = integer * 10 + (uint64_t)(*at - '0');
     }
     *out = integer;

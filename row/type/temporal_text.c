@@ -13,22 +13,21 @@
 
 enum { PART_YEAR, PART_MONTH, PART_DAY, PART_HOUR, PART_MINUTE, PART_SECOND, PART_COUNT };
 
-static bool is_digit(uint8_t byte) { return byte >= '0' && byte <= '9'; }
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
 static bool is_punctuation(uint8_t byte) {
-    return byte > ' ' && byte < 0x7f && !is_digit(byte) && !(byte >= 'a' && byte <= 'z') &&
+    return byte > ' ' && byte < 0x7f && !ascii_is_digit(byte) && !(byte >= 'a' && byte <= 'z') &&
            !(byte >= 'A' && byte <= 'Z');
 }
 
 static struct slice trimmed(struct slice text) {
-    while (text.size > 0 && is_space(text.data[0])) text = slice_of(text.data + 1, text.size - 1);
-    while (text.size > 0 && is_space(text.data[text.size - 1])) text.size--;
+    while (text.size > 0 && ascii_is_space(text.data[0]))
+        text = slice_of(text.data + 1, text.size - 1);
+    while (text.size > 0 && ascii_is_space(text.data[text.size - 1])) text.size--;
     return text;
 }
 
 static size_t digits_at(struct slice text, size_t at) {
     size_t count = 0;
-    while (at + count < text.size && is_digit(text.data[at + count])) count++;
+    while (at + count < text.size && ascii_is_digit(text.data[at + count])) count++;
     return count;
 }
 
@@ -109,14 +108,15 @@ static bool scan_separator(struct scan *scan) {
     struct slice text = scan->text;
     size_t start = scan->at;
     bool before_hour = scan->part_count == PART_HOUR;
-    while (scan->at < text.size && !is_digit(text.data[scan->at])) {
+    while (scan->at < text.size && !ascii_is_digit(text.data[scan->at])) {
         uint8_t byte = text.data[scan->at];
         bool legal = is_punctuation(byte);
-        if (before_hour) legal = is_punctuation(byte) || is_space(byte) || byte == 'T';
+        if (before_hour) legal = is_punctuation(byte) || ascii_is_space(byte) || byte == 'T';
         if (!legal) break;
         scan->at++;
     }
-    if (scan->at > start && scan->at < text.size && is_digit(text.data[scan->at])) return true;
+    if (scan->at > start && scan->at < text.size && ascii_is_digit(text.data[scan->at]))
+        return true;
     scan->at = start;
     return false;
 }
@@ -220,7 +220,7 @@ struct time_scan {
 
 static uint64_t time_number(struct scan *scan) {
     uint64_t number = 0;
-    for (; scan->at < scan->text.size && is_digit(scan->text.data[scan->at]); scan->at++) {
+    for (; scan->at < scan->text.size && ascii_is_digit(scan->text.data[scan->at]); scan->at++) {
         if (number < UINT32_MAX) number = number * 10 + (uint64_t)(scan->text.data[scan->at] - '0');
     }
     return number;
@@ -236,7 +236,7 @@ static void scan_time_fields(struct time_scan *t) {
     size_t mark = s->at;
     if (at_byte(s, ' ')) { /* The form 'D HH' begins with a count of days. */
         while (at_byte(s, ' ')) s->at++;
-        if (s->at < s->text.size && is_digit(s->text.data[s->at])) {
+        if (s->at < s->text.size && ascii_is_digit(s->text.data[s->at])) {
             t->days = first;
             first = time_number(s);
             mark = s->at;

@@ -163,7 +163,7 @@ enum status column_type_check(const struct column_type *type) {
 
 static uint32_t saturated(uint64_t number) { return (uint32_t)MIN(number, UINT32_MAX); }
 
-static uint64_t members_chars(const struct column_type *type) {
+uint64_t column_members_chars(const struct column_type *type) {
     uint64_t longest = 0, sum = 0;
     uint8_t charset = collation_charset(type->collation)->id;
     for (uint16_t i = 0; i < type->member_count; i++) {
@@ -261,7 +261,7 @@ uint32_t column_type_display_length(const struct column_type *type, uint32_t byt
     case COLUMN_CHAR:
     case COLUMN_VARCHAR: return saturated((uint64_t)type->length * bytes_per_char);
     case COLUMN_ENUM:
-    case COLUMN_SET: return saturated(members_chars(type) * bytes_per_char);
+    case COLUMN_SET: return saturated(column_members_chars(type) * bytes_per_char);
     default: return info->display;
     }
 }

@@ -209,6 +209,9 @@ uint8_t column_type_decimals(const struct column_type *type);
 /* Prints a type as SHOW CREATE TABLE and information_schema do, such as "int unsigned",
  * "varchar(20)" or "enum('a','b')". The character set, nullability and default are not included. */
 void column_type_print(const struct column_type *type, struct buffer *out);
+/* Returns the maximum length in characters of an ENUM or SET value. For a SET that is the length of
+ * all members with commas between them. */
+uint64_t column_members_chars(const struct column_type *type);
 /* Returns the DATA_TYPE that information_schema shows, such as "int" or "varchar". It is never
  * NULL. */
 const char *column_kind_name(uint8_t kind);

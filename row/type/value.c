@@ -48,10 +48,6 @@ bool value_is_number(const struct value *value) {
            value->kind == VALUE_YEAR || value->kind == VALUE_BIT;
 }
 
-static bool has_bytes(const struct value *value) {
-    return value->kind == VALUE_STRING || value->kind == VALUE_JSON;
-}
-
 struct value value_copy(const struct value *value, struct arena *arena) {
     struct value copy = *value;
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
@@ -66,7 +62,7 @@ struct value value_copy(const struct value *value, struct arena *arena) {
 
 uint32_t value_first_alias(const struct value *values, uint32_t at) {
     const struct value *value = &values[at];
-    if (!has_bytes(value) || value->size < LONG_BYTES) return at;
+    if (!value_holds_bytes(value) || value->size < LONG_BYTES) return at;
     for (uint32_t i = 0; i < at; i++) {
         bool is_twin = values[i].kind == value->kind && values[i].size == value->size &&
                        values[i].bytes == value->bytes;
@@ -82,7 +78,7 @@ void values_copy(const struct value *values, uint32_t count, struct value *out,
 
 struct value value_copy_yielding(const struct value *value, struct arena *arena,
                                  struct waiter *waiter) {
-    if (!has_bytes(value) || value->size < LONG_BYTES) return value_copy(value, arena);
+    if (!value_holds_bytes(value) || value->size < LONG_BYTES) return value_copy(value, arena);
     struct value copy = *value;
     copy.bytes = yielding_arena_copy(waiter, arena, value_slice(value)).data;
     return copy;
@@ -92,7 +88,7 @@ void values_copy_yielding(const struct value *values, uint32_t count, struct val
                           struct arena *arena, struct waiter *waiter) {
     for (uint32_t i = 0; i < count; i++) {
         out[i] = values[i];
-        if (values[i].size == 0 && !has_bytes(&values[i])) continue;
+        if (values[i].size == 0 && !value_holds_bytes(&values[i])) continue;
         uint32_t twin = value_first_alias(values, i);
         if (twin < i)
             out[i].bytes = out[twin].bytes;
@@ -280,7 +276,7 @@ uint64_t value_hash_rounded(const struct value *value, uint64_t seed) {
 bool values_are_identical(const struct value *a, const struct value *b, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         if (value_head(&a[i]) != value_head(&b[i])) return false;
-        if (has_bytes(&a[i])) {
+        if (value_holds_bytes(&a[i])) {
             if (!slice_equal(value_slice(&a[i]), value_slice(&b[i]))) return false;
         } else if (a[i].u != b[i].u || (a[i].kind == VALUE_DECIMAL && a[i].size != 0)) {
             return false;
@@ -293,8 +289,8 @@ uint32_t values_fingerprint(const struct value *values, uint32_t count) {
     uint64_t mixed = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct value *value = &values[i];
-        uint64_t bits = has_bytes(value) ? value->size : value->u;
-        if (has_bytes(value) && value->size > 0)
+        uint64_t bits = value_holds_bytes(value) ? value->size : value->u;
+        if (value_holds_bytes(value) && value->size > 0)
             bits = bits << 16 | (uint64_t)value->bytes[0] << 8 | value->bytes[value->size - 1];
         mixed = (mixed + bits) * UINT64_C(0x9e3779b97f4a7c15);
     }
@@ -511,12 +507,6 @@ enum status value_to_uint(const struct value *value, uint64_t *out) {
 #define CODE_DECIMAL_LARGE    0x40
 #define CODE_DECIMAL_NEGATIVE 0x80
 
-static void encode_u64(struct buffer *out, uint64_t number) {
-    uint8_t bytes[8];
-    store_le64(bytes, number);
-    buffer_append(out, slice_of(bytes, sizeof(bytes)));
-}
-
 static void encode_bytes(const struct value *value, struct waiter *waiter, struct buffer *out) {
     uint8_t head[6];
     store_le16(head, value->collation);
@@ -546,10 +536,11 @@ void value_encode_yielding(const struct value *value, struct waiter *waiter, str
     if (value->kind == VALUE_STRING || value->kind == VALUE_JSON) {
         encode_bytes(value, waiter, out);
     } else if (is_large) {
-        for (size_t i = 0; i < DECIMAL_LIMBS; i++) encode_u64(out, value->decimal->limbs[i]);
+        for (size_t i = 0; i < DECIMAL_LIMBS; i++)
+            buffer_append_le64(out, value->decimal->limbs[i]);
     } else {
         if (value->kind == VALUE_BIT) buffer_append_byte(out, (uint8_t)value->size);
-        encode_u64(out, value->u);
+        buffer_append_le64(out, value->u);
     }
 }
 
@@ -614,7 +605,7 @@ struct value value_decode(struct reader *reader, struct arena *arena) {
     if (reader->failed || value.kind == VALUE_NULL) return value_null();
     if (value.kind == VALUE_STRING || value.kind == VALUE_JSON) {
         value.collation = reader_u16(reader);
-        struct slice bytes = reader_take(reader, reader_u32(reader));
+        struct slice bytes = reader_slice32(reader);
         value.size = (uint32_t)bytes.size;
         value.bytes = bytes.data;
         bool known = value.kind == VALUE_JSON || collation_find(value.collation) != NULL;

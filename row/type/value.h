@@ -84,6 +84,13 @@ static inline struct value value_of_string(struct slice text, uint16_t collation
                           .size = (uint32_t)text.size,
                           .bytes = text.data};
 }
+static inline struct value value_of_binary(struct slice bytes) {
+    return value_of_string(bytes, COLLATION_BINARY);
+}
+/* Makes a string in MySQL's system character set, which names and SHOW results use. */
+static inline struct value value_of_system_text(struct slice text) {
+    return value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+}
 /* Returns a DECIMAL value. Up to 18 digits are stored in the value itself, and a larger number is
  * copied into `arena`. */
 struct value value_of_decimal(const struct decimal *decimal, struct arena *arena);
@@ -113,6 +120,9 @@ static_assert(offsetof(struct value, scale) == 1 && offsetof(struct value, size)
               "value_head_of assumes these offsets");
 
 static inline bool value_is_null(const struct value *value) { return value->kind == VALUE_NULL; }
+static inline bool value_holds_bytes(const struct value *value) {
+    return value->kind == VALUE_STRING || value->kind == VALUE_JSON;
+}
 /* Returns the bytes of a STRING or JSON value. */
 static inline struct slice value_slice(const struct value *value) {
     CHECK(value->kind == VALUE_STRING || value->kind == VALUE_JSON);

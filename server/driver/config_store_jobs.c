@@ -188,13 +188,6 @@ static size_t config_store_op_bytes(const struct config_store_op *op) {
     return size;
 }
 
-static struct slice bytes_put(uint8_t **at, struct slice bytes) {
-    struct slice copy = slice_of(*at, bytes.size);
-    if (bytes.size > 0) memcpy(*at, bytes.data, bytes.size);
-    *at += bytes.size;
-    return copy;
-}
-
 static enum config_job_kind job_kind_of(enum config_store_op_kind kind) {
     switch (kind) {
     case STORE_READ: return CONFIG_READ;
@@ -216,11 +209,11 @@ void config_store_jobs_submit(struct config_store_jobs *ops, const struct config
     job->place = op->store;
     job->job.kind = job_kind_of(op->kind);
     job->job.done = config_store_jobs_on_done;
-    job->job.prefix = bytes_put(&at, op->prefix);
+    job->job.prefix = slice_copy_to(&at, op->prefix);
     job->job.pair_count = op->pair_count;
     for (uint32_t i = 0; i < op->pair_count; i++) {
-        job->job.pairs[i].key = bytes_put(&at, op->pairs[i].key);
-        job->job.pairs[i].value = bytes_put(&at, op->pairs[i].value);
+        job->job.pairs[i].key = slice_copy_to(&at, op->pairs[i].key);
+        job->job.pairs[i].value = slice_copy_to(&at, op->pairs[i].value);
         job->job.pairs[i].revision = op->pairs[i].revision;
     }
     list_push_last(&ops->jobs, &job->link);

@@ -57,7 +57,7 @@ void liveness_monitor_close(struct liveness_monitor *liveness_monitor) {
 static bool page_path(struct slice address, char path_out[PATH_BYTES_MAX]) {
     const struct slice prefix = SLICE_LITERAL("unix:");
     if (address.size <= prefix.size || address.size >= SOCKET_ADDRESS_BYTES_MAX) return false;
-    if (!slice_equal(slice_part(address, 0, prefix.size), prefix)) return false;
+    if (!slice_has_prefix(address, prefix)) return false;
     memcpy(path_out, address.data + prefix.size, address.size - prefix.size);
     memcpy(path_out + address.size - prefix.size, LIVENESS_SUFFIX, sizeof LIVENESS_SUFFIX);
     return true;

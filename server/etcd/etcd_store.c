@@ -150,8 +150,7 @@ static enum status change_outcome(const struct etcd_job *job, const struct etcd_
     if (answer->json == NULL)
         return answer->is_in_doubt ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
     if (*revision_out == 0) return STATUS_UNKNOWN_OUTCOME;
-    const struct json *succeeded = json_get(answer->json, "succeeded");
-    if (succeeded != NULL && succeeded->kind == JSON_TRUE) return STATUS_OK;
+    if (json_get_flag(answer->json, "succeeded")) return STATUS_OK;
     const struct json *response = first_of(json_get(answer->json, "responses"));
     const struct json *writer = first_of(json_get(json_get(response, "response_range"), "kvs"));
     if (!slice_equal(json_as_bytes(answer->arena, json_get(writer, "value")),

@@ -46,13 +46,6 @@ enum status login_find_account(struct connection *connection, struct slice user,
     return STATUS_OK;
 }
 
-static struct slice bytes_keep(uint8_t **at, struct slice bytes) {
-    struct slice kept = slice_of(*at, bytes.size);
-    if (bytes.size > 0) memcpy(*at, bytes.data, bytes.size);
-    *at += bytes.size;
-    return kept;
-}
-
 static size_t account_size(const struct sql_account *account) {
     return account->user.size + account->host_pattern.size + account->plugin.size +
            account->stored.size + account->second.size + 1;
@@ -61,11 +54,11 @@ static size_t account_size(const struct sql_account *account) {
 /* Returns a copy whose strings lie in `memory`, which has account_size bytes. */
 static struct sql_account account_copy(const struct sql_account *account, uint8_t *memory) {
     struct sql_account copy = *account;
-    copy.user = bytes_keep(&memory, account->user);
-    copy.host_pattern = bytes_keep(&memory, account->host_pattern);
-    copy.plugin = bytes_keep(&memory, account->plugin);
-    copy.stored = bytes_keep(&memory, account->stored);
-    copy.second = bytes_keep(&memory, account->second);
+    copy.user = slice_copy_to(&memory, account->user);
+    copy.host_pattern = slice_copy_to(&memory, account->host_pattern);
+    copy.plugin = slice_copy_to(&memory, account->plugin);
+    copy.stored = slice_copy_to(&memory, account->stored);
+    copy.second = slice_copy_to(&memory, account->second);
     return copy;
 }
 

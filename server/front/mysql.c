@@ -69,7 +69,7 @@ static struct slice mysql_take_proxy_header(struct connection *connection, struc
     char line[PROXY_HEADER_BYTES_MAX + 1], host[SOCKET_HOST_BYTES_MAX], port[6];
     uint64_t number;
     connection->may_be_relayed = false;
-    if (!slice_equal(slice_part(bytes, 0, PROXY_PREFIX.size), PROXY_PREFIX)) return bytes;
+    if (!slice_has_prefix(bytes, PROXY_PREFIX)) return bytes;
     const uint8_t *end = memchr(bytes.data, '\n', MIN(bytes.size, (size_t)PROXY_HEADER_BYTES_MAX));
     if (end == NULL || !socket_peer_is_trusted(connection->watch.fd)) return bytes;
     const size_t size = (size_t)(end + 1 - bytes.data);

@@ -134,40 +134,33 @@ static void sql_node_open_rebuild_clients(struct sql_node_machine *sql_node,
     }
 }
 
-static void sql_node_open_cache_clients(struct sql_node_machine *sql_node,
-                                        const struct workload_options *common) {
-    for (uint32_t i = 0; i < CACHE_CLIENT_COUNT; i++) {
+/* Opens the clients of a workload that needs no state besides its struct sql_client. */
+static void sql_node_open_plain_clients(struct sql_node_machine *sql_node,
+                                        const struct workload_options *common,
+                                        struct sql_client *clients, uint32_t count,
+                                        void (*open_client)(struct sql_client *,
+                                                            const struct sql_client_options *)) {
+    for (uint32_t i = 0; i < count; i++) {
         struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
-        cache_client_open(&sql_node->cache_clients[i], &sql_client);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->cache_clients[i];
+        open_client(&clients[i], &sql_client);
+        sql_node->sql_clients[sql_node->sql_client_count++] = &clients[i];
     }
 }
 
-static void sql_node_open_monitor_clients(struct sql_node_machine *sql_node,
-                                          const struct workload_options *common) {
-    for (uint32_t i = 0; i < MONITOR_CLIENT_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
-        monitor_client_open(&sql_node->monitor_clients[i], &sql_client);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->monitor_clients[i];
-    }
-}
-
-static void sql_node_open_lookup_clients(struct sql_node_machine *sql_node,
-                                         const struct workload_options *common) {
-    for (uint32_t i = 0; i < LOOKUP_CLIENT_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
-        lookup_client_open(&sql_node->lookup_clients[i], &sql_client);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->lookup_clients[i];
-    }
-}
-
-static void sql_node_open_replicated_clients(struct sql_node_machine *sql_node,
-                                             const struct workload_options *common) {
-    for (uint32_t i = 0; i < REPLICATED_CLIENT_COUNT; i++) {
-        struct sql_client_options sql_client = sql_client_options(sql_node, common, i);
-        replicated_client_open(&sql_node->replicated_clients[i], &sql_client);
-        sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->replicated_clients[i];
-    }
+static void sql_node_open_plain_workloads(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common, const bool *has) {
+    if (has[FEATURE_CACHED])
+        sql_node_open_plain_clients(sql_node, common, sql_node->cache_clients, CACHE_CLIENT_COUNT,
+                                    cache_client_open);
+    if (has[FEATURE_MONITOR])
+        sql_node_open_plain_clients(sql_node, common, sql_node->monitor_clients,
+                                    MONITOR_CLIENT_COUNT, monitor_client_open);
+    if (has[FEATURE_LOOKUPS])
+        sql_node_open_plain_clients(sql_node, common, sql_node->lookup_clients, LOOKUP_CLIENT_COUNT,
+                                    lookup_client_open);
+    if (has[FEATURE_REPLICATED])
+        sql_node_open_plain_clients(sql_node, common, sql_node->replicated_clients,
+                                    REPLICATED_CLIENT_COUNT, replicated_client_open);
 }
 
 static void sql_node_open_key_clients(struct sql_node_machine *sql_node,
@@ -355,10 +348,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     }
     if (options->has[FEATURE_MIGRATIONS]) sql_node_open_migrations(sql_node, common);
     if (options->has[FEATURE_NEAREST]) sql_node_open_nearest_clients(sql_node, common);
-    if (options->has[FEATURE_CACHED]) sql_node_open_cache_clients(sql_node, common);
-    if (options->has[FEATURE_MONITOR]) sql_node_open_monitor_clients(sql_node, common);
-    if (options->has[FEATURE_LOOKUPS]) sql_node_open_lookup_clients(sql_node, common);
-    if (options->has[FEATURE_REPLICATED]) sql_node_open_replicated_clients(sql_node, common);
+    sql_node_open_plain_workloads(sql_node, common, options->has);
     if (options->has[FEATURE_EXPIRY]) sql_node_open_expiry_clients(sql_node, common);
     if (options->has[FEATURE_KEYS]) sql_node_open_key_clients(sql_node, common);
     if (options->has[FEATURE_KEYS]) sql_node_open_redis_clients(sql_node, common);

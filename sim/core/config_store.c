@@ -173,10 +173,6 @@ static uint64_t unreachable_us(const struct sim_config_store *store, uint16_t no
 
 /* ---- Operations ---- */
 
-static bool has_prefix(struct slice key, struct slice prefix) {
-    return key.size >= prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
-}
-
 /* Copies an operation into a single allocation, so that the event queue can free it with one call.
  * The struct comes first, then the pairs, and then the bytes of the keys and values. */
 static struct payload *payload_make(const struct config_store_op *op, size_t *size_out) {
@@ -249,7 +245,7 @@ static void perform_read(struct sim_config_store *store, const struct payload *p
     CHECK(store->answer != NULL);
     for (uint32_t i = 0; i < entries->count; i++) {
         const struct entry *entry = &entries->items[i];
-        if (!has_prefix(entry_key(entry), payload->op.prefix)) continue;
+        if (!slice_has_prefix(entry_key(entry), payload->op.prefix)) continue;
         store->answer[done->pair_count++] = (struct config_store_pair){
             entry_key(entry), slice_of(entry->value, entry->value_size), entry->revision};
     }

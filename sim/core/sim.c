@@ -786,6 +786,11 @@ bool sim_step(struct sim *sim, uint64_t until_us) {
     return true;
 }
 
+void sim_run_for(struct sim *sim, uint64_t us) {
+    uint64_t end_us = sim_now(sim) + us;
+    while (sim_step(sim, end_us)) {}
+}
+
 struct sim *sim_open(uint64_t seed, const struct sim_faults *faults) {
     struct sim *sim = calloc(1, sizeof *sim);
     CHECK(sim != NULL);

@@ -156,6 +156,8 @@ void sim_stop_faults(struct sim *sim);
 /* Processes the next event. If no event is due by `until_us`, advances the clock to that time and
  * returns false. */
 bool sim_step(struct sim *sim, uint64_t until_us);
+/* Processes all events of the next `us` microseconds. */
+void sim_run_for(struct sim *sim, uint64_t us);
 uint64_t sim_now(const struct sim *sim);
 struct random *sim_random(struct sim *sim);
 uint64_t sim_trace_hash(const struct sim *sim);

@@ -16,13 +16,8 @@
 #define TRIGGER_WAIT_US    1000000
 #define CONTROLLER_PROCESS 0
 
-static void run_for(struct sim_cluster *sim_cluster, uint64_t us) {
-    uint64_t until_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
-    while (sim_step(sim_cluster_sim(sim_cluster), until_us)) {}
-}
-
 static void run_a_while(struct sim_cluster *sim_cluster, struct random *random) {
-    run_for(sim_cluster, random_range(random, PHASE_US_MAX / 6, PHASE_US_MAX));
+    sim_run_for(sim_cluster_sim(sim_cluster), random_range(random, PHASE_US_MAX / 6, PHASE_US_MAX));
 }
 
 static bool is_dangerous(const struct ddl_history *history) {
@@ -62,7 +57,7 @@ bool daemon_pause_run(struct sim_cluster *sim_cluster, struct random *random) {
     if (loses_messages) sim_cut(sim, CONTROLLER_PROCESS, process, SIM_CUT);
     uint64_t end_us = sim_now(sim) + DETECTION_US;
     while (!cluster_incarnation_is_over(other, incarnation) && sim_now(sim) < end_us)
-        run_for(sim_cluster, POLL_US);
+        sim_run_for(sim_cluster_sim(sim_cluster), POLL_US);
     bool is_dead = cluster_incarnation_is_over(other, incarnation);
     if (sql_node == 1)
         await_new_rule(sim_cluster, rule_count);

@@ -56,9 +56,9 @@ static struct numbers numbers_of(const struct disaster *disaster, uint32_t node_
     const struct json *shards = json_get(&json.value, "shards");
     for (uint32_t i = 0; i < MIN(json_array_length(nodes), node_count_max); i++)
         numbers.incarnation =
-            MAX(numbers.incarnation, json_as_number(json_get(&nodes->items[i], "incarnation")));
+            MAX(numbers.incarnation, json_get_number(&nodes->items[i], "incarnation"));
     for (uint32_t i = 0; i < json_array_length(shards); i++)
-        numbers.term = MAX(numbers.term, json_as_number(json_get(&shards->items[i], "term")));
+        numbers.term = MAX(numbers.term, json_get_number(&shards->items[i], "term"));
     arena_close(&arena);
     return numbers;
 }

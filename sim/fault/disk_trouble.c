@@ -33,11 +33,6 @@ struct trouble {
     uint32_t victim; /* the storage node of a check that needs only one */
 };
 
-static void run_for(struct trouble *trouble, uint64_t us) {
-    uint64_t end_us = sim_now(trouble->sim) + us;
-    while (sim_step(trouble->sim, end_us)) {}
-}
-
 static uint32_t process_of(const struct trouble *trouble, uint32_t store) {
     return sim_cluster_process_of_store(trouble->sim_cluster, store);
 }
@@ -74,21 +69,21 @@ static void keep_one_full(struct trouble *trouble) {
     for (uint32_t i = 0; i < trouble->store_count; i++)
         if (!sim_cluster_is_primary(trouble->sim_cluster, i)) trouble->victim = i;
     sim_inject_disk_fault(trouble->sim, process_of(trouble, trouble->victim), SIM_DISK_STAYS_FULL);
-    run_for(trouble, FULL_US / 3);
+    sim_run_for(trouble->sim, FULL_US / 3);
     uint32_t inserts = insert_count(trouble);
-    run_for(trouble, FULL_US / 6);
+    sim_run_for(trouble->sim, FULL_US / 6);
     bool is_one_group =
         sim_cluster_options(trouble->sim_cluster)->replica_count == trouble->store_count;
     if (is_one_group && insert_count(trouble) > inserts)
         report(trouble, "inserts succeed although the disk of an in-sync replica is full");
-    run_for(trouble, FULL_US / 2);
+    sim_run_for(trouble->sim, FULL_US / 2);
     if (sim_counts(trouble->sim)->space_waits > waits && has_only_row_clients(trouble))
         report(trouble, "a full disk has used up its reserve, so its redo log has stopped");
 }
 
 static void restart_all_full(struct trouble *trouble) {
     inject_all(trouble, SIM_DISK_FILLS);
-    run_for(trouble, random_below(&trouble->random, FULL_US / 2));
+    sim_run_for(trouble->sim, random_below(&trouble->random, FULL_US / 2));
     for (uint32_t i = 0; i < trouble->store_count; i++)
         sim_kill(trouble->sim, process_of(trouble, i));
     inject_all(trouble, SIM_DISK_FILLS);
@@ -96,10 +91,10 @@ static void restart_all_full(struct trouble *trouble) {
         sim_start(trouble->sim, process_of(trouble, i));
     uint64_t end_us = sim_now(trouble->sim) + RESTART_US;
     while (!sim_cluster_has_primaries(trouble->sim_cluster) && sim_now(trouble->sim) < end_us)
-        run_for(trouble, POLL_US);
+        sim_run_for(trouble->sim, POLL_US);
     if (sim_now(trouble->sim) >= end_us)
         report(trouble, "a shard has no primary after a restart on full disks");
-    run_for(trouble, FULL_US / 2);
+    sim_run_for(trouble->sim, FULL_US / 2);
 }
 
 static void stall_one(struct trouble *trouble) {
@@ -108,7 +103,7 @@ static void stall_one(struct trouble *trouble) {
     sim_inject_disk_fault(trouble->sim, process_of(trouble, trouble->victim), SIM_DISK_STALLS);
     while (sim_counts(trouble->sim)->stall_waits == waits)
         if (!sim_step(trouble->sim, end_us)) return; /* Nothing is written to that disk. */
-    run_for(trouble, STALL_LIMIT_US);
+    sim_run_for(trouble->sim, STALL_LIMIT_US);
     if (!sim_cluster_can_spare(trouble->sim_cluster, trouble->victim))
         report(trouble, "commits still wait for a disk that has stalled for 2 s");
 }
@@ -119,11 +114,11 @@ static void slow_all(struct trouble *trouble) {
         for (uint32_t i = 0; i < trouble->store_count; i++) {
             uint32_t store = (trouble->victim + i) % trouble->store_count;
             sim_inject_disk_fault(trouble->sim, process_of(trouble, store), SIM_DISK_STALLS);
-            run_for(trouble, random_below(&trouble->random, SKEW_US_MAX));
+            sim_run_for(trouble->sim, random_below(&trouble->random, SKEW_US_MAX));
         }
-        run_for(trouble, SLOW_US);
+        sim_run_for(trouble->sim, SLOW_US);
         inject_all(trouble, SIM_DISK_RESUMES);
-        run_for(trouble, POLL_US);
+        sim_run_for(trouble->sim, POLL_US);
     }
     if (sim_cluster_checker(trouble->sim_cluster)->removals_proposed > removals)
         report(trouble, "a replica was to be given up although all disks were slow alike");
@@ -136,7 +131,8 @@ void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed) {
                               .store_count = options->store_count};
     trouble.random = seed_stream(seed, "disk trouble actions");
     if (!outage_await_in_sync(sim_cluster)) return;
-    run_for(&trouble, 6 * POLL_US); /* Proposals from the time of the faults end meanwhile. */
+    sim_run_for(trouble.sim,
+                6 * POLL_US); /* Proposals from the time of the faults end meanwhile. */
     if (!outage_await_in_sync(sim_cluster)) return;
     trouble.victim = (uint32_t)random_below(&trouble.random, trouble.store_count);
     switch (random_below(&trouble.random, options->replica_count > 1 ? 4 : 2)) {
@@ -147,5 +143,5 @@ void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     }
     inject_all(&trouble, SIM_DISK_HAS_ROOM);
     inject_all(&trouble, SIM_DISK_RESUMES);
-    run_for(&trouble, RECOVERY_US);
+    sim_run_for(trouble.sim, RECOVERY_US);
 }

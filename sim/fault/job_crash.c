@@ -79,11 +79,6 @@ bool job_crash_aim(struct sim_cluster *sim_cluster, struct random *random,
 
 enum outage_kind { CONTROLLER_KILLED, CONTROLLER_PAUSED, STORES_KILLED, OUTAGE_KIND_COUNT };
 
-static void run_for(struct sim *sim, uint64_t us) {
-    uint64_t until_us = sim_now(sim) + us;
-    while (sim_step(sim, until_us)) {}
-}
-
 static void outage_begin(struct sim_cluster *sim_cluster, enum outage_kind kind) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     if (kind == CONTROLLER_KILLED) sim_kill(sim, 0);
@@ -107,7 +102,7 @@ static void await_jobs(struct sim_cluster *sim_cluster) {
     struct sim *sim = sim_cluster_sim(sim_cluster);
     uint64_t end_us = sim_now(sim) + RECOVERY_US;
     do {
-        run_for(sim, POLL_US);
+        sim_run_for(sim, POLL_US);
     } while (sim_now(sim) < end_us &&
              (!sim_cluster_is_idle(sim_cluster) || job_count_running(sim_cluster) > 0));
     if (job_count_running(sim_cluster) > 0)
@@ -129,9 +124,9 @@ void job_crash_long_outage(struct sim_cluster *sim_cluster, struct random *rando
     crashes->outage_count++;
     outage_begin(sim_cluster, (enum outage_kind)random_below(random, OUTAGE_KIND_COUNT));
     /* The clients may still kill a change. They then rest, because their work takes real time. */
-    run_for(sim, random_below(random, WORK_US_MAX));
+    sim_run_for(sim, random_below(random, WORK_US_MAX));
     sim_cluster_quiet(sim_cluster);
-    run_for(sim, random_range(random, OUTAGE_US_MIN, OUTAGE_US_MAX));
+    sim_run_for(sim, random_range(random, OUTAGE_US_MIN, OUTAGE_US_MAX));
     outage_end(sim_cluster);
     await_jobs(sim_cluster);
     for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)

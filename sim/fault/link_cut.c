@@ -41,12 +41,6 @@ static void heal_until(struct link_cuts *cuts, uint64_t until_us) {
 
 void link_cuts_heal_all(struct link_cuts *cuts) { heal_until(cuts, UINT64_MAX); }
 
-static void run_for(struct link_cuts *cuts, uint64_t us) {
-    struct sim *sim = sim_cluster_sim(cuts->sim_cluster);
-    uint64_t end_us = sim_now(sim) + us;
-    while (sim_step(sim, end_us)) {}
-}
-
 /* Returns the process of a random storage node from the non-empty bit set `stores`. */
 static uint32_t some_process_of(struct link_cuts *cuts, uint64_t stores) {
     uint64_t skip = random_below(&cuts->random, (uint64_t)__builtin_popcountll(stores));
@@ -90,7 +84,7 @@ static void depose_unnoticed(struct link_cuts *cuts) {
         link_cut(cuts, requester, sim_cluster_process_of_sql_node(sim_cluster, sql_node),
                  CUT_US_MAX);
     }
-    run_for(cuts, UNNOTICED_US);
+    sim_run_for(sim_cluster_sim(cuts->sim_cluster), UNNOTICED_US);
     link_cuts_heal_all(cuts);
 }
 
@@ -113,7 +107,7 @@ static void declare_dead_unnoticed(struct link_cuts *cuts) {
             link_cut(cuts, sim_cluster_process_of_store(sim_cluster, store),
                      sim_cluster_process_of_leader(sim_cluster), CUT_US_MAX);
     }
-    run_for(cuts, UNNOTICED_US);
+    sim_run_for(sim_cluster_sim(cuts->sim_cluster), UNNOTICED_US);
     link_cuts_heal_all(cuts);
 }
 
@@ -122,7 +116,7 @@ void link_cuts_begin(struct link_cuts *cuts) {
     if (!options->has[FEATURE_LINK_CUTS] ||
         !(options->has[FEATURE_XA] || options->has[FEATURE_NAMED_LOCKS]))
         return;
-    run_for(cuts, WARM_UP_US);
+    sim_run_for(sim_cluster_sim(cuts->sim_cluster), WARM_UP_US);
     if (options->has[FEATURE_XA]) depose_unnoticed(cuts);
     if (options->has[FEATURE_NAMED_LOCKS] && random_chance(&cuts->random, 0.5))
         declare_dead_unnoticed(cuts);

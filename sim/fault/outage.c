@@ -26,8 +26,7 @@
 #define RESYNC_US      10000000
 
 void outage_wait(struct sim_cluster *sim_cluster, uint64_t us) {
-    uint64_t end_us = sim_now(sim_cluster_sim(sim_cluster)) + us;
-    while (sim_step(sim_cluster_sim(sim_cluster), end_us)) {}
+    sim_run_for(sim_cluster_sim(sim_cluster), us);
 }
 
 /* Runs until all replicas in the first `groups` node groups are in sync. Returns false if that

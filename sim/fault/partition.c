@@ -12,11 +12,6 @@
 #define CALM_US     700000
 #define FAILOVER_US 1500000
 
-static void run_for(struct sim *sim, uint64_t us) {
-    uint64_t end_us = sim_now(sim) + us;
-    while (sim_step(sim, end_us)) {}
-}
-
 /* Returns the processes of a host as a bit set. */
 static uint64_t processes_of(const struct sim_cluster *sim_cluster, uint32_t host) {
     uint64_t processes = 0;
@@ -58,7 +53,7 @@ static void isolate_host(struct sim_cluster *sim_cluster, uint32_t host) {
     for (uint32_t other = 0; other < sim_cluster_options(sim_cluster)->host_count; other++)
         other_hosts += (processes_of(sim_cluster, other) & outside) != 0;
     sever_between(sim, inside, outside);
-    run_for(sim, RESOLVE_US);
+    sim_run_for(sim, RESOLVE_US);
     uint64_t primaries = primary_processes(sim_cluster), commits = history->commits;
     uint64_t failovers = sim_cluster_checker(sim_cluster)->failovers;
     if ((primaries & inside) != 0 && (other_hosts > 1 || (primaries & outside) != 0))
@@ -71,7 +66,7 @@ static void isolate_host(struct sim_cluster *sim_cluster, uint32_t host) {
         history_violation(history, FOUND_PARTITION, "nothing commits while host %u is isolated",
                           host);
     sim_cluster_quiet(sim_cluster);
-    run_for(sim, STABLE_US);
+    sim_run_for(sim, STABLE_US);
     if (sim_cluster_checker(sim_cluster)->failovers != failovers)
         history_violation(history, FOUND_PARTITION,
                           "a primary moves again while host %u is isolated", host);
@@ -94,7 +89,7 @@ static void cycle_power(struct sim_cluster *sim_cluster, uint32_t host, struct r
             sim_kill(sim, process);
     }
     uint64_t away_us = random_range(random, FAILOVER_US / 10, 2 * FAILOVER_US);
-    run_for(sim, MIN(away_us, (uint64_t)FAILOVER_US));
+    sim_run_for(sim, MIN(away_us, (uint64_t)FAILOVER_US));
     if (away_us >= FAILOVER_US && (inside & BIT(CONTROLLER_PROCESS)) == 0 &&
         !sim_cluster_has_primaries(sim_cluster))
         history_violation(sim_cluster_history(sim_cluster), FOUND_PARTITION,
@@ -108,7 +103,7 @@ void partition_run(struct sim_cluster *sim_cluster, struct partition_counts *cou
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct random random = seed_stream(options->seed, "partition actions");
     if (options->host_count == 1) return;
-    run_for(sim_cluster_sim(sim_cluster), CALM_US);
+    sim_run_for(sim_cluster_sim(sim_cluster), CALM_US);
     if (!outage_await_in_sync(sim_cluster)) return;
     for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
         if (sim_state(sim_cluster_sim(sim_cluster), process) != SIM_UP) return;

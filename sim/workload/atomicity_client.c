@@ -86,8 +86,5 @@ static void atomicity_turn(struct sql_client *client) {
 }
 
 void atomicity_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = atomicity_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, atomicity_turn, PAUSE_US_MAX);
 }

@@ -274,8 +274,5 @@ static void backup_turn(struct sql_client *sql_client) {
 void backup_client_open(struct backup_client *client, const struct sql_client_options *options,
                         struct backup_history *history, enum backup_role role) {
     *client = (struct backup_client){.history = history, .role = role};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = backup_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, backup_turn, PAUSE_US_MAX);
 }

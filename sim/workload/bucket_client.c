@@ -298,9 +298,6 @@ static void bucket_turn(struct sql_client *sql_client) {
 
 void bucket_client_open(struct bucket_client *client, const struct sql_client_options *options,
                         struct bucket_history *history, enum bucket_role role) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = bucket_turn;
     *client = (struct bucket_client){.history = history, .role = role};
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, bucket_turn, PAUSE_US_MAX);
 }

@@ -15,10 +15,6 @@ struct transfer {
     int64_t balances[2];
 };
 
-static struct history *history_of(const struct sql_client *client) {
-    return client->options.common.history;
-}
-
 static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
     return (uint32_t)random_range(&client->random, low, high);
 }
@@ -72,7 +68,7 @@ static bool transfer_fail(struct transfer *transfer) {
 /* CACHE-CLIENT-1 */
 static bool transfer_check(struct transfer *transfer, uint32_t side) {
     struct sql_client_answer *answer = &transfer->answer;
-    struct history *history = history_of(answer->sql_client);
+    struct history *history = sql_history(answer->sql_client);
     const uint32_t id = transfer->ids[side];
     if (!sql_run(answer, "SELECT n FROM accounts WHERE id = %u FOR UPDATE", id)) return false;
     const int64_t locked = answer->numbers[0];
@@ -143,7 +139,7 @@ static void transfer_run(struct sql_client *client) {
 static void check_sum(struct sql_client *client) {
     struct sql_client_answer answer = sql_answer_new(client);
     if (sql_run(&answer, "SELECT SUM(n) FROM accounts") && answer.numbers[0] != 0)
-        history_violation(history_of(client), FOUND_LOST, "the balances add up to %ld",
+        history_violation(sql_history(client), FOUND_LOST, "the balances add up to %ld",
                           (long)answer.numbers[0]);
 }
 
@@ -163,7 +159,7 @@ static void check_range(struct sql_client *client) {
     }
     /* Only the commit proves that the locks were never lost (X6). */
     if (is_whole && sql_run(&answer, "COMMIT") && counts[0] != counts[1])
-        history_violation(history_of(client), FOUND_TWICE, "a row has entered the locked grade %u",
+        history_violation(sql_history(client), FOUND_TWICE, "a row has entered the locked grade %u",
                           grade);
     sql_roll_back(&answer);
 }
@@ -187,7 +183,7 @@ static void alter_accounts(struct sql_client *client) {
     const char *const *change = changes[random_below(&client->random, ARRAY_COUNT(changes))];
     for (uint32_t i = 0; i < 2; i++) {
         sql_client_sleep(client, random_below(&client->random, ALTER_US_MAX >> 3 * i));
-        history_of(client)->changes += sql_run(&answer, "ALTER TABLE accounts %s", change[i]);
+        sql_history(client)->changes += sql_run(&answer, "ALTER TABLE accounts %s", change[i]);
     }
     if (random_chance(&client->random, 0.05)) read_dirty(client);
 }
@@ -227,8 +223,5 @@ static void cache_turn(struct sql_client *client) {
 }
 
 void cache_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = cache_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, cache_turn, PAUSE_US_MAX);
 }

@@ -183,8 +183,5 @@ static void column_turn(struct sql_client *sql_client) {
 void column_client_open(struct column_client *client, const struct sql_client_options *options,
                         struct column_history *history) {
     *client = (struct column_client){.history = history};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = column_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, column_turn, PAUSE_US_MAX);
 }

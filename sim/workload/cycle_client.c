@@ -91,8 +91,5 @@ static void cycle_turn(struct sql_client *sql_client) {
 void cycle_client_open(struct cycle_client *client, const struct sql_client_options *options,
                        struct cycle_history *history) {
     *client = (struct cycle_client){.history = history};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = cycle_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, cycle_turn, PAUSE_US_MAX);
 }

@@ -273,9 +273,6 @@ static void ddl_turn(struct sql_client *sql_client) {
 void ddl_client_open(struct ddl_client *client, const struct sql_client_options *options,
                      struct ddl_history *history, enum ddl_role role) {
     *client = (struct ddl_client){.history = history, .role = role};
-    struct sql_client_options own = *options;
     if (role == DDL_ROLE_RULES && !options->common.makes_tables) history->inserter = NULL;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = ddl_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, ddl_turn, PAUSE_US_MAX);
 }

@@ -24,10 +24,6 @@
 static const char *const conditions[] = {"id > 0", "id IN (1, 2, 3, 5, 8, 13, 21, 34, 55, 89)",
                                          "code BETWEEN 10 AND 90", "code = 7"};
 
-static struct history *history_of(const struct sql_client *client) {
-    return client->options.common.history;
-}
-
 static struct expiry_client *own_of(struct sql_client *client) {
     return CONTAINER_OF(client, struct expiry_client, sql_client);
 }
@@ -65,10 +61,10 @@ static bool check_insert(struct sql_client_answer *answer, uint32_t id, uint32_t
     const int64_t until_us = answer->numbers[0];
     /* A deposed primary may have answered, which only a commit would reveal. */
     if (is_duplicate && until_us <= since_us && sql_run(answer, "COMMIT"))
-        history_loss(history_of(client), FOUND_GHOST,
+        history_loss(sql_history(client), FOUND_GHOST,
                      "an expired row holds the id %u or the code %u", id, code);
     if (!is_duplicate && until_us > now_us && sql_run(answer, "COMMIT"))
-        history_loss(history_of(client), FOUND_LOST,
+        history_loss(sql_history(client), FOUND_LOST,
                      "an insert has replaced a live row with the id %u or the code %u", id, code);
     return !is_duplicate;
 }
@@ -120,7 +116,7 @@ static void write_both(struct sql_client *client) {
     }
     const int64_t commit_us = clock_of(client);
     if (sql_run(&answer, "COMMIT") && until_us <= commit_us) /* EXPIRY-CLIENT-6 */
-        history_loss(history_of(client), FOUND_GHOST,
+        history_loss(sql_history(client), FOUND_GHOST,
                      "a row is renewed %" PRId64 " us after it has expired", commit_us - until_us);
     count_outcome(client, sql_outcome_of(&answer));
 }
@@ -137,9 +133,9 @@ static bool compare(struct sql_client_answer *answer, const char *condition, int
                  ") a, (%s FROM twin WHERE %s AND until > %" PRId64 ") b",
                  sums, condition, snapshot_us, sums, condition, snapshot_us))
         return false;
-    history_of(client)->comparisons++;
+    sql_history(client)->comparisons++;
     if (found[0] != found[2] || found[1] != found[3])
-        history_violation(history_of(client), FOUND_LOST,
+        history_violation(sql_history(client), FOUND_LOST,
                           "where %s, %" PRId64 " rows are live, but the twin has %" PRId64,
                           condition, found[0], found[2]);
     return true;
@@ -158,14 +154,14 @@ static void read_and_compare(struct sql_client *client) {
     is_whole = is_whole && sql_run(&answer, "%s %s", query, condition);
     const int64_t count = answer.numbers[0], first_us = answer.numbers[1];
     if (is_whole && count > 0 && first_us <= since_us) /* EXPIRY-CLIENT-1 */
-        history_violation(history_of(client), FOUND_GHOST,
+        history_violation(sql_history(client), FOUND_GHOST,
                           "where %s, a row is read %" PRId64 " us after it has expired", condition,
                           since_us - first_us);
     if (is_whole && compare(&answer, condition, snapshot_us) &&
         random_chance(&client->random, 0.1)) {
         sql_client_sleep(client, random_below(&client->random, HOLD_US_MAX));
         if (sql_run(&answer, "%s %s", query, condition) && answer.numbers[0] != count)
-            history_violation(history_of(client), FOUND_SNAPSHOT, /* EXPIRY-CLIENT-3 */
+            history_violation(sql_history(client), FOUND_SNAPSHOT, /* EXPIRY-CLIENT-3 */
                               "where %s, a transaction has read %" PRId64 " and then %" PRId64
                               " rows",
                               condition, count, answer.numbers[0]);
@@ -186,7 +182,7 @@ static void alter_leases(struct sql_client *client) {
     for (uint32_t i = 0; i < 2; i++) {
         sql_client_sleep(client, random_below(&client->random, ALTER_US_MAX));
         if (*client->options.common.phase != WORKLOAD_BUSY) return;
-        history_of(client)->changes += sql_run(&answer, "ALTER TABLE leases %s", change[i]);
+        sql_history(client)->changes += sql_run(&answer, "ALTER TABLE leases %s", change[i]);
     }
 }
 
@@ -231,10 +227,7 @@ static void expiry_turn(struct sql_client *client) {
 }
 
 void expiry_client_open(struct expiry_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = expiry_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, expiry_turn, PAUSE_US_MAX);
 }
 
 static void purger_run(struct fiber *fiber, void *argument) {

@@ -12,10 +12,6 @@
 /* The bit of the MySQL protocol that lets a text have several statements. */
 #define CLIENT_MULTI_STATEMENTS (1u << 16)
 
-static struct history *history_of(const struct sql_client *client) {
-    return client->options.common.history;
-}
-
 static struct key_client *own_of(struct sql_client *client) {
     return CONTAINER_OF(client, struct key_client, sql_client);
 }
@@ -63,9 +59,9 @@ static struct key_operation *batch_add(struct group_batch *own, enum key_operati
 static bool batch_run(struct group_batch *own) {
     struct session *session = own->client->session;
     if (session_must_close(session)) return false;
-    history_of(own->client)->statements++;
+    sql_history(own->client)->statements++;
     const bool is_done = session_run_keys(session, &own->batch);
-    history_of(own->client)->errors += !is_done;
+    sql_history(own->client)->errors += !is_done;
     return is_done;
 }
 
@@ -73,12 +69,12 @@ static bool batch_run(struct group_batch *own) {
 static void check_version(struct sql_client *client, uint32_t group, int64_t floor,
                           int64_t version) {
     if (version < floor)
-        history_violation(history_of(client), FOUND_STALE,
+        history_violation(sql_history(client), FOUND_STALE,
                           "group %u is read at version %" PRId64 " after %" PRId64
                           " was acknowledged",
                           group, version, floor);
     if (version > own_of(client)->history->attempted[group])
-        history_violation(history_of(client), FOUND_GHOST,
+        history_violation(sql_history(client), FOUND_GHOST,
                           "group %u has the version %" PRId64 ", which was not to be committed",
                           group, version);
 }
@@ -110,9 +106,9 @@ static void read_by_batch(struct sql_client *client, uint32_t group) {
     if (read_group(&own, KEY_READ, &is_read, &version))
         check_version(client, group, floor, version);
     else if (is_read) /* KEY-CLIENT-1 */
-        history_violation(history_of(client), FOUND_SNAPSHOT,
+        history_violation(sql_history(client), FOUND_SNAPSHOT,
                           "a batch reads the rows of group %u at different versions", group);
-    history_of(client)->comparisons += is_read;
+    sql_history(client)->comparisons += is_read;
 }
 
 /* ---- Writing ---- */
@@ -149,7 +145,7 @@ static bool commit_writes(struct group_batch *own) {
 }
 
 static void note_commit(const struct group_batch *own, const struct key_operation *duplicate) {
-    struct history *history = history_of(own->client);
+    struct history *history = sql_history(own->client);
     int64_t *acknowledged = &own_of(own->client)->history->acknowledged[own->group];
     for (uint32_t i = 0; i < own->batch.count; i++) { /* KEY-CLIENT-4 */
         const struct key_operation *write = &own->operations[i];
@@ -201,7 +197,7 @@ static void visit_read(struct sql_client *client, const int64_t *numbers) {
     struct key_client *own = own_of(client);
     check_version(client, (uint32_t)numbers[0], numbers[1], numbers[2]);
     if (numbers[2] < own->seen) /* KEY-CLIENT-3 */
-        history_violation(history_of(client), FOUND_SNAPSHOT,
+        history_violation(sql_history(client), FOUND_SNAPSHOT,
                           "consecutive reads of group %" PRId64 " go back from version %" PRId64
                           " to %" PRId64,
                           numbers[0], own->seen, numbers[2]);
@@ -225,10 +221,10 @@ static void read_by_text(struct sql_client *client, uint32_t group) {
     own_of(client)->seen = 0;
     answer.visit = visit_read;
     if (sql_run_text(&answer, buffer_slice(&text)) && answer.row_count != TEXT_READS)
-        history_violation(history_of(client), FOUND_LOST,
+        history_violation(sql_history(client), FOUND_LOST,
                           "%u reads of group %u find %" PRIu64 " rows", TEXT_READS, group,
                           answer.row_count);
-    history_of(client)->comparisons += answer.error == 0;
+    sql_history(client)->comparisons += answer.error == 0;
     sql_roll_back(&answer);
 }
 
@@ -244,7 +240,7 @@ static void alter_table(struct sql_client *client) {
     for (uint32_t i = 0; i < 2; i++) {
         sql_client_sleep(client, random_below(&client->random, ALTER_US_MAX));
         if (*client->options.common.phase != WORKLOAD_BUSY) return;
-        history_of(client)->changes += sql_run(&answer, "ALTER TABLE odds %s", change[i]);
+        sql_history(client)->changes += sql_run(&answer, "ALTER TABLE odds %s", change[i]);
     }
 }
 

@@ -165,8 +165,5 @@ static void lock_turn(struct sql_client *sql_client) {
 void lock_client_open(struct lock_client *client, const struct sql_client_options *options,
                       struct lock_history *history) {
     *client = (struct lock_client){.history = history};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = lock_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, lock_turn, PAUSE_US_MAX);
 }

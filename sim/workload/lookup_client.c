@@ -11,10 +11,6 @@
 /* The indexed columns. `twin` repeats the row's key `code`, and three keys share a `team`. */
 static const char *const key_columns[] = {"code", "twin", "team"};
 
-static struct history *history_of(const struct sql_client *client) {
-    return client->options.common.history;
-}
-
 static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
     return (uint32_t)random_range(&client->random, low, high);
 }
@@ -30,7 +26,7 @@ static void change_indexes(struct sql_client *client) {
                  is_unique ? "UNIQUE" : "") &&
         sql_run(&answer, "DROP INDEX by_twin ON badges"))
         return;
-    history_of(client)->changes += answer.error == 0;
+    sql_history(client)->changes += answer.error == 0;
     sql_client_sleep(client, random_below(&client->random, 2 * HOLD_US_MAX));
 }
 
@@ -48,7 +44,7 @@ static void move_permanent(struct sql_client *client) {
     else if (is_whole)
         is_whole = sql_run(&answer, "UPDATE badges SET n = n + 1 WHERE code = %u", key);
     if (is_whole && answer.affected != 1)
-        history_violation(history_of(client), FOUND_INDEX, "an UPDATE of key %u changed %lu rows",
+        history_violation(sql_history(client), FOUND_INDEX, "an UPDATE of key %u changed %lu rows",
                           key, (unsigned long)answer.affected);
     if (!is_whole) {
         sql_roll_back(&answer);
@@ -84,7 +80,7 @@ static void find_permanent(struct sql_client *client) {
     const char *column = random_chance(&client->random, 0.5) ? "code" : "twin";
     if (sql_run(&answer, "SELECT id FROM badges WHERE %s = %u", column, key) &&
         answer.row_count != 1)
-        history_violation(history_of(client), FOUND_INDEX, "%lu rows have %s = %u",
+        history_violation(sql_history(client), FOUND_INDEX, "%lu rows have %s = %u",
                           (unsigned long)answer.row_count, column, key);
 }
 
@@ -102,14 +98,14 @@ static bool compare_with_scan(struct sql_client_answer *answer) {
             return false;
         memcpy(found[i], answer->numbers, sizeof found[i]);
     }
-    history_of(client)->comparisons++;
+    sql_history(client)->comparisons++;
     /* The transaction may have reused a key of its snapshot. A unique index then gives one row for
      * each key that the scan finds (SCAN-14). */
     const int64_t key_count = found[1][3];
     const bool drops_repeats = strcmp(column, "team") != 0 && found[1][0] > key_count &&
                                found[0][0] == key_count && found[0][3] == key_count;
     if (!drops_repeats && memcmp(found[0], found[1], sizeof found[0]) != 0)
-        history_violation(history_of(client), FOUND_INDEX,
+        history_violation(sql_history(client), FOUND_INDEX,
                           "near %s = %u, a lookup finds %ld rows (ids %ld) and a scan %ld (%ld)",
                           column, key, (long)found[0][0], (long)found[0][1], (long)found[1][0],
                           (long)found[1][1]);
@@ -176,8 +172,5 @@ static void lookup_turn(struct sql_client *client) {
 }
 
 void lookup_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = lookup_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, lookup_turn, PAUSE_US_MAX);
 }

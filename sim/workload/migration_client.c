@@ -66,12 +66,12 @@ static struct slice statement_of(struct migration_client *client,
     buffer_printf(&text, "%s TABLE %s", truncates ? "TRUNCATE" : "ALTER", name);
     for (uint32_t feature = 0; feature < MIGRATION_FEATURE_COUNT; feature++) {
         if ((change->features & BIT(feature)) == 0) continue;
-        buffer_append(&text, slice_of_text(separator));
+        buffer_append_text(&text, separator);
         for (const char *at = clauses[feature][present >> feature & 1]; *at != 0; at++) {
             if (*at == '#')
                 buffer_printf(&text, "%u", change->table);
             else if (*at == '@')
-                buffer_append(&text, slice_of_text(chance(client, 0.8) ? "id" : "code"));
+                buffer_append_text(&text, chance(client, 0.8) ? "id" : "code");
             else
                 buffer_append_byte(&text, (uint8_t)*at);
         }
@@ -293,7 +293,6 @@ static void migration_turn(struct sql_client *sql_client) {
 void migration_client_open(struct migration_client *client,
                            const struct sql_client_options *options) {
     struct migration_history *history = client->history;
-    struct sql_client_options own = *options;
     if (client->place < MIGRATION_CHANGERS) {
         /* The daemon has crashed if this client's predecessor has left a running statement. */
         struct migration_change *change =
@@ -301,7 +300,5 @@ void migration_client_open(struct migration_client *client,
         if (change->features != 0 && change->doubt_number == 0)
             change->doubt_number = ++history->doubt_count;
     }
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = migration_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, migration_turn, PAUSE_US_MAX);
 }

@@ -192,8 +192,5 @@ static void monitor_turn(struct sql_client *client) {
 }
 
 void monitor_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = monitor_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, monitor_turn, PAUSE_US_MAX);
 }

@@ -173,9 +173,6 @@ static void nearest_turn(struct sql_client *sql_client) {
 }
 
 void nearest_client_open(struct nearest_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
     CHECK(client->writer_count <= NEAREST_WRITERS_MAX);
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = nearest_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, nearest_turn, PAUSE_US_MAX);
 }

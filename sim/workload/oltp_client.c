@@ -582,8 +582,5 @@ static void oltp_turn(struct sql_client *sql_client) {
 void oltp_client_open(struct oltp_client *client, const struct sql_client_options *options,
                       struct oltp_history *history) {
     *client = (struct oltp_client){.history = history};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = oltp_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, oltp_turn, PAUSE_US_MAX);
 }

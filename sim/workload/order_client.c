@@ -355,8 +355,5 @@ void order_client_open(struct order_client *client, const struct sql_client_opti
     CHECK(client->sql_node < ORDER_SQL_NODES_MAX);
     /* Forget the branch that was in use when the daemon crashed. */
     client->history->watched_branches[client->sql_node] = 0;
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = order_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, order_turn, PAUSE_US_MAX);
 }

@@ -185,8 +185,6 @@ void rebuild_client_open(struct rebuild_client *client, const struct sql_client_
     CHECK(daemon < REBUILD_SQL_NODES);
     *client = (struct rebuild_client){.history = history, .place = place};
     if (place > 0) client->first_id = (number - daemon - 1) * REBUILD_OWNED_IDS;
-    struct sql_client_options own = *options;
-    own.pause_us_max = place == 0 ? CHANGER_PAUSE_US_MAX : WRITER_PAUSE_US_MAX;
-    own.turn = rebuild_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, rebuild_turn,
+                          place == 0 ? CHANGER_PAUSE_US_MAX : WRITER_PAUSE_US_MAX);
 }

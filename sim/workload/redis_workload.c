@@ -156,8 +156,5 @@ static void redis_turn(struct sql_client *client) {
 }
 
 void redis_workload_open(struct redis_workload *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = redis_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, redis_turn, PAUSE_US_MAX);
 }

@@ -12,10 +12,6 @@
 
 static const char *const tables[] = {"rates", "twin"};
 
-static struct history *history_of(const struct sql_client *client) {
-    return client->options.common.history;
-}
-
 static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
     return (uint32_t)random_range(&client->random, low, high);
 }
@@ -32,7 +28,7 @@ static void alter_rates(struct sql_client *client) {
     const char *const *change = changes[random_below(&client->random, ARRAY_COUNT(changes))];
     for (uint32_t i = 0; i < 2; i++) {
         sql_client_sleep(client, random_below(&client->random, ALTER_US_MAX >> 3 * i));
-        history_of(client)->changes += sql_run(&answer, "ALTER TABLE rates %s", change[i]);
+        sql_history(client)->changes += sql_run(&answer, "ALTER TABLE rates %s", change[i]);
     }
 }
 
@@ -71,9 +67,9 @@ static bool compare(struct sql_client_answer *answer) {
                  sums, condition, sums, condition))
         return false;
     const int64_t *found = answer->numbers;
-    history_of(client)->comparisons++;
+    sql_history(client)->comparisons++;
     if (found[0] != found[2] || found[1] != found[3])
-        history_violation(history_of(client), FOUND_SNAPSHOT,
+        history_violation(sql_history(client), FOUND_SNAPSHOT,
                           "where %s, the fully replicated table has %ld rows (sum %ld) and its "
                           "twin %ld (%ld)",
                           condition, (long)found[0], (long)found[1], (long)found[2],
@@ -134,8 +130,5 @@ static void replicated_turn(struct sql_client *client) {
 }
 
 void replicated_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = replicated_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, replicated_turn, PAUSE_US_MAX);
 }

@@ -165,8 +165,7 @@ static void take_version(const struct table *table, const struct value *values, 
 static bool schema_is_of_snapshot(const struct schema *schema, struct txn *txn,
                                   struct arena *arena) {
     const struct table *pairs = schema_table(schema, SLICE_LITERAL("mysql"), DICTIONARY_TABLE_NAME);
-    const struct value name[] = {value_of_string(SLICE_LITERAL("dictionary"), COLLATION_BINARY),
-                                 value_of_uint(0)};
+    const struct value name[] = {value_of_binary(SLICE_LITERAL("dictionary")), value_of_uint(0)};
     struct buffer key = buffer_of(arena), points = buffer_of(arena);
     CHECK(pairs != NULL);
     CHECK(key_of_values(pairs->index_keys[0], name, ARRAY_COUNT(name), &key) == STATUS_OK);

@@ -300,6 +300,14 @@ void sql_client_open(struct sql_client *sql_client, const struct sql_client_opti
     sql_client_open_task(sql_client, options, sql_client_run);
 }
 
+void sql_client_open_turns(struct sql_client *sql_client, const struct sql_client_options *options,
+                           void (*turn)(struct sql_client *sql_client), uint64_t pause_us_max) {
+    struct sql_client_options own = *options;
+    own.pause_us_max = pause_us_max;
+    own.turn = turn;
+    sql_client_open(sql_client, &own);
+}
+
 void sql_client_open_peer_server(struct sql_client *sql_client,
                                  const struct sql_client_options *options) {
     sql_client_open_task(sql_client, options, peer_server_run);

@@ -55,9 +55,16 @@ struct sql_client {
 /* Starts the client's fiber. A workload embeds `sql_client` in its own struct, and may draw from
  * its seeded `random`. */
 void sql_client_open(struct sql_client *sql_client, const struct sql_client_options *options);
+/* Like sql_client_open, with a workload's own `turn` and `pause_us_max`. */
+void sql_client_open_turns(struct sql_client *sql_client, const struct sql_client_options *options,
+                           void (*turn)(struct sql_client *sql_client), uint64_t pause_us_max);
 /* Starts a fiber without a session, which serves the peer queries of the other SQL daemons. */
 void sql_client_open_peer_server(struct sql_client *sql_client,
                                  const struct sql_client_options *options);
+/* Returns the history in which all clients record their outcomes and violations. */
+static inline struct history *sql_history(const struct sql_client *sql_client) {
+    return sql_client->options.common.history;
+}
 /* Starts a fiber without a session, which calls `run` with `sql_client`. */
 void sql_client_open_task(struct sql_client *sql_client, const struct sql_client_options *options,
                           void (*run)(struct fiber *fiber, void *argument));

@@ -15,8 +15,5 @@ static void upgrade_turn(struct sql_client *client) {
 }
 
 void upgrade_client_open(struct sql_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = upgrade_turn;
-    sql_client_open(client, &own);
+    sql_client_open_turns(client, options, upgrade_turn, PAUSE_US_MAX);
 }

@@ -115,8 +115,5 @@ static void variant_turn(struct sql_client *sql_client) {
 }
 
 void variant_client_open(struct variant_client *client, const struct sql_client_options *options) {
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = variant_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, variant_turn, PAUSE_US_MAX);
 }

@@ -350,8 +350,5 @@ static void xa_turn(struct sql_client *sql_client) {
 void xa_client_open(struct xa_client *client, const struct sql_client_options *options,
                     struct xa_history *history, enum xa_role role) {
     *client = (struct xa_client){.history = history, .role = role};
-    struct sql_client_options own = *options;
-    own.pause_us_max = PAUSE_US_MAX;
-    own.turn = xa_turn;
-    sql_client_open(&client->sql_client, &own);
+    sql_client_open_turns(&client->sql_client, options, xa_turn, PAUSE_US_MAX);
 }

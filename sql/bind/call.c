@@ -396,13 +396,7 @@ enum status bind_call(struct binder *binder, const struct ast_expr *ast, struct 
 
 static struct expr *negated_if(struct binder *binder, const struct ast_expr *ast,
                                struct expr *condition) {
-    if (!ast->is_negated) return condition;
-    struct expr *negation = expr_new(binder->arena, EXPR_NOT, 1);
-    negation->args[0] = condition;
-    negation->type = condition->type;
-    negation->coercibility = COERCE_NUMERIC;
-    expr_inherit(negation);
-    return negation;
+    return ast->is_negated ? bind_negation_of(binder, condition) : condition;
 }
 
 static enum status charset_of(struct binder *binder, struct slice name, uint16_t *collation_out) {

@@ -366,20 +366,11 @@ struct side {
     uint32_t column;
 };
 
-static bool is_right_of_merge(const struct scope *scope, const struct bound_table *table,
-                              uint32_t column) {
-    for (uint32_t i = 0; i < scope->merged_count; i++) {
-        const struct merged_column *merged = &scope->merged[i];
-        if (merged->right == table && merged->right_column == column) return true;
-    }
-    return false;
-}
-
 static uint32_t side_find(const struct scope *scope, struct side *side, struct slice name) {
     uint32_t count = 0;
     for (uint32_t i = side->from; i < side->to; i++) {
         int32_t column = bound_find_column(scope->tables[i], name);
-        if (column < 0 || is_right_of_merge(scope, scope->tables[i], (uint32_t)column)) continue;
+        if (column < 0 || scope_is_merged_away(scope, scope->tables[i], (uint32_t)column)) continue;
         if (count++ > 0) continue;
         side->table = scope->tables[i];
         side->column = (uint32_t)column;
@@ -441,7 +432,7 @@ static enum status merge_natural(struct binder *binder, const struct join_span *
             for (uint32_t m = merged_before; m < scope->merged_count; m++) {
                 is_done = is_done || slice_equal_nocase(scope->merged[m].name, name);
             }
-            if (is_done || is_right_of_merge(scope, table, c)) continue;
+            if (is_done || scope_is_merged_away(scope, table, c)) continue;
             if (side_find(scope, &right, name) == 0) continue;
             enum status status = merge_column(binder, span, name, ref, from);
             if (status != STATUS_OK) return status;

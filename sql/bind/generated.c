@@ -268,10 +268,6 @@ static bool has_usable_index(const struct bound_table *table, uint32_t column) {
     return false;
 }
 
-static bool is_call_of(const struct expr *expr, const char *name) {
-    return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
-}
-
 /* Returns whether `expr` repeats a column's expression `own`. */
 static bool repeats(struct binder *binder, struct expr *expr, const struct expr *own) {
     const uint8_t depends_on_values = binder->statement->depends_on_values;
@@ -285,7 +281,7 @@ static bool repeats(struct binder *binder, struct expr *expr, const struct expr 
 static const struct expr *unwrapped(const struct expr *own) {
     const bool converts = own->kind == EXPR_CAST && coerce_is_text(own) &&
                           (coerce_is_text(own->args[0]) || own->args[0]->type.kind == COLUMN_JSON);
-    return converts || is_call_of(own, "JSON_UNQUOTE") ? own->args[0] : NULL;
+    return converts || expr_is_call_of(own, "JSON_UNQUOTE") ? own->args[0] : NULL;
 }
 
 static struct expr *column_for(struct binder *binder, struct bound_table *table, struct expr *expr,

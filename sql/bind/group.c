@@ -535,10 +535,6 @@ static enum status lift_grouping(const struct lift_context *context, struct expr
     return STATUS_OK;
 }
 
-static bool is_call_of(const struct expr *expr, const char *name) {
-    return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
-}
-
 static enum status lift(const struct lift_context *context, struct expr **expr_in_out) {
     struct expr *expr = *expr_in_out;
     const struct bound_select *select = context->select;
@@ -562,8 +558,8 @@ static enum status lift(const struct lift_context *context, struct expr **expr_i
         return status;
     }
     struct lift_context inner = *context;
-    if (is_call_of(expr, "GROUPING")) return lift_grouping(context, expr);
-    if (is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
+    if (expr_is_call_of(expr, "GROUPING")) return lift_grouping(context, expr);
+    if (expr_is_call_of(expr, "ANY_VALUE")) inner.is_any = true;
     for (uint32_t i = 0; i < expr->arg_count; i++) {
         enum status status = lift(&inner, &expr->args[i]);
         if (status != STATUS_OK) return status;

@@ -33,7 +33,7 @@ static struct value value_of_float(struct slice text) {
  * binary string (LITERAL-1). */
 static struct value value_of_bytes(struct slice bytes) {
     if (bytes.size > HEX_NUMBER_BYTES_MAX || bytes.size == 0) {
-        return value_of_string(bytes, COLLATION_BINARY);
+        return value_of_binary(bytes);
     }
     uint64_t number = 0;
     for (size_t i = 0; i < bytes.size; i++) number = number << 8 | bytes.data[i];
@@ -61,7 +61,7 @@ struct value bind_literal_value(enum ast_literal_kind kind, uint64_t integer, st
     case AST_LITERAL_DECIMAL: return value_of_digits(text, arena);
     case AST_LITERAL_FLOAT: return value_of_float(text);
     case AST_LITERAL_STRING: return value_of_text(text, collation, arena);
-    case AST_LITERAL_NATIONAL: return value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+    case AST_LITERAL_NATIONAL: return value_of_system_text(text);
     case AST_LITERAL_HEX:
     case AST_LITERAL_BIT: return value_of_bytes(text);
     case AST_LITERAL_NULL:

@@ -483,13 +483,9 @@ static struct column_type integer_result(enum arithmetic_op op, const struct col
     return type;
 }
 
-static bool is_bit_op(enum arithmetic_op op) {
-    return op >= ARITHMETIC_BIT_AND && op <= ARITHMETIC_SHIFT_RIGHT;
-}
-
 static struct column_type result_of(enum arithmetic_op op, const struct column_type *a,
                                     const struct column_type *b, uint32_t places) {
-    if (is_bit_op(op)) return column_type_bigint(COLUMN_UNSIGNED);
+    if (arithmetic_is_bit_op(op)) return column_type_bigint(COLUMN_UNSIGNED);
     if (op == ARITHMETIC_INT_DIV) return integer_result(op, a, b);
     if (is_real(a) || is_real(b)) return real_result(op, a, b, places);
     bool is_decimal =
@@ -523,7 +519,7 @@ static enum arithmetic_op arithmetic_of(const struct binder *binder, enum ast_ex
 /* Casts an operand to the kind of number that the operator reads. */
 static struct expr *operand_of(struct binder *binder, enum arithmetic_op op, struct expr *arg) {
     const struct column_type exact = column_type_decimal(DECIMAL_PRECISION_MAX, DECIMAL_SCALE_MAX);
-    if (is_bit_op(op)) return coerce_bits(binder->arena, arg);
+    if (arithmetic_is_bit_op(op)) return coerce_bits(binder->arena, arg);
     if (op == ARITHMETIC_INT_DIV && operand_is_parsed(arg))
         return coerce_cast(binder->arena, arg, &exact);
     return expr_all_places(binder->arena, coerce_number(binder->arena, arg));

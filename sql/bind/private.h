@@ -336,6 +336,10 @@ struct expr *bind_new_row_column(struct binder *binder, struct scope *scope, uin
 struct expr *bind_read_new_row(struct binder *binder, struct scope *scope, uint32_t column);
 /* Returns the base table column that has this name in INSERT's target table or view, or -1. */
 int32_t bind_find_new_column(const struct scope *scope, struct slice name);
+/* Returns whether a NATURAL or USING join hides this column from unqualified names, which refer to
+ * the other side's column. */
+bool scope_is_merged_away(const struct scope *scope, const struct bound_table *table,
+                          uint32_t column);
 /* Returns the position of the column with this name, or -1. Hidden columns are not found. */
 int32_t bound_find_column(const struct bound_table *table, struct slice name);
 /* Raises ER_BAD_FIELD_ERROR (1054) with the column's name as it was written. */
@@ -512,6 +516,8 @@ MUST_USE enum status bind_subquery(struct binder *binder, const struct ast_expr 
  * and otherwise NULL. MySQL removes such a subquery, so the number is compared as a date. */
 struct expr *bind_number_for_temporal(const struct bound_subquery *subquery,
                                       const struct expr *other);
+/* Returns NOT of a bound condition. */
+struct expr *bind_negation_of(struct binder *binder, struct expr *condition);
 
 /* ---- bind/generated.c ---- */
 

@@ -226,10 +226,8 @@ struct lookup {
     uint32_t count;
 };
 
-/* Returns whether a NATURAL or USING join hides this column from unqualified names, which refer to
- * the other side's column. */
-static bool is_merged_away(const struct scope *scope, const struct bound_table *table,
-                           uint32_t column) {
+bool scope_is_merged_away(const struct scope *scope, const struct bound_table *table,
+                          uint32_t column) {
     for (uint32_t i = 0; i < scope->merged_count; i++) {
         const struct merged_column *merged = &scope->merged[i];
         if (merged->right == table && merged->right_column == column) return true;
@@ -244,7 +242,7 @@ static void lookup_in(const struct scope *scope, struct lookup *lookup) {
         if (is_qualified && !bind_table_is(table, lookup->schema, lookup->table)) continue;
         int32_t column = bound_find_column(table, lookup->column);
         if (column < 0) continue;
-        if (!is_qualified && is_merged_away(scope, table, (uint32_t)column)) continue;
+        if (!is_qualified && scope_is_merged_away(scope, table, (uint32_t)column)) continue;
         if (lookup->count++ > 0) continue;
         lookup->found = table;
         lookup->found_column = (uint32_t)column;

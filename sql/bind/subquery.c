@@ -229,7 +229,7 @@ static enum status bind_compared(struct binder *binder, const struct ast_expr *a
     return STATUS_OK;
 }
 
-static struct expr *negation_of(struct binder *binder, struct expr *condition) {
+struct expr *bind_negation_of(struct binder *binder, struct expr *condition) {
     struct expr *negation = expr_new(binder->arena, EXPR_NOT, 1);
     negation->args[0] = condition;
     negation->type = condition->type;
@@ -248,7 +248,7 @@ static enum status bind_quantified(struct binder *binder, const struct ast_expr 
                                                                               : SUBQUERY_ALL);
     subquery->comparison = is_not_in ? PROGRAM_EQ : op;
     enum status status = bind_compared(binder, ast, subquery, out);
-    if (status == STATUS_OK && is_not_in) *out = negation_of(binder, *out);
+    if (status == STATUS_OK && is_not_in) *out = bind_negation_of(binder, *out);
     return status;
 }
 
@@ -257,7 +257,7 @@ static enum status bind_in_query(struct binder *binder, const struct ast_expr *a
     struct bound_subquery *subquery = subquery_new(binder, SUBQUERY_IN);
     subquery->comparison = PROGRAM_EQ;
     enum status status = bind_compared(binder, ast, subquery, out);
-    if (status == STATUS_OK && ast->is_negated) *out = negation_of(binder, *out);
+    if (status == STATUS_OK && ast->is_negated) *out = bind_negation_of(binder, *out);
     return status;
 }
 

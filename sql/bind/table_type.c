@@ -33,10 +33,6 @@ static bool becomes_int(const struct expr *expr) {
            INT_OPERATION_LENGTH_MAX;
 }
 
-static bool is_call_of(const struct expr *expr, const char *name) {
-    return expr->kind == EXPR_CALL && strcmp(expr->function->name, name) == 0;
-}
-
 /* Returns the number of characters that MySQL reserves for a specifier of DATE_FORMAT. */
 static uint32_t specifier_length(uint8_t letter) {
     static const struct {
@@ -65,10 +61,11 @@ static struct column_type declared_type(const struct bound_item *item) {
     const struct expr *expr = item->expr;
     struct column_type type = item->type;
     if (expr == NULL || type.kind != expr->type.kind) return type;
-    if (is_call_of(expr, "YEAR"))
+    if (expr_is_call_of(expr, "YEAR"))
         return (struct column_type){.kind = COLUMN_YEAR, .collation = COLLATION_BINARY};
-    bool is_formatted = is_call_of(expr, "DATE_FORMAT") || is_call_of(expr, "TIME_FORMAT") ||
-                        is_call_of(expr, "FROM_UNIXTIME");
+    bool is_formatted = expr_is_call_of(expr, "DATE_FORMAT") ||
+                        expr_is_call_of(expr, "TIME_FORMAT") ||
+                        expr_is_call_of(expr, "FROM_UNIXTIME");
     if (is_formatted && type.kind == COLUMN_VARCHAR) type.length = formatted_length(expr->args[1]);
     if (!is_result_of(expr, FUNCTION_WINDOW)) return type;
     if (type.kind == COLUMN_CHAR || type.member_count > 0)

@@ -22,7 +22,7 @@ static bool function_reads_settings(struct slice name) {
     static const char *const names[] = {"AES_DECRYPT",   "AES_ENCRYPT", "DATE_FORMAT",    "DAYNAME",
                                         "FROM_UNIXTIME", "MONTHNAME",   "UNIX_TIMESTAMP", "WEEK"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (slice_equal_nocase(name, slice_of_text(names[i]))) return true;
+        if (slice_is_word(name, names[i])) return true;
     return false;
 }
 

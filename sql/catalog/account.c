@@ -30,40 +30,27 @@ struct account_list {
 
 /* ---- the stored format ---- */
 
-static void put_slice(struct buffer *out, struct slice bytes) {
-    uint8_t size[4];
-    store_le32(size, (uint32_t)bytes.size);
-    buffer_append(out, slice_of(size, sizeof size));
-    buffer_append(out, bytes);
-}
-
-static void put_u64(struct buffer *out, uint64_t number) {
-    uint8_t bytes[8];
-    store_le64(bytes, number);
-    buffer_append(out, slice_of(bytes, sizeof bytes));
-}
-
 static void put_table(struct buffer *out, const struct account_table *table) {
-    put_slice(out, table->database);
-    put_slice(out, table->table);
-    put_u64(out, table->privileges);
-    put_u64(out, table->column_count);
+    buffer_append_sized32(out, table->database);
+    buffer_append_sized32(out, table->table);
+    buffer_append_le64(out, table->privileges);
+    buffer_append_le64(out, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++) {
-        put_slice(out, table->columns[i].name);
-        put_u64(out, table->columns[i].privileges);
+        buffer_append_sized32(out, table->columns[i].name);
+        buffer_append_le64(out, table->columns[i].privileges);
     }
 }
 
 static void put_routine(struct buffer *out, const struct account_routine *routine) {
-    put_slice(out, routine->database);
-    put_slice(out, routine->name);
+    buffer_append_sized32(out, routine->database);
+    buffer_append_sized32(out, routine->name);
     buffer_append_byte(out, routine->kind);
-    put_u64(out, routine->privileges);
+    buffer_append_le64(out, routine->privileges);
 }
 
 static void put_role(struct buffer *out, const struct account_role *role) {
-    put_slice(out, role->user);
-    put_slice(out, role->host);
+    buffer_append_sized32(out, role->user);
+    buffer_append_sized32(out, role->host);
     buffer_append_byte(out, role->flags);
 }
 
@@ -71,34 +58,35 @@ void account_encode(const struct account *account, struct buffer *out) {
     const struct slice texts[] = {account->user,   account->host,    account->plugin,
                                   account->stored, account->comment, account->attribute};
     buffer_append_byte(out, FORMAT_LEVEL);
-    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) put_slice(out, texts[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) buffer_append_sized32(out, texts[i]);
     buffer_append_byte(out, account->is_locked);
     buffer_append_byte(out, account->is_expired);
     buffer_append_byte(out, account->is_role);
     buffer_append_byte(out, account->tls);
-    put_u64(out, account->global);
-    put_u64(out, account->database_count);
+    buffer_append_le64(out, account->global);
+    buffer_append_le64(out, account->database_count);
     for (uint32_t i = 0; i < account->database_count; i++) {
-        put_slice(out, account->databases[i].pattern);
-        put_u64(out, account->databases[i].privileges);
+        buffer_append_sized32(out, account->databases[i].pattern);
+        buffer_append_le64(out, account->databases[i].privileges);
     }
-    put_u64(out, account->table_count);
+    buffer_append_le64(out, account->table_count);
     for (uint32_t i = 0; i < account->table_count; i++) put_table(out, &account->tables[i]);
-    put_u64(out, account->routine_count);
+    buffer_append_le64(out, account->routine_count);
     for (uint32_t i = 0; i < account->routine_count; i++) put_routine(out, &account->routines[i]);
-    put_u64(out, account->role_count);
+    buffer_append_le64(out, account->role_count);
     for (uint32_t i = 0; i < account->role_count; i++) put_role(out, &account->roles[i]);
-    for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++) put_u64(out, account->numbers[i]);
-    put_slice(out, account->second);
-    put_u64(out, account->past_count);
+    for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++)
+        buffer_append_le64(out, account->numbers[i]);
+    buffer_append_sized32(out, account->second);
+    buffer_append_le64(out, account->past_count);
     for (uint32_t i = 0; i < account->past_count; i++) {
-        put_slice(out, account->past[i].stored);
-        put_u64(out, account->past[i].set_us);
+        buffer_append_sized32(out, account->past[i].stored);
+        buffer_append_le64(out, account->past[i].set_us);
     }
 }
 
 static struct slice take_slice(struct reader *reader, struct arena *arena) {
-    return arena_copy(arena, reader_take(reader, reader_u32(reader)));
+    return arena_copy(arena, reader_slice32(reader));
 }
 
 /* Reads a count of entries that have at least `size` bytes each. Fails the reader if so many cannot
@@ -430,10 +418,7 @@ static void list_link(struct account_list *list) {
 
 /* ---- reading the list ---- */
 
-static bool has_prefix(struct slice name) {
-    return name.size >= ACCOUNT_PREFIX.size &&
-           slice_equal(slice_part(name, 0, ACCOUNT_PREFIX.size), ACCOUNT_PREFIX);
-}
+static bool has_prefix(struct slice name) { return slice_has_prefix(name, ACCOUNT_PREFIX); }
 
 void account_list_renew(struct account_list *list, const struct schema *schema) {
     if (schema_version(schema) <= list->version) return;

@@ -159,9 +159,6 @@ struct slice column_extra(const struct column_definition *column, struct arena *
 /* Returns the principal's privileges on the column, such as "select,insert,update,references". */
 struct slice column_privileges(struct session *session, const struct table_definition *definition,
                                uint32_t column, struct arena *arena);
-/* Returns the maximum length in characters of an ENUM or SET value. For a SET that is the length of
- * all members with commas between them. */
-uint32_t column_members_length(const struct column_type *type);
 /* Returns "CURRENT_TIMESTAMP" with the type's precision, such as "CURRENT_TIMESTAMP(3)". */
 struct slice column_now_text(const struct column_type *type, struct arena *arena);
 

@@ -5,10 +5,6 @@
 #include "row/text/collation.h"
 #include "sql/catalog/privilege.h"
 
-static void append(struct buffer *out, const char *text) {
-    buffer_append(out, slice_of_text(text));
-}
-
 struct slice column_now_text(const struct column_type *type, struct arena *arena) {
     if (type->scale == 0) return SLICE_LITERAL("CURRENT_TIMESTAMP");
     return slice_of_text(arena_printf(arena, "CURRENT_TIMESTAMP(%u)", (unsigned)type->scale));
@@ -17,7 +13,7 @@ struct slice column_now_text(const struct column_type *type, struct arena *arena
 struct slice column_default_text(const struct column_definition *column, struct arena *arena) {
     if (column->type.kind == COLUMN_BIT) {
         struct buffer bits = buffer_of(arena);
-        append(&bits, "b'");
+        buffer_append_text(&bits, "b'");
         uint64_t number = column->default_value.u;
         uint32_t digits = number == 0 ? 1 : 64 - (uint32_t)__builtin_clzll(number);
         while (digits-- > 0) buffer_append_byte(&bits, number >> digits & 1 ? '1' : '0');
@@ -31,7 +27,7 @@ struct slice column_default_text(const struct column_definition *column, struct 
 /* MySQL shows the default of a BINARY or VARBINARY column in hexadecimal, up to its first zero. */
 static struct slice binary_default_text(struct slice bytes, struct arena *arena) {
     struct buffer text = buffer_of(arena);
-    if (bytes.size > 0) append(&text, "0x");
+    if (bytes.size > 0) buffer_append_text(&text, "0x");
     for (size_t i = 0; i < bytes.size && bytes.data[i] != 0; i++)
         buffer_printf(&text, "%02X", bytes.data[i]);
     return buffer_slice(&text);
@@ -76,23 +72,23 @@ const char *column_key(const struct table_definition *definition, uint32_t colum
 
 struct slice column_extra(const struct column_definition *column, struct arena *arena) {
     struct buffer out = buffer_of(arena);
-    if (column->options & COLUMN_AUTO_INCREMENT) append(&out, "auto_increment");
+    if (column->options & COLUMN_AUTO_INCREMENT) buffer_append_text(&out, "auto_increment");
     bool is_generated =
         column->default_kind == DEFAULT_NOW || column->default_kind == DEFAULT_EXPRESSION;
     if (column->options & COLUMN_GENERATED_STORED)
-        append(&out, "STORED GENERATED");
+        buffer_append_text(&out, "STORED GENERATED");
     else if (column->options & COLUMN_GENERATED_VIRTUAL)
-        append(&out, "VIRTUAL GENERATED");
+        buffer_append_text(&out, "VIRTUAL GENERATED");
     else if (is_generated)
-        append(&out, "DEFAULT_GENERATED");
+        buffer_append_text(&out, "DEFAULT_GENERATED");
     if (column->options & COLUMN_ON_UPDATE_NOW) {
         if (out.size > 0) buffer_append_byte(&out, ' ');
-        append(&out, "on update ");
+        buffer_append_text(&out, "on update ");
         buffer_append(&out, column_now_text(&column->type, arena));
     }
     if (column->options & COLUMN_INVISIBLE) {
         if (out.size > 0) buffer_append_byte(&out, ' ');
-        append(&out, "INVISIBLE");
+        buffer_append_text(&out, "INVISIBLE");
     }
     return buffer_slice(&out);
 }
@@ -114,18 +110,7 @@ struct slice column_privileges(struct session *session, const struct table_defin
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if ((held & names[i].bit) == 0) continue;
         if (out.size > 0) buffer_append_byte(&out, ',');
-        append(&out, names[i].text);
+        buffer_append_text(&out, names[i].text);
     }
     return buffer_slice(&out);
-}
-
-uint32_t column_members_length(const struct column_type *type) {
-    uint32_t longest = 0, sum = 0;
-    uint8_t charset = collation_charset(type->collation)->id;
-    for (uint32_t i = 0; i < type->member_count; i++) {
-        uint32_t length = (uint32_t)charset_length(charset, type->members[i]);
-        longest = MAX(longest, length);
-        sum += length + (i > 0 ? 1u : 0u);
-    }
-    return type->kind == COLUMN_ENUM ? longest : sum;
 }

@@ -24,7 +24,7 @@ struct consumer {
 };
 
 static struct value text_value(const char *text, size_t size) {
-    return value_of_string(slice_of(text, size), COLLATION_UTF8MB3_GENERAL_CI);
+    return value_of_system_text(slice_of(text, size));
 }
 
 struct value consumer_variable(struct session *session, const char *name, const char *old_name) {
@@ -94,8 +94,7 @@ bool session_is_dumping(const struct session *session) {
 static void identity_encode(const struct session *session, struct buffer *out) {
     const struct consumer *consumer = session->consumer;
     const struct account_name *account = &session->identity->account;
-    const struct value values[] = {value_of_string(account->user, COLLATION_BINARY),
-                                   value_of_string(account->host, COLLATION_BINARY),
+    const struct value values[] = {value_of_binary(account->user), value_of_binary(account->host),
                                    consumer->uuid_size > 0
                                        ? text_value(consumer->uuid, consumer->uuid_size)
                                        : value_of_uint(consumer->server_id)};

@@ -117,7 +117,7 @@ enum status definer_check_functions(struct session *session, const struct bound_
 }
 
 static bool has_prefix(struct slice key, struct slice prefix) {
-    return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+    return key.size > prefix.size && slice_has_prefix(key, prefix);
 }
 
 /* Returns "a view", "a trigger" or the like if `definer` is the definer of this dictionary entry,

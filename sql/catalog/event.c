@@ -22,7 +22,7 @@ bool event_next(const struct schema *schema, struct slice database, struct schem
     struct slice prefix = routine_key(arena, AST_EVENT, SLICE_EMPTY), key, bytes;
     if (!cursor->is_begun) *cursor = schema_seek_object(schema, database, prefix);
     if (!schema_next_object(schema, database, cursor, &key, &bytes)) return false;
-    bool is_event = key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+    bool is_event = key.size > prefix.size && slice_has_prefix(key, prefix);
     struct reader reader = reader_of(bytes);
     return is_event && routine_decode(&reader, arena, out);
 }

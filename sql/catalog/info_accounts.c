@@ -163,7 +163,7 @@ static struct slice names_of(struct info_row *row, uint64_t privileges) {
     for (uint32_t i = 0; i < PRIVILEGE_COUNT; i++) {
         if ((privileges >> i & 1) == 0) continue;
         if (names.size > 0) buffer_append_byte(&names, ',');
-        buffer_append(&names, slice_of_text(privilege_info((enum privilege_place)i)->text));
+        buffer_append_text(&names, privilege_info((enum privilege_place)i)->text);
     }
     return buffer_slice(&names);
 }

@@ -44,10 +44,9 @@ void quota_use_answer(const struct sql_server *server, struct buffer *out) {
     while ((account = slice_map_next(&server->quotas.accounts, &cursor, NULL)) != NULL) {
         for (enum quota_resource resource = 0; resource < QUOTA_DAEMON_RESOURCE_COUNT; resource++) {
             if (account->used[resource] == 0) continue;
-            const struct value values[] = {value_of_string(account->name.user, COLLATION_BINARY),
-                                           value_of_string(account->name.host, COLLATION_BINARY),
-                                           value_of_uint(resource),
-                                           value_of_uint(account->used[resource])};
+            const struct value values[] = {
+                value_of_binary(account->name.user), value_of_binary(account->name.host),
+                value_of_uint(resource), value_of_uint(account->used[resource])};
             for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
         }
     }

@@ -36,7 +36,7 @@ static bool sees_routine(struct session *session, struct slice database,
 
 static bool has_prefix(struct slice key, enum ast_routine_kind kind, struct arena *arena) {
     struct slice prefix = routine_key(arena, kind, SLICE_EMPTY);
-    return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+    return key.size > prefix.size && slice_has_prefix(key, prefix);
 }
 
 static enum status each_of_database(struct info_row *row, struct slice database,

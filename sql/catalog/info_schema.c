@@ -213,7 +213,7 @@ void info_value(struct info_row *row, const struct value *value) {
 }
 
 void info_text(struct info_row *row, struct slice text) {
-    struct value value = value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+    struct value value = value_of_system_text(text);
     info_value(row, &value);
 }
 

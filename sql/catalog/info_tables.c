@@ -77,8 +77,7 @@ static bool next_view(const struct schema *schema, struct slice database,
     const struct slice prefix = VIEW_PREFIX;
     struct slice key, bytes;
     while (schema_next_object(schema, database, cursor, &key, &bytes)) {
-        bool is_view =
-            key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+        bool is_view = key.size > prefix.size && slice_has_prefix(key, prefix);
         if (!is_view) continue;
         *name_out = slice_part(key, prefix.size, key.size);
         return true;
@@ -318,7 +317,7 @@ static void put_lengths(struct info_row *row, const struct column_type *type) {
     uint64_t octets = column_type_bytes_max(type), chars = octets;
     uint32_t bytes_per_char = collation_charset(type->collation)->bytes_per_char_max;
     if (is_listed) {
-        chars = column_members_length(type);
+        chars = column_members_chars(type);
         octets = chars * bytes_per_char;
     } else if (type->kind == COLUMN_CHAR || type->kind == COLUMN_VARCHAR) {
         chars = type->length;

@@ -190,8 +190,7 @@ static void poll_peers(struct sql_server *server, struct waiter *waiter,
     struct peer_query_answers answers = {0};
     arena_open(&arena, server->source, 0);
     struct buffer text = buffer_of(&arena);
-    const struct value names[] = {value_of_string(account->user, COLLATION_BINARY),
-                                  value_of_string(account->host, COLLATION_BINARY)};
+    const struct value names[] = {value_of_binary(account->user), value_of_binary(account->host)};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) value_encode(&names[i], &text);
     const struct peer_query_spec spec = {
         .topic = SQL_PEER_USE, .text = buffer_slice(&text), .timeout_ms = OTHERS_TIMEOUT_MS};

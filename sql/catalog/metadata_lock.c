@@ -31,8 +31,8 @@ static void put_numbers(struct buffer *out, const uint64_t *numbers, size_t coun
 static void put_lock(struct buffer *out, const struct metadata_lock *lock) {
     const uint64_t numbers[] = {ENTRY_LOCK, lock->kind, lock->object.mode, lock->is_pending,
                                 lock->is_outdated};
-    const struct value names[] = {value_of_string(lock->object.database, COLLATION_BINARY),
-                                  value_of_string(lock->object.table, COLLATION_BINARY)};
+    const struct value names[] = {value_of_binary(lock->object.database),
+                                  value_of_binary(lock->object.table)};
     put_numbers(out, numbers, ARRAY_COUNT(numbers));
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) value_encode(&names[i], out);
 }

@@ -14,10 +14,6 @@
 #include "sql/common/quote.h"
 #include "sql/parse/keyword.h"
 
-static void append(struct buffer *out, const char *text) {
-    buffer_append(out, slice_of_text(text));
-}
-
 /* ---- names ---- */
 
 static bool is_plain_byte(uint8_t byte) {
@@ -62,11 +58,11 @@ static void put_text(struct buffer *out, struct slice text) {
 static void put_value(struct buffer *out, const struct value *value) {
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
     if (value_is_null(value)) {
-        append(out, "NULL");
+        buffer_append_text(out, "NULL");
     } else if (value->kind != VALUE_STRING) {
         buffer_append(out, value_text(value, memory));
     } else if (value->collation == COLLATION_BINARY && value->size > 0) {
-        append(out, "0x");
+        buffer_append_text(out, "0x");
         for (uint32_t i = 0; i < value->size; i++) buffer_printf(out, "%02X", value->bytes[i]);
     } else {
         put_text(out, column_text_to_utf8(value->collation, value_slice(value), out->arena));
@@ -81,13 +77,13 @@ void partition_print_values(struct buffer *out, const struct partitioning *parti
     uint32_t count = is_range ? width : partition->value_count;
     for (uint32_t i = 0; i < count; i++) {
         bool is_row = !is_range && width > 1;
-        if (i > 0) append(out, ",");
-        if (is_row && i % width == 0) append(out, "(");
+        if (i > 0) buffer_append_text(out, ",");
+        if (is_row && i % width == 0) buffer_append_text(out, "(");
         if (i < partition->value_count)
             put_value(out, &partition->values[i]);
         else
-            append(out, "MAXVALUE");
-        if (is_row && i % width == width - 1) append(out, ")");
+            buffer_append_text(out, "MAXVALUE");
+        if (is_row && i % width == width - 1) buffer_append_text(out, ")");
     }
 }
 
@@ -111,7 +107,7 @@ void partition_print_expression(struct buffer *out, const struct table_definitio
     if (partitioning->flags & PARTITIONING_PRIMARY) return;
     for (uint32_t i = 0; i < partitioning->column_count; i++) {
         const struct column_definition *column = &definition->columns[partitioning->columns[i]];
-        if (i > 0) append(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         if (column->options & COLUMN_HIDDEN)
             buffer_append(out, column->default_text);
         else if (names == PARTITION_NAMES_QUOTED)
@@ -126,7 +122,7 @@ void partition_print_expression(struct buffer *out, const struct table_definitio
 static void put_options(struct buffer *out, const struct table_definition *definition,
                         const struct partition_definition *partition) {
     if (partition->comment.size > 0) {
-        append(out, " COMMENT = ");
+        buffer_append_text(out, " COMMENT = ");
         put_text(out, partition->comment);
     }
     buffer_printf(out, " ENGINE = %s", engine_name_of(definition));
@@ -135,11 +131,11 @@ static void put_options(struct buffer *out, const struct table_definition *defin
 static void put_subpartitions(struct buffer *out, const struct table_definition *definition,
                               const struct partition_definition *items, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
-        append(out, i == 0 ? "\n (SUBPARTITION " : ",\n  SUBPARTITION ");
+        buffer_append_text(out, i == 0 ? "\n (SUBPARTITION " : ",\n  SUBPARTITION ");
         put_name(out, items[i].sub_name);
         put_options(out, definition, &items[i]);
     }
-    append(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void put_partition(struct buffer *out, const struct table_definition *definition,
@@ -149,13 +145,13 @@ static void put_partition(struct buffer *out, const struct table_definition *def
     bool is_range = partitioning->kind == PARTITION_BY_RANGE;
     bool is_bare_max =
         partition->value_count == 0 && (partitioning->flags & PARTITIONING_COLUMNS) == 0;
-    append(out, place == 0 ? "\n(PARTITION " : ",\n PARTITION ");
+    buffer_append_text(out, place == 0 ? "\n(PARTITION " : ",\n PARTITION ");
     put_name(out, partition->name);
     if (partitioning->kind >= PARTITION_BY_RANGE) {
-        append(out, is_range ? " VALUES LESS THAN " : " VALUES IN ");
-        if (!is_bare_max) append(out, "(");
+        buffer_append_text(out, is_range ? " VALUES LESS THAN " : " VALUES IN ");
+        if (!is_bare_max) buffer_append_text(out, "(");
         partition_print_values(out, partitioning, place);
-        if (!is_bare_max) append(out, ")");
+        if (!is_bare_max) buffer_append_text(out, ")");
     }
     if (partitioning->sub != NULL && (partitioning->sub->flags & PARTITIONING_COUNTED) == 0)
         put_subpartitions(out, definition, partition, partitioning->sub->count);
@@ -179,7 +175,7 @@ static void put_method(struct buffer *out, const struct table_definition *defini
     partition_print_expression(out, definition, partitioning,
                                has_columns || is_key ? PARTITION_NAMES_PLAIN
                                                      : PARTITION_NAMES_QUOTED);
-    append(out, ")");
+    buffer_append_text(out, ")");
     if (is_counted && (partitioning->flags & PARTITIONING_COUNT_OMITTED) == 0)
         buffer_printf(out, "\n%sS %u", word, (unsigned)partitioning->count);
 }
@@ -209,14 +205,15 @@ void partition_print_clause(struct buffer *out, const struct table_definition *d
     }
     if (partitioning == NULL) return;
     bool is_counted = (partitioning->flags & PARTITIONING_COUNTED) != 0;
-    append(out, partitioning->flags & PARTITIONING_COLUMNS ? "\n/*!50500 " : "\n/*!50100 ");
+    buffer_append_text(out,
+                       partitioning->flags & PARTITIONING_COLUMNS ? "\n/*!50500 " : "\n/*!50100 ");
     put_method(out, definition, partitioning, "PARTITION");
     if (partitioning->sub != NULL) {
-        append(out, "\n");
+        buffer_append_text(out, "\n");
         put_method(out, definition, partitioning->sub, "SUBPARTITION");
     }
     for (uint32_t i = 0; !is_counted && i < partitioning->count;
          i += partitioning_width(partitioning))
         put_partition(out, definition, i);
-    append(out, is_counted ? " */" : ") */");
+    buffer_append_text(out, is_counted ? " */" : ") */");
 }

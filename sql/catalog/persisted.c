@@ -128,8 +128,7 @@ static enum variable next(const struct schema *schema, struct schema_cursor *cur
     const struct slice prefix = PERSISTED_PREFIX;
     struct slice name, bytes;
     while (schema_next_object(schema, SYSTEM_DATABASE, cursor, &name, &bytes)) {
-        bool is_one =
-            name.size > prefix.size && slice_equal(slice_part(name, 0, prefix.size), prefix);
+        bool is_one = name.size > prefix.size && slice_has_prefix(name, prefix);
         if (!is_one) continue;
         enum variable variable = variable_find(slice_part(name, prefix.size, name.size));
         if (variable == VARIABLE_COUNT || variable_info(variable)->change == VARIABLE_FIXED)
@@ -163,7 +162,7 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
 static struct slice name_of(enum variable variable, struct arena *arena) {
     struct buffer name = buffer_of(arena);
     buffer_append(&name, PERSISTED_PREFIX);
-    buffer_append(&name, slice_of_text(variable_info(variable)->name));
+    buffer_append_text(&name, variable_info(variable)->name);
     return buffer_slice(&name);
 }
 

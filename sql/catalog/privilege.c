@@ -29,7 +29,7 @@ const struct privilege_info *privilege_info(enum privilege_place place) {
 
 enum privilege_place privilege_find(struct slice text) {
     for (uint32_t i = 0; i < PRIVILEGE_COUNT; i++)
-        if (slice_equal_nocase(text, slice_of_text(infos[i].text))) return (enum privilege_place)i;
+        if (slice_is_word(text, infos[i].text)) return (enum privilege_place)i;
     return PRIVILEGE_COUNT;
 }
 
@@ -271,10 +271,6 @@ bool privilege_sees_database(struct session *session, struct slice database) {
 
 /* ---- checks ---- */
 
-static const char *text_of(struct session *session, struct slice text) {
-    return arena_text(session->frame->arena, text);
-}
-
 static const char *first_name(uint64_t privileges) {
     return infos[__builtin_ctzll(privileges)].text;
 }
@@ -282,15 +278,16 @@ static const char *first_name(uint64_t privileges) {
 enum status privilege_refuse_table(struct session *session, const char *command,
                                    struct slice table) {
     return diagnostics_error(session->frame->diagnostics, ER_TABLEACCESS_DENIED_ERROR, command,
-                             text_of(session, name_of(session)->user),
-                             text_of(session, name_of(session)->host), text_of(session, table));
+                             session_text(session, name_of(session)->user),
+                             session_text(session, name_of(session)->host),
+                             session_text(session, table));
 }
 
 enum status privilege_refuse_account(struct session *session) {
     const struct account *own = role_own_account(session);
     return diagnostics_error(session->frame->diagnostics, ER_ACCESS_DENIED_ERROR,
-                             text_of(session, name_of(session)->user),
-                             text_of(session, name_of(session)->host),
+                             session_text(session, name_of(session)->user),
+                             session_text(session, name_of(session)->host),
                              own != NULL && own->stored.size > 0 ? "YES" : "NO");
 }
 
@@ -300,9 +297,9 @@ enum status privilege_check_table(struct session *session, uint64_t needed, stru
     if (catalog_is_virtual(database)) {
         if ((needed & ~PRIVILEGE(SELECT)) == 0) return STATUS_OK;
         return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
-                                 text_of(session, name_of(session)->user),
-                                 text_of(session, name_of(session)->host),
-                                 text_of(session, database));
+                                 session_text(session, name_of(session)->user),
+                                 session_text(session, name_of(session)->host),
+                                 session_text(session, database));
     }
     uint64_t held = privilege_global(session);
     if ((needed & ~held) == 0) return STATUS_OK;
@@ -338,12 +335,13 @@ enum status privilege_check_routine(struct session *session, uint64_t needed, ui
                                     const struct ast_name *name) {
     if ((privilege_routine(session, name->schema, kind, name->object) & needed) != 0)
         return STATUS_OK;
-    return diagnostics_error(
-        session->frame->diagnostics, ER_PROCACCESS_DENIED_ERROR,
-        needed == PRIVILEGE(EXECUTE) ? "execute" : "alter routine",
-        text_of(session, name_of(session)->user), text_of(session, name_of(session)->host),
-        arena_printf(session->frame->arena, "%s.%s", text_of(session, name->schema),
-                     text_of(session, name->object)));
+    return diagnostics_error(session->frame->diagnostics, ER_PROCACCESS_DENIED_ERROR,
+                             needed == PRIVILEGE(EXECUTE) ? "execute" : "alter routine",
+                             session_text(session, name_of(session)->user),
+                             session_text(session, name_of(session)->host),
+                             arena_printf(session->frame->arena, "%s.%s",
+                                          session_text(session, name->schema),
+                                          session_text(session, name->object)));
 }
 
 enum status privilege_check_system_user(struct session *session, struct slice user,
@@ -422,9 +420,9 @@ static enum status refuse(struct session *session, const struct lack *lack, stru
     if (lack->column.size == 0)
         return privilege_refuse_table(session, first_name(lack->privileges), table);
     return diagnostics_error(session->frame->diagnostics, ER_COLUMNACCESS_DENIED_ERROR,
-                             first_name(lack->privileges), text_of(session, who->user),
-                             text_of(session, who->host), text_of(session, lack->column),
-                             text_of(session, table));
+                             first_name(lack->privileges), session_text(session, who->user),
+                             session_text(session, who->host), session_text(session, lack->column),
+                             session_text(session, table));
 }
 
 static enum status check_access(struct session *session, const struct bound_access *access) {
@@ -450,7 +448,8 @@ static enum status check_within_view(struct session *session, const struct bound
             session, account_list_find(session->server->accounts, security->user, security->host));
     if (lack_of(&holders, access).privileges == 0) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
-                             text_of(session, security->schema), text_of(session, security->view));
+                             session_text(session, security->schema),
+                             session_text(session, security->view));
 }
 
 enum status privilege_check_accesses(struct session *session, const struct bound_access *accesses,
@@ -514,8 +513,9 @@ enum status privilege_check_database(struct session *session, uint64_t needed,
     if ((needed & ~privilege_database(session, database)) == 0 && !catalog_is_virtual(database))
         return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
-                             text_of(session, name_of(session)->user),
-                             text_of(session, name_of(session)->host), text_of(session, database));
+                             session_text(session, name_of(session)->user),
+                             session_text(session, name_of(session)->host),
+                             session_text(session, database));
 }
 
 enum status privilege_check_global(struct session *session, uint64_t needed) {
@@ -524,8 +524,8 @@ enum status privilege_check_global(struct session *session, uint64_t needed) {
     for (uint32_t i = 0; i < PRIVILEGE_COUNT; i++) {
         if ((needed >> i & 1) == 0) continue;
         if (names.size > 0) buffer_append(&names, SLICE_LITERAL(", "));
-        buffer_append(&names, slice_of_text(infos[i].text));
+        buffer_append_text(&names, infos[i].text);
     }
     return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
-                             text_of(session, buffer_slice(&names)));
+                             session_text(session, buffer_slice(&names)));
 }

@@ -91,7 +91,7 @@ enum status replica_state_end(const struct replica_state *state, enum status sta
 
 static enum status read_row(const struct replica_state *state, const struct table *table,
                             enum lock_mode lock_mode, struct replica_entry *entry) {
-    const struct value name = value_of_string(entry->name, COLLATION_BINARY);
+    const struct value name = value_of_binary(entry->name);
     struct buffer key = buffer_of(state->arena), positions = buffer_of(state->arena);
     enum status status = key_of_values(table->index_keys[0], &name, 1, &key);
     if (status != STATUS_OK) return status;
@@ -138,9 +138,8 @@ enum status replica_state_write(const struct replica_state *state, struct replic
     if (table == NULL) return STATUS_NOT_FOUND;
     struct row_write write = {.kind = ROW_DELETE, .old_row = entry_io->row};
     if (value.size > 0) {
-        const struct value values[STATE_COLUMN_COUNT] = {
-            value_of_string(entry_io->name, COLLATION_BINARY),
-            value_of_string(value, COLLATION_BINARY)};
+        const struct value values[STATE_COLUMN_COUNT] = {value_of_binary(entry_io->name),
+                                                         value_of_binary(value)};
         struct buffer bytes = buffer_of(state->arena);
         enum status encoded = row_encode(table->layout, values, &bytes, &write.row);
         if (encoded != STATUS_OK) return STATUS_TOO_LARGE;
@@ -175,7 +174,7 @@ static void search_row(struct history_search *search, const struct table *table,
     struct value values[HISTORY_COLUMN_COUNT];
     row_values(table->layout, row, arena, values);
     struct slice text = value_slice(&values[HISTORY_STATEMENT]);
-    search->is_found |= slice_equal(slice_part(text, 0, search->tag.size), search->tag);
+    search->is_found |= slice_has_prefix(text, search->tag);
     search->first_id = MIN(search->first_id, values[HISTORY_ID].u);
     search->first_version = MIN(search->first_version, values[HISTORY_VERSION].u);
 }

@@ -173,7 +173,7 @@ static void use_for(struct session *session, struct principal *principal,
                     const struct role_set *set) {
     struct buffer text = buffer_of(session->frame->arena);
     put_names(&text, set);
-    const struct value value = value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
+    const struct value value = value_of_system_text(buffer_slice(&text));
     kept_value_set(&principal->roles, principal->arena, &value);
     principal->has_set_roles = true;
     /* This invalidates session->holders, the cached list of the account and its active roles. */

@@ -29,12 +29,12 @@ static const char *const prefixes[] = {[AST_PROCEDURE] = "procedure/",
 
 static bool key_is_of_kind(struct slice key, enum ast_routine_kind kind) {
     struct slice prefix = slice_of_text(prefixes[kind]);
-    return key.size > prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
+    return key.size > prefix.size && slice_has_prefix(key, prefix);
 }
 
 struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct slice name) {
     struct buffer key = buffer_of(arena);
-    buffer_append(&key, slice_of_text(prefixes[kind]));
+    buffer_append_text(&key, prefixes[kind]);
     buffer_append(&key, kind == AST_TRIGGER ? name
                                             : collation_change_case(COLLATION_UTF8MB4_GENERAL_CI,
                                                                     name, LETTER_LOWER, arena));
@@ -66,32 +66,15 @@ struct slice routine_full_key(struct arena *arena, struct slice database,
 
 /* ---- bytes ---- */
 
-static void put_slice(struct buffer *out, struct slice slice) {
-    uint8_t size[4];
-    store_le32(size, (uint32_t)slice.size);
-    buffer_append(out, slice_of(size, sizeof size));
-    buffer_append(out, slice);
-}
-
-static struct slice take_slice(struct reader *reader) {
-    return reader_take(reader, reader_u32(reader));
-}
-
-static void put_number(struct buffer *out, uint64_t number) {
-    uint8_t bytes[8];
-    store_le64(bytes, number);
-    buffer_append(out, slice_of(bytes, sizeof bytes));
-}
-
 static void put_schedule(const struct stored_schedule *schedule, struct buffer *out) {
     const uint8_t fixed[] = {schedule->is_repeated, schedule->is_preserved, schedule->status,
                              schedule->unit};
     buffer_append(out, slice_of(fixed, sizeof fixed));
-    put_number(out, schedule->id);
-    put_number(out, schedule->interval);
-    put_number(out, (uint64_t)schedule->starts_s);
-    put_number(out, (uint64_t)schedule->ends_s);
-    put_slice(out, schedule->zone);
+    buffer_append_le64(out, schedule->id);
+    buffer_append_le64(out, schedule->interval);
+    buffer_append_le64(out, (uint64_t)schedule->starts_s);
+    buffer_append_le64(out, (uint64_t)schedule->ends_s);
+    buffer_append_sized32(out, schedule->zone);
 }
 
 static void take_schedule(struct reader *reader, struct stored_schedule *out) {
@@ -101,7 +84,7 @@ static void take_schedule(struct reader *reader, struct stored_schedule *out) {
     out->interval = reader_u64(reader);
     out->starts_s = (int64_t)reader_u64(reader);
     out->ends_s = (int64_t)reader_u64(reader);
-    out->zone = take_slice(reader);
+    out->zone = reader_slice32(reader);
     if (!event_schedule_is_legal(out)) reader_fail(reader);
 }
 
@@ -121,12 +104,12 @@ void routine_encode(const struct stored_routine *routine, struct buffer *out) {
                                    routine->database_collation,
                                    routine->table};
     buffer_append(out, slice_of(fixed, sizeof fixed));
-    for (size_t i = 0; i < ARRAY_COUNT(slices); i++) put_slice(out, slices[i]);
-    put_number(out, routine->created_us);
-    put_number(out, routine->altered_us);
-    put_number(out, routine->parameter_count);
+    for (size_t i = 0; i < ARRAY_COUNT(slices); i++) buffer_append_sized32(out, slices[i]);
+    buffer_append_le64(out, routine->created_us);
+    buffer_append_le64(out, routine->altered_us);
+    buffer_append_le64(out, routine->parameter_count);
     for (uint32_t i = 0; i < routine->parameter_count; i++) {
-        put_slice(out, routine->parameters[i].name);
+        buffer_append_sized32(out, routine->parameters[i].name);
         buffer_append_byte(out, routine->parameters[i].mode);
         column_type_encode(&routine->parameters[i].type, out);
     }
@@ -144,7 +127,7 @@ static void take_parameters(struct reader *reader, struct arena *arena,
     out->parameter_count = (uint32_t)count;
     out->parameters = arena_array(arena, struct stored_parameter, count + 1);
     for (uint32_t i = 0; i < out->parameter_count; i++) {
-        out->parameters[i].name = take_slice(reader);
+        out->parameters[i].name = reader_slice32(reader);
         out->parameters[i].mode = reader_u8(reader);
         column_type_decode(reader, arena, &out->parameters[i].type);
     }
@@ -168,7 +151,7 @@ static bool take_head(struct reader *reader, struct stored_routine *out) {
                                     &out->database_collation,
                                     &out->table};
     for (size_t i = 0; i < ARRAY_COUNT(fixed); i++) *fixed[i] = reader_u8(reader);
-    for (size_t i = 0; i < ARRAY_COUNT(slices); i++) *slices[i] = take_slice(reader);
+    for (size_t i = 0; i < ARRAY_COUNT(slices); i++) *slices[i] = reader_slice32(reader);
     out->created_us = reader_u64(reader);
     out->altered_us = reader_u64(reader);
     return format == FORMAT_LEVEL;
@@ -240,8 +223,6 @@ bool trigger_find(struct session *session, struct slice database, struct slice n
 
 /* ---- printing ---- */
 
-static void put(struct buffer *out, const char *text) { buffer_append(out, slice_of_text(text)); }
-
 static void put_type(struct buffer *out, const struct column_type *type) {
     column_type_print(type, out);
     bool has_charset = column_kind_is_string(type->kind) && type->collation != COLLATION_BINARY;
@@ -257,11 +238,11 @@ static void put_characteristics(struct buffer *out, const struct stored_routine 
                                            [AST_READS_SQL_DATA] = "    READS SQL DATA\n",
                                            [AST_MODIFIES_SQL_DATA] = "    MODIFIES SQL DATA\n"};
     if (routine->access < ARRAY_COUNT(accesses) && accesses[routine->access] != NULL)
-        put(out, accesses[routine->access]);
-    if (routine->is_deterministic) put(out, "    DETERMINISTIC\n");
-    if (routine->is_invoker) put(out, "    SQL SECURITY INVOKER\n");
+        buffer_append_text(out, accesses[routine->access]);
+    if (routine->is_deterministic) buffer_append_text(out, "    DETERMINISTIC\n");
+    if (routine->is_invoker) buffer_append_text(out, "    SQL SECURITY INVOKER\n");
     if (routine->comment.size == 0) return;
-    put(out, "    COMMENT ");
+    buffer_append_text(out, "    COMMENT ");
     ast_print_string(out, routine->comment);
     buffer_append_byte(out, '\n');
 }
@@ -273,16 +254,16 @@ const char *trigger_event_name(uint8_t event) {
 }
 
 static void put_trigger(struct buffer *out, const struct stored_routine *trigger) {
-    put(out, "TRIGGER ");
+    buffer_append_text(out, "TRIGGER ");
     quote_name(out, trigger->name);
     buffer_printf(out, " %s %s ON ", trigger_time_name(trigger->time),
                   trigger_event_name(trigger->event));
     quote_name(out, trigger->table);
-    put(out, " FOR EACH ROW ");
+    buffer_append_text(out, " FOR EACH ROW ");
 }
 
 void routine_put_creator(const struct stored_routine *routine, struct buffer *out) {
-    put(out, "CREATE DEFINER=");
+    buffer_append_text(out, "CREATE DEFINER=");
     quote_name(out, routine->definer.user);
     buffer_append_byte(out, '@');
     quote_name(out, routine->definer.host);
@@ -296,14 +277,14 @@ struct slice routine_show_create(const struct stored_routine *routine, struct ar
     if (routine->kind == AST_TRIGGER) {
         put_trigger(&out, routine);
     } else {
-        put(&out, routine_kind_name((enum ast_routine_kind)routine->kind));
+        buffer_append_text(&out, routine_kind_name((enum ast_routine_kind)routine->kind));
         buffer_append_byte(&out, ' ');
         quote_name(&out, routine->name);
         buffer_append_byte(&out, '(');
         buffer_append(&out, routine->head);
         buffer_append_byte(&out, ')');
         if (routine->kind == AST_FUNCTION) {
-            put(&out, " RETURNS ");
+            buffer_append_text(&out, " RETURNS ");
             put_type(&out, &routine->returns);
         }
         buffer_append_byte(&out, '\n');

@@ -64,8 +64,8 @@ bool viewer_sees(const struct viewer *viewer, const struct session *session) {
 }
 
 void viewer_encode(const struct viewer *viewer, struct buffer *out) {
-    const struct value values[] = {value_of_string(viewer->account.user, COLLATION_BINARY),
-                                   value_of_string(viewer->account.host, COLLATION_BINARY),
+    const struct value values[] = {value_of_binary(viewer->account.user),
+                                   value_of_binary(viewer->account.host),
                                    value_of_uint(viewer->sees_all)};
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
 }
@@ -82,8 +82,7 @@ struct viewer viewer_decode(struct reader *reader, struct arena *arena) {
 
 static void order_encode(const struct kill_order *order, struct buffer *out) {
     const struct value values[] = {value_of_uint(order->connection_id), value_of_uint(order->kind),
-                                   value_of_string(order->by.user, COLLATION_BINARY),
-                                   value_of_string(order->by.host, COLLATION_BINARY),
+                                   value_of_binary(order->by.user), value_of_binary(order->by.host),
                                    value_of_uint(order->is_admin ? 1u + order->is_system : 0)};
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) value_encode(&values[i], out);
 }
@@ -163,8 +162,7 @@ enum status sql_peer_kill(struct session *killer, const struct kill_order *order
 
 static void setting_encode(const struct sql_server *server, enum variable variable,
                            struct buffer *out) {
-    const struct value name =
-        value_of_string(slice_of_text(variable_info(variable)->name), COLLATION_BINARY);
+    const struct value name = value_of_binary(slice_of_text(variable_info(variable)->name));
     const struct value value = settings_global(server, variable);
     value_encode(&name, out);
     value_encode(&value, out);

@@ -72,7 +72,7 @@ const char *storage_option_row_format(const struct table_definition *table) {
     static const char *const names[] = {"Dynamic", "Compact", "Compressed", "Redundant", "Fixed"};
     struct slice format = value_of(table, STORAGE_OPTION_ROW_FORMAT);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (slice_equal_nocase(format, slice_of_text(names[i]))) return names[i];
+        if (slice_is_word(format, names[i])) return names[i];
     return value_of(table, STORAGE_OPTION_KEY_BLOCK_SIZE).size > 0 ? "Compressed" : "Dynamic";
 }
 

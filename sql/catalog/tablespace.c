@@ -100,8 +100,7 @@ struct tablespace *tablespaces_find_group(const struct tablespaces *all, struct 
 
 bool tablespace_name_is_reserved(struct slice name) {
     const struct slice prefix = SLICE_LITERAL("innodb_");
-    return slice_equal(name, SYSTEM_DATABASE) ||
-           slice_equal(slice_part(name, 0, prefix.size), prefix);
+    return slice_equal(name, SYSTEM_DATABASE) || slice_has_prefix(name, prefix);
 }
 
 bool tablespace_name_is_plain(struct slice name) {

@@ -5,8 +5,7 @@ enum status byte_size_parse(struct slice text, uint64_t *bytes_out) {
     static const char *const units[] = {"K", "M", "G"};
     uint32_t shift = 0;
     for (uint32_t i = 0; i < ARRAY_COUNT(units) && text.size > 0; i++)
-        if (slice_equal_nocase(slice_part(text, text.size - 1, 1), slice_of_text(units[i])))
-            shift = 10 * (i + 1);
+        if (slice_is_word(slice_part(text, text.size - 1, 1), units[i])) shift = 10 * (i + 1);
     uint64_t number;
     if (text_parse_u64(slice_part(text, 0, text.size - (shift > 0)), &number) != STATUS_OK)
         return STATUS_INVALID;

@@ -17,8 +17,8 @@ static const struct {
 const struct engine *engine_find(struct slice name) {
     for (size_t i = 0; i < ARRAY_COUNT(engines); i++) {
         const char *alias = engines[i].alias;
-        if (slice_equal_nocase(name, slice_of_text(engines[i].engine.name)) ||
-            (alias != NULL && slice_equal_nocase(name, slice_of_text(alias))))
+        if (slice_is_word(name, engines[i].engine.name) ||
+            (alias != NULL && slice_is_word(name, alias)))
             return &engines[i].engine;
     }
     return NULL;

@@ -78,7 +78,7 @@ static struct rule rule_of(uint32_t changes) {
 static int32_t word_of(struct slice word, const char *const *words, uint32_t count) {
     if (word.size == 0) return 0;
     for (uint32_t i = 0; i < count; i++)
-        if (slice_equal_nocase(word, slice_of_text(words[i]))) return (int32_t)i;
+        if (slice_is_word(word, words[i])) return (int32_t)i;
     return -1;
 }
 

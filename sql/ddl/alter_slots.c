@@ -12,17 +12,11 @@
  */
 #include "sql/ddl/alter.h"
 
-static const struct index_definition *old_index(const struct table_definition *old, uint32_t id) {
-    for (uint32_t i = 1; i < old->index_count; i++)
-        if (old->indexes[i].id == id) return &old->indexes[i];
-    return NULL;
-}
-
 static void sources_of_indexes(const struct table_definition *old,
                                const struct table_definition *definition, int32_t *sources) {
     for (uint32_t i = 1; i < definition->index_count; i++) {
         const struct index_definition *index = &definition->indexes[i];
-        const struct index_definition *before = old_index(old, index->id);
+        const struct index_definition *before = table_secondary_index(old, index->id);
         for (uint32_t p = 0; before != NULL && p < index->part_count; p++)
             if (definition->columns[index->parts[p].column].options & COLUMN_HIDDEN)
                 sources[index->parts[p].column] = before->parts[p].column;
@@ -57,7 +51,7 @@ static int32_t *sources_of(const struct ddl_alter *alter,
 static bool has_only_old_indexes(const struct table_definition *old,
                                  const struct table_definition *definition) {
     for (uint32_t i = 1; i < definition->index_count; i++)
-        if (old_index(old, definition->indexes[i].id) == NULL) return false;
+        if (table_secondary_index(old, definition->indexes[i].id) == NULL) return false;
     return true;
 }
 
@@ -69,7 +63,7 @@ static void keep_old_columns(const struct table_definition *old,
         arena_array(arena, struct index_definition, definition->index_count);
     indexes[0] = old->indexes[0];
     for (uint32_t i = 1; i < definition->index_count; i++)
-        indexes[i] = *old_index(old, definition->indexes[i].id);
+        indexes[i] = *table_secondary_index(old, definition->indexes[i].id);
     definition->indexes = indexes;
     definition->columns = old->columns;
     definition->column_count = old->column_count;

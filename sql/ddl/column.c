@@ -21,7 +21,7 @@ static bool is_now(const struct ast_expr *ast) {
         return false;
     static const char *const names[] = {"NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (slice_equal_nocase(ast->call.name, slice_of_text(names[i]))) return true;
+        if (slice_is_word(ast->call.name, names[i])) return true;
     return false;
 }
 

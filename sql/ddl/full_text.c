@@ -123,7 +123,7 @@ static void print_column(const struct ddl_table *table, const struct index_defin
 bool ddl_is_word_list(const struct column_definition *column) {
     const struct slice name = SLICE_LITERAL(WORDS_NAME);
     return (column->options & COLUMN_HIDDEN) != 0 && column->name.size > name.size &&
-           slice_equal(slice_part(column->name, 0, name.size), name);
+           slice_has_prefix(column->name, name);
 }
 
 static uint16_t column_add(struct ddl_table *table) {

@@ -21,7 +21,7 @@ static void put_names(struct buffer *out, uint64_t privileges, uint64_t all) {
     for (uint32_t i = 0; i < PRIVILEGE_COUNT; i++) {
         if ((privileges >> i & 1) == 0) continue;
         if (!is_first) buffer_append(out, SLICE_LITERAL(", "));
-        buffer_append(out, slice_of_text(privilege_info((enum privilege_place)i)->text));
+        buffer_append_text(out, privilege_info((enum privilege_place)i)->text);
         is_first = false;
     }
 }
@@ -39,7 +39,7 @@ static void put_with_columns(struct buffer *out, const struct account_table *tab
         }
         for (uint32_t c = 0; c < table->column_count; c++) {
             if ((table->columns[c].privileges >> p & 1) == 0) continue;
-            buffer_append(out, slice_of_text(separator));
+            buffer_append_text(out, separator);
             if (!is_open) buffer_printf(out, "%s (", name);
             quote_name(out, table->columns[c].name);
             is_open = true;
@@ -54,7 +54,7 @@ static enum status send_line(struct session *session, struct buffer *out,
     buffer_append(out, SLICE_LITERAL(" TO "));
     role_put_name(out, account->user, account->host);
     if (privileges & PRIVILEGE(GRANT)) buffer_append(out, SLICE_LITERAL(" WITH GRANT OPTION"));
-    struct value row = value_of_string(buffer_slice(out), COLLATION_UTF8MB3_GENERAL_CI);
+    struct value row = value_of_system_text(buffer_slice(out));
     return answer_row(session, &row, 1);
 }
 
@@ -146,8 +146,8 @@ static enum status send_roles(struct session *session, const struct account *acc
     }
     buffer_append(&line, SLICE_LITERAL(" TO "));
     role_put_name(&line, account->user, account->host);
-    buffer_append(&line, slice_of_text(option));
-    struct value row = value_of_string(buffer_slice(&line), COLLATION_UTF8MB3_GENERAL_CI);
+    buffer_append_text(&line, option);
+    struct value row = value_of_system_text(buffer_slice(&line));
     return answer_row(session, &row, 1);
 }
 
@@ -213,7 +213,7 @@ static void put_default_roles(struct buffer *out, const struct account *account)
     const char *before = " DEFAULT ROLE ";
     for (uint32_t i = 0; i < account->role_count; i++) {
         if ((account->roles[i].flags & ACCOUNT_ROLE_DEFAULT) == 0) continue;
-        buffer_append(out, slice_of_text(before));
+        buffer_append_text(out, before);
         role_put_name(out, account->roles[i].user, account->roles[i].host);
         before = ",";
     }
@@ -304,6 +304,6 @@ enum status grant_show_create_user(struct session *session, const struct ast_sho
     const struct account *account = account_copy(found, session->frame->arena);
     const struct slice text = grant_create_user_text(session, account);
     send_header(session, "CREATE USER for", account);
-    struct value row = value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+    struct value row = value_of_system_text(text);
     return answer_row(session, &row, 1);
 }

@@ -35,7 +35,7 @@ struct option_list {
 /* ---- values ---- */
 
 static bool value_is(const struct ndb_option *option, const char *word) {
-    return slice_equal_nocase(option->value, slice_of_text(word));
+    return slice_is_word(option->value, word);
 }
 
 enum status ndb_option_refuse_value(struct ddl_table *table, const struct ndb_option *option,
@@ -180,7 +180,7 @@ static enum status parse_option(struct ddl_table *table, const struct option_lis
                                 struct slice text, struct ndb_option *options) {
     const struct slice name = slice_part(text, 0, offset_of_any(text, 0, SLICE_LITERAL("=")));
     uint32_t i = 0;
-    while (i < list->count && !slice_equal_nocase(name, slice_of_text(list->rules[i].name))) i++;
+    while (i < list->count && !slice_is_word(name, list->rules[i].name)) i++;
     if (i == list->count) return refuse_unknown(table, list, name);
     if (options[i].is_given)
         return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
@@ -201,7 +201,7 @@ static bool continues_list(const struct option_list *list, struct slice rest) {
     if (end == rest.size) return false;
     const struct slice name = slice_part(rest, at, end - at);
     for (uint32_t i = 0; i < list->count && rest.data[end] == '='; i++)
-        if (slice_equal_nocase(name, slice_of_text(list->rules[i].name))) return true;
+        if (slice_is_word(name, list->rules[i].name)) return true;
     return name.size == 0;
 }
 

@@ -66,8 +66,7 @@ static const struct allowed_function allowed_functions[] = {
 
 static const struct allowed_function *allowed_function(const struct ast_expr *call) {
     for (size_t i = 0; i < ARRAY_COUNT(allowed_functions); i++)
-        if (slice_equal_nocase(call->call.name, slice_of_text(allowed_functions[i].name)))
-            return &allowed_functions[i];
+        if (slice_is_word(call->call.name, allowed_functions[i].name)) return &allowed_functions[i];
     return NULL;
 }
 
@@ -517,18 +516,13 @@ bool ddl_partitions_read(const struct ddl_table *table, const uint8_t *columns) 
     return false;
 }
 
-static bool key_has_column(const struct index_definition *index, uint32_t column) {
-    for (uint32_t i = 0; i < index->part_count; i++)
-        if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
-    return false;
-}
-
 /* Checks that unique index `place` includes all partitioning columns in full (DDL-PARTITION-1). */
 static enum status check_unique(const struct ddl_table *table,
                                 const struct table_definition *definition, uint32_t place) {
     const struct index_definition *index = &definition->indexes[place];
     uint8_t *missing = arena_alloc_zeroed(table->arena, definition->column_count);
-    for (uint32_t i = 0; i < table->column_count; i++) missing[i] = !key_has_column(index, i);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        missing[i] = !index_has_whole_column(index, i);
     if (!ddl_partitions_read(table, missing)) return STATUS_OK;
     return diagnostics_error(table->diagnostics, ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF,
                              place == 0 ? "PRIMARY KEY" : "UNIQUE INDEX");

@@ -72,7 +72,7 @@ static enum status list_suspect(void *context, struct slice row) {
     struct slice key;
     enum status status = key_of_image(search, row, &key);
     if (status != STATUS_OK || *surplus_of(search, key) <= 0) return status;
-    const struct value value = value_of_string(key, COLLATION_BINARY);
+    const struct value value = value_of_binary(key);
     uint64_t hash = value_table_hash(&search->image_keys, &value);
     if (value_table_find(&search->image_keys, hash, &value) != ROW_NONE)
         return report_twin(search, row);

@@ -13,7 +13,7 @@
 
 /* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
-    while (*words != NULL && !slice_equal_nocase(word, slice_of_text(*words))) words++;
+    while (*words != NULL && !slice_is_word(word, *words)) words++;
     return *words;
 }
 
@@ -116,8 +116,7 @@ enum status ddl_storage_check_encryption(struct diagnostics *diagnostics, struct
  * feature. */
 static enum status check_unused(struct ddl_table *table, const struct ast_option *option,
                                 const char *off) {
-    if (option->tables.count == 0 && slice_equal_nocase(option->value, slice_of_text(off)))
-        return STATUS_OK;
+    if (option->tables.count == 0 && slice_is_word(option->value, off)) return STATUS_OK;
     return diagnostics_unsupported(table->diagnostics, "this table option");
 }
 
@@ -162,22 +161,18 @@ enum status ddl_storage_option(struct ddl_table *table, const struct ast_option 
     }
 }
 
-static bool word_is(struct slice word, const char *text) {
-    return slice_equal_nocase(word, slice_of_text(text));
-}
-
 enum status ddl_storage_column_hints(struct ddl_table *table, const struct ast_column *column,
                                      uint8_t *hints_out) {
     static const char *const formats[] = {"", "DEFAULT", "FIXED", "DYNAMIC", NULL};
     static const char *const storages[] = {"", "DEFAULT", "DISK", "MEMORY", NULL};
     if (find_word(column->format, formats) == NULL) return report_syntax(table, column->format);
     if (find_word(column->storage, storages) == NULL) return report_syntax(table, column->storage);
-    table->names_disk |= word_is(column->storage, "DISK");
+    table->names_disk |= slice_is_word(column->storage, "DISK");
     *hints_out = 0;
-    if (word_is(column->format, "FIXED")) *hints_out |= COLUMN_HINT_FIXED;
-    if (word_is(column->format, "DYNAMIC")) *hints_out |= COLUMN_HINT_DYNAMIC;
-    if (word_is(column->storage, "DISK")) *hints_out |= COLUMN_HINT_DISK;
-    if (word_is(column->storage, "MEMORY")) *hints_out |= COLUMN_HINT_MEMORY;
+    if (slice_is_word(column->format, "FIXED")) *hints_out |= COLUMN_HINT_FIXED;
+    if (slice_is_word(column->format, "DYNAMIC")) *hints_out |= COLUMN_HINT_DYNAMIC;
+    if (slice_is_word(column->storage, "DISK")) *hints_out |= COLUMN_HINT_DISK;
+    if (slice_is_word(column->storage, "MEMORY")) *hints_out |= COLUMN_HINT_MEMORY;
     return STATUS_OK;
 }
 

@@ -207,7 +207,7 @@ static enum status tell_failed(struct session *session, const char *operation,
 
 static void append_name(struct buffer *names, const char *name) {
     if (names->size > 0) buffer_append_byte(names, ',');
-    buffer_append(names, slice_of_text(name));
+    buffer_append_text(names, name);
 }
 
 enum status user_check_lengths(struct session *session, const struct ast_account *ast) {

@@ -51,7 +51,7 @@ static enum status list_complete(struct value *list, struct buffer *key, struct 
         item = (struct key_list_item){buffer_slice(key), tail.size << SIZE_BITS | head_size};
         key_list_add(&made, &item);
     }
-    *list = value_of_string(buffer_slice(&made), COLLATION_BINARY);
+    *list = value_of_binary(buffer_slice(&made));
     return STATUS_OK;
 }
 

@@ -109,8 +109,7 @@ enum status dml_batch_spill(struct dml_batch *batch) {
                              : spill_open(execution, execution->arena, &batch->spill_file);
     for (uint32_t i = 0; i < batch->count && status == STATUS_OK; i++) {
         const struct row_write *write = &batch->writes[i];
-        const struct value rows[] = {value_of_string(write->row, COLLATION_BINARY),
-                                     value_of_string(write->old_row, COLLATION_BINARY)};
+        const struct value rows[] = {value_of_binary(write->row), value_of_binary(write->old_row)};
         const struct arena_mark mark = arena_mark(batch->arena);
         status = spill_add(execution, batch->spill_file,
                            row_pack(execution, batch->arena, rows, ARRAY_COUNT(rows), write->kind));

@@ -353,8 +353,7 @@ static struct key_state **states_of(const struct conflict_search *search, uint32
 
 static struct value key_value(const struct conflict_search *search, uint32_t index,
                               struct slice row) {
-    return value_of_string(key_in(search->table, index, row, search->execution->eval->arena),
-                           COLLATION_BINARY);
+    return value_of_binary(key_in(search->table, index, row, search->execution->eval->arena));
 }
 
 static struct key_state *state_add(const struct conflict_search *search, uint32_t index,

@@ -88,19 +88,15 @@ static enum status children_find(struct scan *scan, const struct foreign_lookups
     return status;
 }
 
-static bool changes_children(uint8_t action) {
-    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-}
-
 /* Returns whether a child makes the write fail, by RESTRICT or by the depth of the cascade. */
 static bool refuses_children(const struct dml_foreign_keys *foreign_keys, uint8_t action) {
-    return !changes_children(action) || foreign_keys->depth >= DEPTH_MAX;
+    return !foreign_key_action_writes(action) || foreign_keys->depth >= DEPTH_MAX;
 }
 
 static enum status report_child(const struct dml_foreign_keys *foreign_keys,
                                 const struct resolved_foreign_key *constraint, uint8_t action) {
     struct execution *execution = foreign_keys->execution;
-    if (changes_children(action))
+    if (foreign_key_action_writes(action))
         return diagnostics_error(execution->eval->diagnostics, ER_FK_DEPTH_EXCEEDED, DEPTH_MAX);
     return dml_report_violation(execution, ER_ROW_IS_REFERENCED_2, constraint);
 }
@@ -318,8 +314,8 @@ enum status dml_children_restrict_early(const struct dml_sending *sending,
         const struct resolved_foreign_key *constraint = &foreign_keys->children[i];
         uint8_t action = action_of(foreign_keys, constraint, kind);
         /* A cascade may delete the children that a later foreign key would find. */
-        if (changes_children(action) && kind == ROW_DELETE) break;
-        if (changes_children(action)) continue;
+        if (foreign_key_action_writes(action) && kind == ROW_DELETE) break;
+        if (foreign_key_action_writes(action)) continue;
         /* In a self-referencing table, the same write may also change the child. */
         if (constraint->child == foreign_keys->table) continue;
         struct foreign_lookups keys;
@@ -340,7 +336,7 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
     keys_of_children(foreign_keys, constraint, spec, &keys);
     if (keys.position_count == 0) return STATUS_OK;
     uint8_t action = action_of(foreign_keys, constraint, spec->writes[keys.items[0].write].kind);
-    if (changes_children(action)) return STATUS_OK;
+    if (foreign_key_action_writes(action)) return STATUS_OK;
     uint8_t *is_refused = arena_alloc_zeroed(foreign_keys->arena, spec->count);
     enum status status = children_open(foreign_keys, constraint, &keys, LOCK_SHARED, &scan);
     if (status != STATUS_OK) return status;
@@ -359,7 +355,7 @@ enum status dml_children_filter(struct dml_foreign_keys *foreign_keys,
 bool dml_has_delete_action(const struct dml_foreign_keys *foreign_keys) {
     for (uint32_t i = 0; i < foreign_keys->child_count; i++) {
         uint8_t action = action_of(foreign_keys, &foreign_keys->children[i], ROW_DELETE);
-        if (changes_children(action)) return true;
+        if (foreign_key_action_writes(action)) return true;
     }
     return false;
 }

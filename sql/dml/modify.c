@@ -80,7 +80,7 @@ static enum status seen_row_of(struct modification *modification, uint32_t targe
     struct value_table *seen = &modification->seen[modification->first_aliases[target]];
     struct buffer bytes = buffer_of(modification->execution->eval->arena);
     key_of_row(table->index_keys[0], row, &bytes);
-    struct value key = value_of_string(buffer_slice(&bytes), COLLATION_BINARY);
+    struct value key = value_of_binary(buffer_slice(&bytes));
     uint64_t hash = value_table_hash(seen, &key);
     uint32_t found = value_table_find(seen, hash, &key);
     if (found == ROW_NONE && !has_room(modification, seen)) {

@@ -234,7 +234,7 @@ static enum status convert_geometry(struct eval_context *eval,
         return diagnostics_error(eval->diagnostics, ER_WRONG_SRID_FOR_COLUMN,
                                  arena_text(eval->arena, column->name), (unsigned long)srid,
                                  (unsigned long)column->type.srid);
-    *out = value_of_string(bytes, COLLATION_BINARY);
+    *out = value_of_binary(bytes);
     return STATUS_OK;
 }
 

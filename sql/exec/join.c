@@ -121,7 +121,7 @@ static struct value bloom_filter_make(const struct kept_join_stage *self, uint32
             bloom_filter_add(bits, bytes, &rows->rows[i][key]);
         bloom_filter = slice_of(bits, bytes);
     }
-    return value_of_string(bloom_filter, COLLATION_BINARY);
+    return value_of_binary(bloom_filter);
 }
 
 static void bloom_filters_leave(const struct kept_join_stage *self, struct execution *execution) {

@@ -237,7 +237,7 @@ enum status exec_load_row(struct execution *execution, const struct plan_scan *p
                           struct slice row, bool *passes_out) {
     row_scatter(plan->output, row, plan->output_slots, execution->eval->arena, execution->slots);
     if (plan->row_slot != UINT32_MAX) {
-        execution->slots[plan->row_slot] = value_of_string(row, COLLATION_BINARY);
+        execution->slots[plan->row_slot] = value_of_binary(row);
     }
     *passes_out = false;
     if (plan->bound->virtuals != NULL) {

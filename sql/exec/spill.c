@@ -37,16 +37,12 @@ static_assert(BLOCK_BYTES <= SPILL_PIECE_BYTES_MAX, "a block is read or written 
 
 static size_t round_up(size_t size) { return (size + 15) & ~(size_t)15; }
 
-static bool has_bytes(const struct value *value) {
-    return value->kind == VALUE_STRING || value->kind == VALUE_JSON;
-}
-
 static bool is_large_decimal(const struct value *value) {
     return value->kind == VALUE_DECIMAL && value->size != 0;
 }
 
 static size_t tail_size(const struct value *value) {
-    if (has_bytes(value)) return round_up(value->size);
+    if (value_holds_bytes(value)) return round_up(value->size);
     return is_large_decimal(value) ? round_up(sizeof(struct decimal)) : 0;
 }
 
@@ -79,7 +75,7 @@ struct packed_row *row_pack(struct execution *execution, struct arena *arena,
     uint8_t *tail = (uint8_t *)(row->values + count);
     for (uint32_t i = 0; i < count; i++) {
         row->values[i] = values[i];
-        if (!has_bytes(&values[i]) && !is_large_decimal(&values[i])) continue;
+        if (!value_holds_bytes(&values[i]) && !is_large_decimal(&values[i])) continue;
         uint32_t alias = value_first_alias(values, i);
         row->values[i].bytes = alias < i ? row->values[alias].bytes : tail;
         if (alias < i) continue;
@@ -97,7 +93,7 @@ static void row_fix_pointers(struct packed_row *row) {
     const uint8_t *tail = (const uint8_t *)(row->values + row->value_count), *before = NULL;
     for (uint32_t i = 0; i < row->value_count; i++) {
         struct value *value = &row->values[i];
-        if (!has_bytes(value) && !is_large_decimal(value)) continue;
+        if (!value_holds_bytes(value) && !is_large_decimal(value)) continue;
         if (before == NULL) before = value->bytes;
         size_t place = (uintptr_t)value->bytes - (uintptr_t)before;
         CHECK(place <= row->size);

@@ -28,7 +28,7 @@ struct table_list {
 
 static void extra_add(struct buffer *extra, const char *text) {
     if (extra->size > 0) buffer_append(extra, SLICE_LITERAL("; "));
-    buffer_append(extra, slice_of_text(text));
+    buffer_append_text(extra, text);
 }
 
 /* Returns the size of an index part as MySQL counts it. A string of variable length has two more

@@ -202,7 +202,7 @@ static struct value bit_string_result(const struct bound_aggregate *aggregate,
     uint32_t size = MIN(aggregate->type.length, (uint32_t)BIT_STRING_BYTES_MAX);
     uint8_t *bytes = arena_alloc(state->arena, size);
     memset(bytes, bits_op(aggregate) == ARITHMETIC_BIT_AND ? 0xff : 0, size);
-    return value_of_string(slice_of(bytes, size), COLLATION_BINARY);
+    return value_of_binary(slice_of(bytes, size));
 }
 
 static void add_values(const struct bound_aggregate *aggregate, struct aggregate_state *state,

@@ -65,7 +65,7 @@ enum status aggregate_json_array(struct aggregate_state *state, struct eval_cont
 enum status aggregate_json_key(struct eval_context *context, struct value *key) {
     struct slice name = SLICE_EMPTY;
     enum status status = json_key_of(context, key, &name);
-    *key = value_of_string(name, COLLATION_BINARY); /* 'a' and 'a ' are different names. */
+    *key = value_of_binary(name); /* 'a' and 'a ' are different names. */
     return status;
 }
 

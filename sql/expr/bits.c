@@ -71,7 +71,7 @@ static enum status eval_shift(const struct expr *expr, struct eval_context *cont
         shift_left(bytes, bits, shifted);
     else
         shift_right(bytes, bits, shifted);
-    *out = value_of_string(slice_of(shifted, bytes.size), COLLATION_BINARY);
+    *out = value_of_binary(slice_of(shifted, bytes.size));
     return STATUS_OK;
 }
 
@@ -108,6 +108,6 @@ enum status bits_eval(const struct expr *expr, struct eval_context *context, str
             return diagnostics_error(context->diagnostics, ER_INVALID_BITWISE_OPERANDS_SIZE);
         bits_combine(op, made, next.data, next.size);
     }
-    *out = value_of_string(bytes, COLLATION_BINARY);
+    *out = value_of_binary(bytes);
     return STATUS_OK;
 }

@@ -30,7 +30,7 @@ static const char *infix_text(const struct expr *expr) {
 }
 
 static void print_text(struct printer *printer, const char *text) {
-    buffer_append(printer->out, slice_of_text(text));
+    buffer_append_text(printer->out, text);
 }
 
 static void print_list(const struct expr *expr, uint32_t from, const char *between,

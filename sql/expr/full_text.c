@@ -55,8 +55,7 @@ static void rules_read(struct slice text, struct full_text_rules *out) {
 
 bool full_text_rules_of(struct slice expression, struct full_text_rules *out) {
     const struct slice head = SLICE_LITERAL(FULL_TEXT_FUNCTION "('");
-    if (expression.size < head.size || !slice_equal(slice_part(expression, 0, head.size), head))
-        return false;
+    if (expression.size < head.size || !slice_has_prefix(expression, head)) return false;
     struct slice text = slice_part(expression, head.size, expression.size);
     const uint8_t *end = text.size == 0 ? NULL : memchr(text.data, '\'', text.size);
     if (end == NULL) return false;
@@ -214,7 +213,7 @@ static enum status eval_keys(const struct expr *expr, struct eval_context *conte
         if (status != STATUS_OK) return status;
     }
     put_list(context, &filter, &words, &list);
-    *out = value_of_string(buffer_slice(&list), COLLATION_BINARY);
+    *out = value_of_binary(buffer_slice(&list));
     return STATUS_OK;
 }
 

@@ -9,6 +9,10 @@
 
 const char *function_name(const struct function *function) { return function->name; }
 
+bool expr_is_call_of(const struct expr *expr, const char *name) {
+    return expr->kind == EXPR_CALL && strcmp(function_name(expr->function), name) == 0;
+}
+
 const char *function_lower_case(const struct function *function, struct arena *arena) {
     char *name = arena_printf(arena, "%s", function->name);
     for (char *c = name; *c != 0; c++) {
@@ -55,6 +59,12 @@ struct value function_text_result(const struct expr *expr, struct slice bytes) {
 
 enum status function_resolve_int(struct function_call *call) {
     call->expr->type = column_type_bigint(0);
+    call->expr->coercibility = COERCE_NUMERIC;
+    return STATUS_OK;
+}
+
+enum status function_resolve_unsigned(struct function_call *call) {
+    call->expr->type = column_type_bigint(COLUMN_UNSIGNED);
     call->expr->coercibility = COERCE_NUMERIC;
     return STATUS_OK;
 }

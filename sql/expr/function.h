@@ -49,6 +49,8 @@ struct function {
 };
 
 const char *function_name(const struct function *function);
+/* Returns whether the expression is a call of the built-in function with this name. */
+bool expr_is_call_of(const struct expr *expr, const char *name);
 /* Returns the function's name in lower case, as some MySQL messages show it. */
 const char *function_lower_case(const struct function *function, struct arena *arena);
 
@@ -67,6 +69,7 @@ struct value function_text_result(const struct expr *expr, struct slice bytes);
 
 /* Resolve callbacks for functions that return a BIGINT, a boolean or a DOUBLE. */
 MUST_USE enum status function_resolve_int(struct function_call *call);
+MUST_USE enum status function_resolve_unsigned(struct function_call *call);
 MUST_USE enum status function_resolve_bool(struct function_call *call);
 MUST_USE enum status function_resolve_double(struct function_call *call);
 /* Sets a string result type of at most `length_chars` characters. sql/expr/coerce.h can derive the

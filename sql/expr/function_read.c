@@ -58,6 +58,13 @@ const char *function_name_lower(const struct expr *expr, struct arena *arena) {
     return function_lower_case(expr->function, arena);
 }
 
+enum status function_report_bad_string(const struct expr *expr, struct eval_context *context,
+                                       struct slice text) {
+    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
+                             expr_text_shown(context->arena, text),
+                             function_name_lower(expr, context->arena));
+}
+
 bool function_fits_packet(const struct expr *expr, struct eval_context *context, uint64_t bytes) {
     uint64_t bytes_max = MIN(context->packet_bytes_max, (uint64_t)UINT32_MAX);
     /* If the arena has no room for the result, the statement ends with ER_OUT_OF_SORTMEMORY (1038).

@@ -91,5 +91,8 @@ MUST_USE enum status function_json_cast(const struct expr *expr, struct eval_con
                                         const struct value *value, struct value *out);
 /* Returns the called function's name in lower case, as MySQL's warnings show it. */
 const char *function_name_lower(const struct expr *expr, struct arena *arena);
+/* Raises ER_WRONG_VALUE_FOR_TYPE for a string argument, by the rules of expr_warn_or_fail. */
+MUST_USE enum status function_report_bad_string(const struct expr *expr,
+                                                struct eval_context *context, struct slice text);
 
 #endif

@@ -67,7 +67,7 @@ static void add_word(struct match_query *query, struct match_node *list, enum ma
 
 void match_add_key(struct match_query *query, struct slice key) {
     struct match_node *root = (struct match_node *)(uintptr_t)query->root;
-    struct value own = value_of_string(key, COLLATION_BINARY);
+    struct value own = value_of_binary(key);
     uint64_t hash = value_table_hash(&query->added, &own);
     if (value_table_find(&query->added, hash, &own) != ROW_NONE) return;
     value_table_add(&query->added, hash, &own, 1);

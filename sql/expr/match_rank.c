@@ -25,10 +25,6 @@
 
 /* ---- words ---- */
 
-static bool begins_with(struct slice key, struct slice prefix) {
-    return key.size >= prefix.size && slice_equal(slice_part(key, 0, prefix.size), prefix);
-}
-
 /* Sets query->counts from the row's word list. The list and the terms are both sorted by key, so
  * one merge pass is enough. */
 static void count_terms(struct match_query *query, struct slice list) {
@@ -45,7 +41,7 @@ static void count_terms(struct match_query *query, struct slice list) {
             slice_equal(query->terms[query->sorted_terms[at]].key, item.key))
             query->counts[query->sorted_terms[at]] = number;
         for (uint32_t i = query->word_count; i < query->term_count; i++)
-            if (begins_with(item.key, query->terms[query->sorted_terms[i]].key))
+            if (slice_has_prefix(item.key, query->terms[query->sorted_terms[i]].key))
                 query->counts[query->sorted_terms[i]] += number;
         if (at == query->word_count && query->word_count == query->term_count) return;
     }

@@ -150,12 +150,6 @@ static const struct function any_value =
     AGGREGATE("ANY_VALUE", 1, 1, resolve_like_arg, AGGREGATE_KIND_ANY_VALUE);
 const struct function *aggregate_any_value(void) { return &any_value; }
 
-static enum status resolve_number(struct function_call *call) {
-    call->expr->type = column_type_bigint(COLUMN_UNSIGNED);
-    call->expr->coercibility = COERCE_NUMERIC;
-    return STATUS_OK;
-}
-
 /* Resolves LAG and LEAD. The value and the optional default are converted to a common type. */
 static enum status resolve_lag_lead(struct function_call *call) {
     struct expr **args = call->expr->args;
@@ -176,15 +170,15 @@ static enum status resolve_lag_lead(struct function_call *call) {
 
 static const struct function windows[] = {
     PLACE("CUME_DIST", 0, function_resolve_double, WINDOW_KIND_CUME_DIST),
-    PLACE("DENSE_RANK", 0, resolve_number, WINDOW_KIND_DENSE_RANK),
+    PLACE("DENSE_RANK", 0, function_resolve_unsigned, WINDOW_KIND_DENSE_RANK),
     VALUE("FIRST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_FIRST_VALUE),
     VALUE("LAG", 1, 3, resolve_lag_lead, WINDOW_KIND_LAG),
     VALUE("LAST_VALUE", 1, 1, resolve_like_arg, WINDOW_KIND_LAST_VALUE),
     VALUE("LEAD", 1, 3, resolve_lag_lead, WINDOW_KIND_LEAD),
     VALUE("NTH_VALUE", 2, 2, resolve_like_arg, WINDOW_KIND_NTH_VALUE),
-    PLACE("NTILE", 1, resolve_number, WINDOW_KIND_NTILE),
+    PLACE("NTILE", 1, function_resolve_unsigned, WINDOW_KIND_NTILE),
     PLACE("PERCENT_RANK", 0, function_resolve_double, WINDOW_KIND_PERCENT_RANK),
-    PLACE("RANK", 0, resolve_number, WINDOW_KIND_RANK),
-    PLACE("ROW_NUMBER", 0, resolve_number, WINDOW_KIND_ROW_NUMBER),
+    PLACE("RANK", 0, function_resolve_unsigned, WINDOW_KIND_RANK),
+    PLACE("ROW_NUMBER", 0, function_resolve_unsigned, WINDOW_KIND_ROW_NUMBER),
 };
 const struct function_list function_windows = {windows, ARRAY_COUNT(windows)};

@@ -296,12 +296,6 @@ static enum status eval_uuid(const struct expr *expr, struct eval_context *conte
     return STATUS_OK;
 }
 
-static enum status resolve_uuid_short(struct function_call *call) {
-    call->expr->type = column_type_bigint(COLUMN_UNSIGNED);
-    call->expr->coercibility = COERCE_NUMERIC;
-    return STATUS_OK;
-}
-
 /* Evaluates UUID_SHORT. The top byte identifies the SQL daemon. The other 56 bits are a counter
  * that never lags behind the clock, at 16 counts per microsecond. So a restarted daemon continues
  * above its earlier values, unless the clock was set back by more than the time it was down. */
@@ -434,7 +428,7 @@ static const struct function functions[] = {
     {"SHA1", FUNCTION_SCALAR, 1, 1, 0, resolve_sha1, eval_sha1, 0},
     {"SHA2", FUNCTION_SCALAR, 2, 2, NULLABLE, resolve_sha2, eval_sha2, 0},
     {"UUID", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid, eval_uuid, 0},
-    {"UUID_SHORT", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, resolve_uuid_short,
+    {"UUID_SHORT", FUNCTION_SCALAR, 0, 0, VOLATILE | FUNCTION_NEVER_NULL, function_resolve_unsigned,
      eval_uuid_short, 0},
     {"UUID_TO_BIN", FUNCTION_SCALAR, 1, 2, 0, resolve_uuid_to_bin, eval_uuid_to_bin, 0},
 };

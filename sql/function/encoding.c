@@ -189,13 +189,6 @@ static enum status resolve_unhex(struct function_call *call) {
     return status;
 }
 
-static enum status report_invalid_string(const struct expr *expr, struct eval_context *context,
-                                         struct slice text) {
-    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
-                             expr_text_shown(context->arena, text),
-                             function_name_lower(expr, context->arena));
-}
-
 /* Evaluates UNHEX. If the number of digits is odd, the first digit forms a byte by itself. */
 static enum status eval_unhex(const struct expr *expr, struct eval_context *context,
                               struct value *out) {
@@ -207,7 +200,7 @@ static enum status eval_unhex(const struct expr *expr, struct eval_context *cont
     uint8_t *bytes = arena_alloc_zeroed(context->arena, size);
     for (size_t i = 0; i < text.size; i++) {
         int digit = hex_value(text.data[i]);
-        if (digit < 0) return report_invalid_string(expr, context, text);
+        if (digit < 0) return function_report_bad_string(expr, context, text);
         size_t at = (i + text.size % 2) / 2;
         bytes[at] = (uint8_t)(bytes[at] << 4 | digit);
         waiter_count(context->waiter, 1);
@@ -253,7 +246,7 @@ static enum status eval_from_base64(const struct expr *expr, struct eval_context
     struct slice text = in.args[0].text;
     struct buffer bytes = buffer_of(context->arena);
     if (!base64_lines_decode(text, context->waiter, &bytes))
-        return report_invalid_string(expr, context, text);
+        return function_report_bad_string(expr, context, text);
     *out = function_text_result(expr, buffer_slice(&bytes));
     return STATUS_OK;
 }

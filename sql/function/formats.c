@@ -101,7 +101,7 @@ static void format_clock(const struct format_fields *fields, uint8_t letter, str
     case 'i': put(out, 2, t->minute); return;
     case 'S':
     case 's': put(out, 2, t->second); return;
-    case 'p': buffer_append(out, slice_of_text(half_of(t->hour))); return;
+    case 'p': buffer_append_text(out, half_of(t->hour)); return;
     case 'r':
         buffer_printf(out, "%02u:%02u:%02u %s", (unsigned)hour_of_twelve(t->hour),
                       (unsigned)t->minute, (unsigned)t->second, half_of(t->hour));
@@ -504,7 +504,7 @@ static enum status report_trailing_text(const struct expr *expr, struct eval_con
                                         const struct date_scan *scan) {
     for (size_t i = scan->at; i < scan->text.size; i++) {
         if (is_space(scan->text.data[i])) continue;
-        struct value text = value_of_string(scan->text, COLLATION_BINARY);
+        struct value text = value_of_binary(scan->text);
         return expr_report_truncated(context, result_word(expr), &text);
     }
     return STATUS_OK;
@@ -569,8 +569,8 @@ static enum status eval_get_format(const struct expr *expr, struct eval_context 
     struct slice type = in.args[0].text;
     if (slice_equal_nocase(type, SLICE_LITERAL("TIMESTAMP"))) type = SLICE_LITERAL("DATETIME");
     for (size_t i = 0; i < ARRAY_COUNT(named_patterns); i++) {
-        bool is_it = slice_equal_nocase(type, slice_of_text(named_patterns[i].type)) &&
-                     slice_equal_nocase(in.args[1].text, slice_of_text(named_patterns[i].name));
+        bool is_it = slice_is_word(type, named_patterns[i].type) &&
+                     slice_is_word(in.args[1].text, named_patterns[i].name);
         if (!is_it) continue;
         *out = function_text_result(expr, slice_of_text(named_patterns[i].pattern));
         return STATUS_OK;

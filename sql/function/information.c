@@ -20,14 +20,10 @@ static enum status resolve_name(struct function_call *call) {
     return STATUS_OK;
 }
 
-static struct value name_value(struct slice name) {
-    return value_of_string(name, COLLATION_UTF8MB3_GENERAL_CI);
-}
-
 static enum status eval_version(const struct expr *expr, struct eval_context *context,
                                 struct value *out) {
     (void)expr;
-    *out = name_value(context->facts->version);
+    *out = value_of_system_text(context->facts->version);
     return STATUS_OK;
 }
 
@@ -35,21 +31,21 @@ static enum status eval_database(const struct expr *expr, struct eval_context *c
                                  struct value *out) {
     (void)expr;
     struct slice database = context->facts->database;
-    *out = database.size == 0 ? value_null() : name_value(database);
+    *out = database.size == 0 ? value_null() : value_of_system_text(database);
     return STATUS_OK;
 }
 
 static enum status eval_user(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     (void)expr;
-    *out = name_value(context->facts->user);
+    *out = value_of_system_text(context->facts->user);
     return STATUS_OK;
 }
 
 static enum status eval_current_user(const struct expr *expr, struct eval_context *context,
                                      struct value *out) {
     (void)expr;
-    *out = name_value(context->facts->current_user);
+    *out = value_of_system_text(context->facts->current_user);
     return STATUS_OK;
 }
 
@@ -57,13 +53,7 @@ static enum status eval_role(const struct expr *expr, struct eval_context *conte
                              struct value *out) {
     (void)expr;
     struct slice role = context->facts->role;
-    *out = name_value(role.size == 0 ? SLICE_LITERAL("NONE") : role);
-    return STATUS_OK;
-}
-
-static enum status resolve_unsigned(struct function_call *call) {
-    call->expr->type = column_type_bigint(COLUMN_UNSIGNED);
-    call->expr->coercibility = COERCE_NUMERIC;
+    *out = value_of_system_text(role.size == 0 ? SLICE_LITERAL("NONE") : role);
     return STATUS_OK;
 }
 
@@ -92,7 +82,7 @@ static enum status eval_row_count(const struct expr *expr, struct eval_context *
  * later calls and for the client's OK packet. That side effect must not be folded away. */
 static enum status resolve_last_insert_id(struct function_call *call) {
     if (call->expr->arg_count == 1) call->expr->flags |= EXPR_NOT_DETERMINISTIC;
-    return resolve_unsigned(call);
+    return function_resolve_unsigned(call);
 }
 
 static enum status eval_last_insert_id(const struct expr *expr, struct eval_context *context,
@@ -120,7 +110,7 @@ static enum status eval_last_insert_id(const struct expr *expr, struct eval_cont
 
 static enum status rewrite_as_constant(struct function_call *call, const char *name) {
     struct column_type type = coerce_text_type(64, COLLATION_UTF8MB3_GENERAL_CI);
-    *call->expr = *expr_constant(call->arena, name_value(slice_of_text(name)), &type);
+    *call->expr = *expr_constant(call->arena, value_of_system_text(slice_of_text(name)), &type);
     call->expr->coercibility = COERCE_SYSTEM;
     return STATUS_OK;
 }
@@ -205,7 +195,8 @@ static const struct function functions[] = {
     {"CHARSET", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_charset, NULL, 0},
     {"COERCIBILITY", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_coercibility, NULL, 0},
     {"COLLATION", FUNCTION_SCALAR, 1, 1, FUNCTION_TAKES_NULL, resolve_collation, NULL, 0},
-    {"CONNECTION_ID", FUNCTION_SCALAR, 0, 0, FACT, resolve_unsigned, eval_connection_id, 0},
+    {"CONNECTION_ID", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_unsigned, eval_connection_id,
+     0},
     {"CURRENT_ROLE", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_role, 0},
     {"CURRENT_USER", FUNCTION_SCALAR, 0, 0, FACT, resolve_name, eval_current_user, 0},
     {"DATABASE", FUNCTION_SCALAR, 0, 0, FUNCTION_READS_SESSION | FUNCTION_ALWAYS_NULLABLE,
@@ -215,11 +206,11 @@ static const struct function functions[] = {
      eval_waiting, 0},
     {"IS_FREE_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
      eval_waiting, 0},
-    {"IS_USED_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, resolve_unsigned,
-     eval_waiting, 0},
+    {"IS_USED_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE,
+     function_resolve_unsigned, eval_waiting, 0},
     {"LAST_INSERT_ID", FUNCTION_SCALAR, 0, 1, FUNCTION_READS_SESSION | FUNCTION_TAKES_NULL,
      resolve_last_insert_id, eval_last_insert_id, 0},
-    {"RELEASE_ALL_LOCKS", FUNCTION_SCALAR, 0, 0, WAITS, resolve_unsigned, eval_waiting, 0},
+    {"RELEASE_ALL_LOCKS", FUNCTION_SCALAR, 0, 0, WAITS, function_resolve_unsigned, eval_waiting, 0},
     {"RELEASE_LOCK", FUNCTION_SCALAR, 1, 1, WAITS | FUNCTION_ALWAYS_NULLABLE, function_resolve_bool,
      eval_waiting, 0},
     {"ROW_COUNT", FUNCTION_SCALAR, 0, 0, FACT, function_resolve_int, eval_row_count, 0},

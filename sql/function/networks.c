@@ -38,15 +38,6 @@ static enum status resolve_is(struct function_call *call) {
     return function_resolve_bool(call);
 }
 
-/* Reports an invalid address as the warning ER_WRONG_VALUE_FOR_TYPE (1411). The function's result
- * stays NULL. */
-static enum status report_invalid_address(const struct expr *expr, struct eval_context *context,
-                                          struct slice text) {
-    return expr_warn_or_fail(context, ER_WRONG_VALUE_FOR_TYPE, "string",
-                             expr_text_shown(context->arena, text),
-                             function_name_lower(expr, context->arena));
-}
-
 /* ---- parsing and printing ---- */
 
 /* Parses a dotted IPv4 address, which has four numbers of one to three digits each. */
@@ -198,14 +189,14 @@ static enum status eval_aton(const struct expr *expr, struct eval_context *conte
         bool is_digit = text.data[i] >= '0' && text.data[i] <= '9';
         if (is_digit) part = part * 10 + (uint32_t)(text.data[i] - '0');
         if ((!is_digit && !is_dot) || part > 255)
-            return report_invalid_address(expr, context, text);
+            return function_report_bad_string(expr, context, text);
         has_digit = is_digit;
         if (!is_dot) continue;
-        if (++dots > 3) return report_invalid_address(expr, context, text);
+        if (++dots > 3) return function_report_bad_string(expr, context, text);
         address = address << 8 | part;
         part = 0;
     }
-    if (!has_digit) return report_invalid_address(expr, context, text);
+    if (!has_digit) return function_report_bad_string(expr, context, text);
     uint32_t missing = 3 - dots;
     *out = value_of_uint((dots == 0 ? 0 : address << (8 * missing)) << 8 | part);
     return STATUS_OK;
@@ -219,7 +210,7 @@ static enum status eval_ntoa(const struct expr *expr, struct eval_context *conte
     if (status != STATUS_OK || in.is_null) return status;
     if (in.args[0].i < 0 || in.args[0].i > UINT32_MAX) {
         const char *text = arena_printf(context->arena, "%lld", (long long)in.args[0].i);
-        return report_invalid_address(expr, context, slice_of_text(text));
+        return function_report_bad_string(expr, context, slice_of_text(text));
     }
     store_be32(bytes, (uint32_t)in.args[0].i);
     *out = function_text_result(expr, ipv4_print(bytes, context->arena));
@@ -237,7 +228,7 @@ static enum status eval_aton6(const struct expr *expr, struct eval_context *cont
     else if (ipv6_parse(in.args[0].text, bytes))
         *out = function_text_result(expr, slice_of(bytes, IPV6_BYTES));
     else
-        return report_invalid_address(expr, context, in.args[0].text);
+        return function_report_bad_string(expr, context, in.args[0].text);
     return STATUS_OK;
 }
 
@@ -253,7 +244,7 @@ static enum status eval_ntoa6(const struct expr *expr, struct eval_context *cont
     else if (is_binary && bytes.size == IPV6_BYTES)
         *out = function_text_result(expr, ipv6_print(bytes.data, context->arena));
     else
-        return report_invalid_address(expr, context, bytes);
+        return function_report_bad_string(expr, context, bytes);
     return STATUS_OK;
 }
 

@@ -36,13 +36,9 @@ struct write_step {
 
 /* ---- the text of statements ---- */
 
-static void put(struct buffer *text, const char *words) {
-    buffer_append(text, slice_of_text(words));
-}
-
 static void put_key_names(const struct write_step *step, struct buffer *text) {
     for (uint32_t part = 0; part < step->given->key_count; part++) {
-        if (part > 0) put(text, ",");
+        if (part > 0) buffer_append_text(text, ",");
         quote_name(text, key_part_column(step->target.table, part)->name);
     }
 }
@@ -60,9 +56,9 @@ static void put_rows(const struct write_step *step, uint32_t width, struct buffe
 
 static void put_key_condition(const struct write_step *step, struct buffer *text) {
     for (uint32_t part = 0; part < step->given->key_count; part++) {
-        put(text, part == 0 ? " WHERE " : " AND ");
+        buffer_append_text(text, part == 0 ? " WHERE " : " AND ");
         quote_name(text, key_part_column(step->target.table, part)->name);
-        put(text, "=?");
+        buffer_append_text(text, "=?");
     }
 }
 
@@ -72,13 +68,13 @@ static void put_assignments(const struct write_step *step, const char *alias, st
     for (uint32_t i = 0; i < MAX(step->column_count, 1u); i++) {
         struct slice name = step->column_count > 0 ? step->given->columns[i]
                                                    : key_part_column(step->target.table, 0)->name;
-        if (i > 0) put(text, ",");
+        if (i > 0) buffer_append_text(text, ",");
         quote_name(text, name);
-        put(text, "=");
-        if (alias != NULL) put(text, alias);
-        if (alias != NULL) put(text, ".");
+        buffer_append_text(text, "=");
+        if (alias != NULL) buffer_append_text(text, alias);
+        if (alias != NULL) buffer_append_text(text, ".");
         if (alias == NULL && step->column_count > 0)
-            put(text, "?");
+            buffer_append_text(text, "?");
         else
             quote_name(text, name);
     }
@@ -87,7 +83,7 @@ static void put_assignments(const struct write_step *step, const char *alias, st
 static struct buffer text_open(const struct write_step *step, const char *verb) {
     struct buffer text = buffer_of(step->arena);
     buffer_reserve(&text, 256);
-    put(&text, verb);
+    buffer_append_text(&text, verb);
     key_print_table(&text, step->given);
     return text;
 }
@@ -104,19 +100,19 @@ static struct query query_of(const struct write_step *step, const struct buffer 
 static struct query insert_query(const struct write_step *step, enum key_operation_kind kind) {
     const uint32_t width = step->given->key_count + step->column_count;
     struct buffer text = text_open(step, "INSERT ");
-    put(&text, "(");
+    buffer_append_text(&text, "(");
     put_key_names(step, &text);
     for (uint32_t i = 0; i < step->column_count; i++) {
-        put(&text, ",");
+        buffer_append_text(&text, ",");
         quote_name(&text, step->given->columns[i]);
     }
-    put(&text, ") VALUES ");
+    buffer_append_text(&text, ") VALUES ");
     put_rows(step, width, &text);
     if (kind == KEY_UPSERT) {
         const char *alias = slice_equal(step->given->table, SLICE_LITERAL("n")) ? "m" : "n";
-        put(&text, " AS ");
-        put(&text, alias);
-        put(&text, " ON DUPLICATE KEY UPDATE ");
+        buffer_append_text(&text, " AS ");
+        buffer_append_text(&text, alias);
+        buffer_append_text(&text, " ON DUPLICATE KEY UPDATE ");
         put_assignments(step, alias, &text);
     }
     struct query query = query_of(step, &text, step->values, step->span.count * width);
@@ -127,7 +123,7 @@ static struct query insert_query(const struct write_step *step, enum key_operati
 static struct query update_query(const struct write_step *step) {
     const uint32_t key_count = step->given->key_count, width = key_count + step->column_count;
     struct buffer text = text_open(step, "UPDATE ");
-    put(&text, " SET ");
+    buffer_append_text(&text, " SET ");
     put_assignments(step, NULL, &text);
     put_key_condition(step, &text);
     struct value *values = arena_array(step->arena, struct value, width);
@@ -140,11 +136,11 @@ static struct query delete_query(const struct write_step *step) {
     if (step->span.count == 1) {
         put_key_condition(step, &text);
     } else {
-        put(&text, " WHERE (");
+        buffer_append_text(&text, " WHERE (");
         put_key_names(step, &text);
-        put(&text, ") IN (");
+        buffer_append_text(&text, ") IN (");
         put_rows(step, step->given->key_count, &text);
-        put(&text, ")");
+        buffer_append_text(&text, ")");
     }
     return query_of(step, &text, step->values, step->span.count * step->given->key_count);
 }

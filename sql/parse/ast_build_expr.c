@@ -439,7 +439,7 @@ struct aggregate_args *build_aggregate(struct parser *p, const struct ast_orders
 static bool is_word_of(const struct token *name, const char *const *words, size_t count) {
     bool is_one = false;
     for (size_t i = 0; i < count && !is_one; i++) {
-        is_one = slice_equal_nocase(slice_of(name->data, name->size), slice_of_text(words[i]));
+        is_one = slice_is_word(slice_of(name->data, name->size), words[i]);
     }
     return is_one;
 }

@@ -451,8 +451,7 @@ struct ast_table_handler *build_handler(struct parser *p, int kind, const struct
 }
 
 void build_handler_word(struct parser *p, const struct token *token, const char *word) {
-    if (!slice_equal_nocase(slice_of(token->data, token->size), slice_of_text(word)))
-        build_syntax_error(p, token);
+    if (!slice_is_word(slice_of(token->data, token->size), word)) build_syntax_error(p, token);
 }
 
 int build_handler_step(struct parser *p, const struct token *token) {

@@ -9,15 +9,13 @@
 #include "sql/parse/grammar.h"
 #include "sql/parse/keyword.h"
 
-static void put(struct buffer *out, const char *text) { buffer_append(out, slice_of_text(text)); }
-
 void ast_print_string(struct buffer *out, struct slice text) {
     buffer_append_byte(out, '\'');
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
         if (byte == '\'' || byte == '\\') buffer_append_byte(out, byte);
         if (byte == 0) {
-            put(out, "\\0");
+            buffer_append_text(out, "\\0");
         } else {
             buffer_append_byte(out, byte);
         }
@@ -77,27 +75,27 @@ static const char *type_name(enum ast_type_kind kind) {
 
 static void print_values(struct buffer *out, const struct ast_identifiers *values) {
     for (uint32_t i = 0; i < values->count; i++) {
-        put(out, i == 0 ? "(" : ",");
+        buffer_append_text(out, i == 0 ? "(" : ",");
         ast_print_string(out, values->items[i]);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 void ast_print_type(struct buffer *out, const struct ast_type *type) {
-    put(out, type_name(type->kind));
+    buffer_append_text(out, type_name(type->kind));
     if (type->values.count > 0) print_values(out, &type->values);
     if (type->has_length) buffer_printf(out, "(%llu", (unsigned long long)type->length);
     if (type->has_decimals) buffer_printf(out, ",%u", type->decimals);
-    if (type->has_length) put(out, ")");
-    if (type->is_unsigned) put(out, " unsigned");
-    if (type->is_zerofill) put(out, " zerofill");
+    if (type->has_length) buffer_append_text(out, ")");
+    if (type->is_unsigned) buffer_append_text(out, " unsigned");
+    if (type->is_zerofill) buffer_append_text(out, " zerofill");
     if (type->charset.size > 0) {
-        put(out, " character set ");
+        buffer_append_text(out, " character set ");
         quote_name(out, type->charset);
     }
-    if (type->is_binary) put(out, " binary");
+    if (type->is_binary) buffer_append_text(out, " binary");
     if (type->collation.size > 0) {
-        put(out, " collate ");
+        buffer_append_text(out, " collate ");
         quote_name(out, type->collation);
     }
 }
@@ -108,46 +106,46 @@ static void print_path(struct buffer *out, struct slice first, struct slice seco
                        struct slice third) {
     if (first.size > 0) {
         quote_name(out, first);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     if (second.size > 0) {
         quote_name(out, second);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     quote_name(out, third);
 }
 
 static void print_bytes(struct buffer *out, struct slice bytes, int base) {
-    put(out, base == 16 ? "x'" : "b'");
+    buffer_append_text(out, base == 16 ? "x'" : "b'");
     for (size_t i = 0; i < bytes.size; i++) {
         if (base == 16) buffer_printf(out, "%02x", bytes.data[i]);
         for (int bit = 7; base == 2 && bit >= 0; bit--)
-            put(out, bytes.data[i] >> bit & 1 ? "1" : "0");
+            buffer_append_text(out, bytes.data[i] >> bit & 1 ? "1" : "0");
     }
-    put(out, "'");
+    buffer_append_text(out, "'");
 }
 
 static void print_literal(struct buffer *out, const struct ast_expr *expr) {
     struct slice text = expr->literal.text;
     if (expr->literal.charset.size > 0) {
-        put(out, "_");
+        buffer_append_text(out, "_");
         buffer_append(out, expr->literal.charset);
-        if (expr->literal.kind != AST_LITERAL_STRING) put(out, " ");
+        if (expr->literal.kind != AST_LITERAL_STRING) buffer_append_text(out, " ");
     }
     switch (expr->literal.kind) {
-    case AST_LITERAL_NULL: put(out, "null"); return;
-    case AST_LITERAL_TRUE: put(out, "true"); return;
-    case AST_LITERAL_FALSE: put(out, "false"); return;
+    case AST_LITERAL_NULL: buffer_append_text(out, "null"); return;
+    case AST_LITERAL_TRUE: buffer_append_text(out, "true"); return;
+    case AST_LITERAL_FALSE: buffer_append_text(out, "false"); return;
     case AST_LITERAL_INTEGER:
     case AST_LITERAL_DECIMAL:
     case AST_LITERAL_FLOAT: buffer_append(out, text); return;
     case AST_LITERAL_STRING: break;
-    case AST_LITERAL_NATIONAL: put(out, "N"); break;
+    case AST_LITERAL_NATIONAL: buffer_append_text(out, "N"); break;
     case AST_LITERAL_HEX: print_bytes(out, text, 16); return;
     case AST_LITERAL_BIT: print_bytes(out, text, 2); return;
-    case AST_LITERAL_DATE: put(out, "date"); break;
-    case AST_LITERAL_TIME: put(out, "time"); break;
-    case AST_LITERAL_TIMESTAMP: put(out, "timestamp"); break;
+    case AST_LITERAL_DATE: buffer_append_text(out, "date"); break;
+    case AST_LITERAL_TIME: buffer_append_text(out, "time"); break;
+    case AST_LITERAL_TIMESTAMP: buffer_append_text(out, "timestamp"); break;
     }
     ast_print_string(out, text);
 }
@@ -159,11 +157,11 @@ static void print_system_variable(struct buffer *out, const struct ast_expr *exp
                                          [AST_SCOPE_PERSIST] = "persist.",
                                          [AST_SCOPE_PERSIST_ONLY] = "persist_only.",
                                          [AST_SCOPE_LOCAL] = "local."};
-    put(out, "@@");
-    put(out, scopes[expr->variable.scope]);
+    buffer_append_text(out, "@@");
+    buffer_append_text(out, scopes[expr->variable.scope]);
     if (expr->variable.base.size > 0) {
         quote_name(out, expr->variable.base);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     quote_name(out, expr->variable.name);
 }
@@ -173,70 +171,70 @@ static void print_system_variable(struct buffer *out, const struct ast_expr *exp
 static void print_args(struct buffer *out, const struct ast_expr *expr, uint32_t from,
                        const char *between) {
     for (uint32_t i = from; i < expr->arg_count; i++) {
-        if (i > from) put(out, between);
+        if (i > from) buffer_append_text(out, between);
         ast_print_expr(out, expr->args[i]);
     }
 }
 
 /* Prints an infix operator with any number of operands, as in (a + b + c). */
 static void print_infix(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
     for (uint32_t i = 1; i < expr->arg_count; i++) {
         buffer_printf(out, expr->is_negated ? " not %s " : " %s ", ast_expr_text(expr->kind));
         ast_print_expr(out, expr->args[i]);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_is(struct buffer *out, const struct ast_expr *expr) {
     const char *what = ast_expr_text(expr->kind) + 3; /* Skip the leading "is ". */
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
     buffer_printf(out, expr->is_negated ? " is not %s)" : " is %s)", what);
 }
 
 static void print_query(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_query(out, expr->subquery.query);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_in(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
-    put(out, expr->is_negated ? " not in " : " in ");
+    buffer_append_text(out, expr->is_negated ? " not in " : " in ");
     if (expr->kind == AST_EXPR_IN_QUERY) {
         print_query(out, expr);
     } else {
-        put(out, "(");
+        buffer_append_text(out, "(");
         print_args(out, expr, 1, ",");
-        put(out, ")");
+        buffer_append_text(out, ")");
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_quantified(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
     buffer_printf(out, " %s %s ", ast_expr_text(expr->subquery.comparison),
                   expr->subquery.quantifier == AST_ANY ? "any" : "all");
     print_query(out, expr);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 /* Prints BETWEEN or LIKE. `second` is the keyword before the third operand, " and " or " escape ".
  */
 static void print_ternary(struct buffer *out, const struct ast_expr *expr, const char *second) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
     buffer_printf(out, expr->is_negated ? " not %s " : " %s ", ast_expr_text(expr->kind));
     print_args(out, expr, 1, second);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_interval(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "(");
+    buffer_append_text(out, "(");
     ast_print_expr(out, expr->args[0]);
     buffer_printf(out, " %s interval ", ast_expr_text(expr->kind));
     ast_print_expr(out, expr->args[1]);
@@ -245,78 +243,80 @@ static void print_interval(struct buffer *out, const struct ast_expr *expr) {
 
 static void print_case(struct buffer *out, const struct ast_expr *expr) {
     uint32_t at = 0, end = expr->arg_count - expr->branches.has_else;
-    put(out, "(case");
+    buffer_append_text(out, "(case");
     if (expr->branches.has_operand) {
-        put(out, " ");
+        buffer_append_text(out, " ");
         ast_print_expr(out, expr->args[at++]);
     }
     while (at < end) {
-        put(out, " when ");
+        buffer_append_text(out, " when ");
         ast_print_expr(out, expr->args[at++]);
-        put(out, " then ");
+        buffer_append_text(out, " then ");
         ast_print_expr(out, expr->args[at++]);
     }
     if (expr->branches.has_else) {
-        put(out, " else ");
+        buffer_append_text(out, " else ");
         ast_print_expr(out, expr->args[end]);
     }
-    put(out, " end)");
+    buffer_append_text(out, " end)");
 }
 
 /* Prints a prefix operator, as in (not a). */
 static void print_prefix(struct buffer *out, const struct ast_expr *expr, const char *word) {
     buffer_printf(out, "(%s", word);
     ast_print_expr(out, expr->args[0]);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 /* ---- Functions with special syntax ---- */
 
 static void print_cast(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "cast(");
+    buffer_append_text(out, "cast(");
     ast_print_expr(out, expr->args[0]);
     if (expr->cast.has_time_zone) {
-        put(out, " at time zone ");
+        buffer_append_text(out, " at time zone ");
         ast_print_expr(out, expr->args[1]);
     }
-    put(out, " as ");
+    buffer_append_text(out, " as ");
     ast_print_type(out, expr->cast.type);
-    put(out, expr->cast.is_array ? " array)" : ")");
+    buffer_append_text(out, expr->cast.is_array ? " array)" : ")");
 }
 
 static void print_trim(struct buffer *out, const struct ast_expr *expr) {
     static const char *const sides[] = {"both ", "leading ", "trailing "};
-    put(out, "trim(");
-    put(out, sides[expr->trim]);
+    buffer_append_text(out, "trim(");
+    buffer_append_text(out, sides[expr->trim]);
     if (expr->arg_count == 2) {
         ast_print_expr(out, expr->args[1]);
-        put(out, " ");
+        buffer_append_text(out, " ");
     }
-    put(out, "from ");
+    buffer_append_text(out, "from ");
     ast_print_expr(out, expr->args[0]);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_match(struct buffer *out, const struct ast_expr *expr) {
     static const char *const modes[] = {"", " in natural language mode",
                                         " in natural language mode with query expansion",
                                         " in boolean mode", " with query expansion"};
-    put(out, "match (");
+    buffer_append_text(out, "match (");
     print_args(out, expr, 1, ",");
-    put(out, ") against (");
+    buffer_append_text(out, ") against (");
     ast_print_expr(out, expr->args[0]);
-    put(out, modes[expr->match]);
-    put(out, ")");
+    buffer_append_text(out, modes[expr->match]);
+    buffer_append_text(out, ")");
 }
 
 static void print_json_on(struct buffer *out, enum ast_json_on on, const struct ast_expr *value,
                           const char *what) {
     if (on == AST_JSON_ON_UNSET) return;
-    put(out, on == AST_JSON_ON_NULL ? " null" : on == AST_JSON_ON_ERROR ? " error" : " default ");
+    buffer_append_text(out, on == AST_JSON_ON_NULL    ? " null"
+                            : on == AST_JSON_ON_ERROR ? " error"
+                                                      : " default ");
     /* A negative default must be printed as a signed literal, because the grammar allows no
      * expression here. */
     if (value != NULL && value->kind == AST_EXPR_NEGATE) {
-        put(out, "-");
+        buffer_append_text(out, "-");
         value = value->args[0];
     }
     if (value != NULL) ast_print_expr(out, value);
@@ -329,25 +329,25 @@ void ast_print_json_on(struct buffer *out, const struct ast_json_value *json) {
 }
 
 static void print_json_value(struct buffer *out, const struct ast_expr *expr) {
-    put(out, "json_value(");
+    buffer_append_text(out, "json_value(");
     print_args(out, expr, 0, ",");
     if (expr->cast.type != NULL) {
-        put(out, " returning ");
+        buffer_append_text(out, " returning ");
         ast_print_type(out, expr->cast.type);
     }
     ast_print_json_on(out, expr->cast.json);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 /* Prints `open` and the comma-separated arguments. The caller adds the closing parenthesis. */
 static void print_named(struct buffer *out, const struct ast_expr *expr, const char *open) {
-    put(out, open);
+    buffer_append_text(out, open);
     print_args(out, expr, 0, ",");
 }
 
 static void print_arrow(struct buffer *out, const struct ast_expr *expr) {
     ast_print_expr(out, expr->args[0]);
-    put(out, ast_expr_text(expr->kind));
+    buffer_append_text(out, ast_expr_text(expr->kind));
     ast_print_string(out, expr->args[1]->literal.text);
 }
 
@@ -355,9 +355,9 @@ static void print_arrow(struct buffer *out, const struct ast_expr *expr) {
 
 void ast_print_orders(struct buffer *out, const struct ast_orders *orders, const char *word) {
     for (uint32_t i = 0; i < orders->count; i++) {
-        put(out, i == 0 ? word : ",");
+        buffer_append_text(out, i == 0 ? word : ",");
         ast_print_expr(out, orders->items[i].expr);
-        if (orders->items[i].descending) put(out, " desc");
+        if (orders->items[i].descending) buffer_append_text(out, " desc");
     }
 }
 
@@ -365,30 +365,30 @@ static void print_bound(struct buffer *out, const struct ast_bound *bound) {
     static const char *const texts[] = {"unbounded preceding", " preceding", "current row",
                                         " following", "unbounded following"};
     if (bound->distance != NULL) {
-        if (bound->has_unit) put(out, "interval ");
+        if (bound->has_unit) buffer_append_text(out, "interval ");
         ast_print_expr(out, bound->distance);
         if (bound->has_unit) buffer_printf(out, " %s", ast_unit_name(bound->unit));
     }
-    put(out, texts[bound->kind]);
+    buffer_append_text(out, texts[bound->kind]);
 }
 
 void ast_print_window(struct buffer *out, const struct ast_window *window) {
     static const char *const units[] = {" rows", " range", " groups"};
-    put(out, "(");
+    buffer_append_text(out, "(");
     if (window->base.size > 0) quote_name(out, window->base);
     for (uint32_t i = 0; i < window->partition.count; i++) {
-        put(out, i == 0 ? " partition by " : ",");
+        buffer_append_text(out, i == 0 ? " partition by " : ",");
         ast_print_expr(out, window->partition.items[i]);
     }
     ast_print_orders(out, &window->order, " order by ");
     if (window->frame != NULL) {
-        put(out, units[window->frame->unit]);
-        put(out, " between ");
+        buffer_append_text(out, units[window->frame->unit]);
+        buffer_append_text(out, " between ");
         print_bound(out, &window->frame->start);
-        put(out, " and ");
+        buffer_append_text(out, " and ");
         print_bound(out, &window->frame->end);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 /* Returns whether a function name can be printed without quotes. A reserved word needs quotes,
@@ -423,9 +423,9 @@ static bool is_callable(struct slice name) {
 }
 
 static void print_over(struct buffer *out, const struct ast_call *call) {
-    if (call->from_last) put(out, " from last");
-    if (call->ignore_nulls) put(out, " ignore nulls");
-    put(out, " over ");
+    if (call->from_last) buffer_append_text(out, " from last");
+    if (call->ignore_nulls) buffer_append_text(out, " ignore nulls");
+    buffer_append_text(out, " over ");
     if (call->window->is_reference) {
         quote_name(out, call->window->name);
     } else {
@@ -437,31 +437,31 @@ static void print_call(struct buffer *out, const struct ast_expr *expr) {
     const struct ast_call *details = expr->call.details;
     if (expr->call.schema.size > 0) {
         quote_name(out, expr->call.schema);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     if (is_callable(expr->call.name)) {
         buffer_append(out, expr->call.name);
     } else {
         quote_name(out, expr->call.name);
     }
-    put(out, details != NULL && details->is_distinct ? "(distinct " : "(");
+    buffer_append_text(out, details != NULL && details->is_distinct ? "(distinct " : "(");
     print_args(out, expr, 0, ",");
     if (details != NULL) {
         ast_print_orders(out, &details->order, " order by ");
         if (details->has_separator) {
-            put(out, " separator ");
+            buffer_append_text(out, " separator ");
             ast_print_string(out, details->separator);
         }
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
     if (details != NULL && details->window != NULL) print_over(out, details);
 }
 
 static void print_using(struct buffer *out, const struct ast_expr *expr) {
     print_named(out, expr, expr->kind == AST_EXPR_CHAR_USING ? "char(" : "convert(");
-    put(out, " using ");
+    buffer_append_text(out, " using ");
     quote_name(out, expr->name);
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_unit_call(struct buffer *out, const struct ast_expr *expr) {
@@ -469,16 +469,16 @@ static void print_unit_call(struct buffer *out, const struct ast_expr *expr) {
     buffer_printf(out, "%s(%s%s", ast_expr_text(expr->kind), ast_unit_name(expr->unit),
                   is_extract ? " from " : ",");
     print_args(out, expr, 0, ",");
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_weight_string(struct buffer *out, const struct ast_expr *expr) {
     print_named(out, expr, "weight_string(");
     if (expr->cast.type != NULL) {
-        put(out, " as ");
+        buffer_append_text(out, " as ");
         ast_print_type(out, expr->cast.type);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_function(struct buffer *out, const struct ast_expr *expr) {
@@ -491,30 +491,30 @@ static void print_function(struct buffer *out, const struct ast_expr *expr) {
     case AST_EXPR_TIMESTAMP_DIFF: print_unit_call(out, expr); return;
     case AST_EXPR_TRIM: print_trim(out, expr); return;
     case AST_EXPR_POSITION:
-        put(out, "position(");
+        buffer_append_text(out, "position(");
         print_args(out, expr, 0, " in ");
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_GET_FORMAT:
-        put(out, "get_format(");
+        buffer_append_text(out, "get_format(");
         buffer_append(out, expr->name);
-        put(out, ",");
+        buffer_append_text(out, ",");
         print_args(out, expr, 0, ",");
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_MATCH: print_match(out, expr); return;
     case AST_EXPR_DEFAULT_OF:
     case AST_EXPR_VALUES_OF:
         buffer_printf(out, "%s(", ast_expr_text(expr->kind));
         print_args(out, expr, 0, ",");
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_WEIGHT_STRING: print_weight_string(out, expr); return;
     case AST_EXPR_JSON_VALUE: print_json_value(out, expr); return;
     case AST_EXPR_MEMBER_OF:
-        put(out, "(");
+        buffer_append_text(out, "(");
         print_args(out, expr, 0, " member of (");
-        put(out, "))");
+        buffer_append_text(out, "))");
         return;
     default:
         CHECK(expr->kind == AST_EXPR_CALL);
@@ -541,21 +541,21 @@ static void print_operator(struct buffer *out, const struct ast_expr *expr) {
     case AST_EXPR_ADD_INTERVAL:
     case AST_EXPR_SUBTRACT_INTERVAL: print_interval(out, expr); return;
     case AST_EXPR_CONCAT: /* Print a call, because the meaning of || depends on sql_mode. */
-        put(out, "concat(");
+        buffer_append_text(out, "concat(");
         print_args(out, expr, 0, ",");
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_COLLATE:
-        put(out, "(");
+        buffer_append_text(out, "(");
         ast_print_expr(out, expr->args[0]);
-        put(out, " collate ");
+        buffer_append_text(out, " collate ");
         quote_name(out, expr->name);
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_ROW:
-        put(out, "row(");
+        buffer_append_text(out, "row(");
         print_args(out, expr, 0, ",");
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_EXPR_CASE: print_case(out, expr); return;
     case AST_EXPR_JSON_EXTRACT:
@@ -570,17 +570,17 @@ void ast_print_expr(struct buffer *out, const struct ast_expr *expr) {
     case AST_EXPR_COLUMN:
         print_path(out, expr->column.schema, expr->column.table, expr->column.column);
         return;
-    case AST_EXPR_PARAMETER: put(out, "?"); return;
+    case AST_EXPR_PARAMETER: buffer_append_text(out, "?"); return;
     case AST_EXPR_USER_VARIABLE:
-        put(out, "@");
+        buffer_append_text(out, "@");
         quote_name(out, expr->variable.name);
         return;
     case AST_EXPR_SYSTEM_VARIABLE: print_system_variable(out, expr); return;
-    case AST_EXPR_STAR: put(out, "*"); return;
-    case AST_EXPR_DEFAULT: put(out, "default"); return;
+    case AST_EXPR_STAR: buffer_append_text(out, "*"); return;
+    case AST_EXPR_DEFAULT: buffer_append_text(out, "default"); return;
     case AST_EXPR_SUBQUERY: print_query(out, expr); return;
     case AST_EXPR_EXISTS:
-        put(out, "exists ");
+        buffer_append_text(out, "exists ");
         print_query(out, expr);
         return;
     default: break;

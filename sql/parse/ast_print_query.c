@@ -4,12 +4,10 @@
 #include "sql/parse/ast_print.h"
 #include "sql/parse/packed_rows.h"
 
-static void put(struct buffer *out, const char *text) { buffer_append(out, slice_of_text(text)); }
-
 static void print_name(struct buffer *out, const struct ast_name *name) {
     if (name->schema.size > 0) {
         quote_name(out, name->schema);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     quote_name(out, name->object);
 }
@@ -17,38 +15,38 @@ static void print_name(struct buffer *out, const struct ast_name *name) {
 static void print_identifiers(struct buffer *out, const struct ast_identifiers *names,
                               const char *open) {
     if (names->count == 0) return;
-    put(out, open);
+    buffer_append_text(out, open);
     for (uint32_t i = 0; i < names->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         quote_name(out, names->items[i]);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_names(struct buffer *out, const struct ast_names *names) {
     for (uint32_t i = 0; i < names->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         print_name(out, &names->items[i]);
     }
 }
 
 static void print_exprs(struct buffer *out, const struct ast_exprs *exprs) {
     for (uint32_t i = 0; i < exprs->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         ast_print_expr(out, exprs->items[i]);
     }
 }
 
 static void print_hints(struct buffer *out, struct slice hints) {
     if (hints.size == 0) return;
-    put(out, " /*+");
+    buffer_append_text(out, " /*+");
     buffer_append(out, hints);
-    put(out, "*/");
+    buffer_append_text(out, "*/");
 }
 
 static void print_alias(struct buffer *out, struct slice alias) {
     if (alias.size == 0) return;
-    put(out, " as ");
+    buffer_append_text(out, " as ");
     quote_name(out, alias);
 }
 
@@ -59,9 +57,9 @@ static void print_index_hints(struct buffer *out, const struct ast_index_hints *
     static const char *const scopes[] = {"", " for join", " for order by", " for group by"};
     for (uint32_t i = 0; i < hints->count; i++) {
         const struct ast_index_hint *hint = &hints->items[i];
-        put(out, actions[hint->action]);
-        put(out, scopes[hint->scope]);
-        if (hint->indexes.count == 0) put(out, " ()");
+        buffer_append_text(out, actions[hint->action]);
+        buffer_append_text(out, scopes[hint->scope]);
+        if (hint->indexes.count == 0) buffer_append_text(out, " ()");
         print_identifiers(out, &hint->indexes, " (");
     }
 }
@@ -70,30 +68,30 @@ static void print_json_columns(struct buffer *out, const struct ast_json_columns
 
 static void print_json_column(struct buffer *out, const struct ast_json_column *column) {
     if (column->kind == AST_JSON_NESTED) {
-        put(out, "nested path ");
+        buffer_append_text(out, "nested path ");
         ast_print_string(out, column->path);
         print_json_columns(out, &column->nested);
         return;
     }
     quote_name(out, column->name);
     if (column->kind == AST_JSON_ORDINALITY) {
-        put(out, " for ordinality");
+        buffer_append_text(out, " for ordinality");
         return;
     }
-    put(out, " ");
+    buffer_append_text(out, " ");
     ast_print_type(out, column->type);
-    put(out, column->kind == AST_JSON_EXISTS_PATH ? " exists path " : " path ");
+    buffer_append_text(out, column->kind == AST_JSON_EXISTS_PATH ? " exists path " : " path ");
     ast_print_string(out, column->path);
     ast_print_json_on(out, &column->on);
 }
 
 static void print_json_columns(struct buffer *out, const struct ast_json_columns *columns) {
-    put(out, " columns (");
+    buffer_append_text(out, " columns (");
     for (uint32_t i = 0; i < columns->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         print_json_column(out, columns->items[i]);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_table(struct buffer *out, const struct ast_table_ref *ref);
@@ -101,17 +99,17 @@ static void print_table(struct buffer *out, const struct ast_table_ref *ref);
 static void print_join(struct buffer *out, const struct ast_table_ref *ref) {
     static const char *const words[] = {" join ", " cross join ", " straight_join ", " left join ",
                                         " right join "};
-    put(out, "(");
+    buffer_append_text(out, "(");
     print_table(out, ref->left);
-    if (ref->is_natural) put(out, " natural");
-    put(out, words[ref->join]);
+    if (ref->is_natural) buffer_append_text(out, " natural");
+    buffer_append_text(out, words[ref->join]);
     print_table(out, ref->right);
     if (ref->on != NULL) {
-        put(out, " on ");
+        buffer_append_text(out, " on ");
         ast_print_expr(out, ref->on);
     }
     print_identifiers(out, &ref->using_columns, " using (");
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_table(struct buffer *out, const struct ast_table_ref *ref) {
@@ -123,20 +121,20 @@ static void print_table(struct buffer *out, const struct ast_table_ref *ref) {
         print_index_hints(out, &ref->hints);
         return;
     case AST_TABLE_DERIVED:
-        put(out, ref->is_lateral ? "lateral (" : "(");
+        buffer_append_text(out, ref->is_lateral ? "lateral (" : "(");
         ast_print_query(out, ref->query);
-        put(out, ")");
+        buffer_append_text(out, ")");
         print_alias(out, ref->alias);
         print_identifiers(out, &ref->alias_columns, " (");
         return;
     case AST_TABLE_JOIN: print_join(out, ref); return;
     case AST_TABLE_JSON:
-        put(out, "json_table(");
+        buffer_append_text(out, "json_table(");
         ast_print_expr(out, ref->json);
-        put(out, ",");
+        buffer_append_text(out, ",");
         ast_print_string(out, ref->json_path);
         print_json_columns(out, &ref->json_columns);
-        put(out, ")");
+        buffer_append_text(out, ")");
         print_alias(out, ref->alias);
         return;
     }
@@ -144,7 +142,7 @@ static void print_table(struct buffer *out, const struct ast_table_ref *ref) {
 
 static void print_tables(struct buffer *out, const struct ast_table_refs *tables) {
     for (uint32_t i = 0; i < tables->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         print_table(out, tables->items[i]);
     }
 }
@@ -167,7 +165,7 @@ static void print_select_options(struct buffer *out, uint32_t options) {
         {AST_SELECT_CALC_FOUND_ROWS, " sql_calc_found_rows"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
-        if (options & texts[i].option) put(out, texts[i].text);
+        if (options & texts[i].option) buffer_append_text(out, texts[i].text);
     }
 }
 
@@ -186,9 +184,9 @@ static void print_item_name(struct buffer *out, const struct ast_select_item *it
                             uint32_t place) {
     bool is_column = !item->has_alias && item->expr->kind == AST_EXPR_COLUMN;
     if (is_column) return;
-    put(out, " as ");
+    buffer_append_text(out, " as ");
     if (item->has_alias && item->alias.size == 0)
-        put(out, "''");
+        buffer_append_text(out, "''");
     else if (item->has_alias || can_be_name(ast_select_item_name(item)))
         quote_name(out, ast_select_item_name(item));
     else
@@ -203,53 +201,53 @@ static void print_item(struct buffer *out, const struct ast_select_item *item, u
     }
     if (item->schema.size > 0) {
         quote_name(out, item->schema);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
     if (item->table.size > 0) {
         quote_name(out, item->table);
-        put(out, ".");
+        buffer_append_text(out, ".");
     }
-    put(out, "*");
+    buffer_append_text(out, "*");
 }
 
 static void print_clause(struct buffer *out, const char *word, const struct ast_expr *expr) {
     if (expr == NULL) return;
-    put(out, word);
+    buffer_append_text(out, word);
     ast_print_expr(out, expr);
 }
 
 static void print_select(struct buffer *out, const struct ast_select *select) {
-    put(out, "select");
+    buffer_append_text(out, "select");
     print_hints(out, select->hints);
     print_select_options(out, select->options);
     for (uint32_t i = 0; i < select->items.count; i++) {
-        put(out, i == 0 ? " " : ",");
+        buffer_append_text(out, i == 0 ? " " : ",");
         print_item(out, &select->items.items[i], i + 1);
     }
-    if (select->from.count > 0) put(out, " from ");
+    if (select->from.count > 0) buffer_append_text(out, " from ");
     print_tables(out, &select->from);
     /* A WHERE clause without tables is printed with FROM DUAL, the form that older MySQL versions
      * require. */
-    if (select->from.count == 0 && select->where != NULL) put(out, " from dual");
+    if (select->from.count == 0 && select->where != NULL) buffer_append_text(out, " from dual");
     print_clause(out, " where ", select->where);
     ast_print_orders(out, &select->group_by, " group by ");
-    if (select->has_rollup) put(out, " with rollup");
+    if (select->has_rollup) buffer_append_text(out, " with rollup");
     print_clause(out, " having ", select->having);
     for (uint32_t i = 0; i < select->windows.count; i++) {
-        put(out, i == 0 ? " window " : ",");
+        buffer_append_text(out, i == 0 ? " window " : ",");
         quote_name(out, select->windows.items[i]->name);
-        put(out, " as ");
+        buffer_append_text(out, " as ");
         ast_print_window(out, select->windows.items[i]);
     }
 }
 
 static void print_rows(struct buffer *out, const struct ast_rows *rows, const char *word) {
     for (uint32_t i = 0; i < rows->count; i++) {
-        if (i > 0) put(out, ",");
-        put(out, word);
-        put(out, "(");
+        if (i > 0) buffer_append_text(out, ",");
+        buffer_append_text(out, word);
+        buffer_append_text(out, "(");
         print_exprs(out, &rows->items[i]);
-        put(out, ")");
+        buffer_append_text(out, ")");
     }
 }
 
@@ -259,8 +257,8 @@ static void print_set(struct buffer *out, const struct ast_body *body) {
     static const char *const words[] = {"", " union ", " except ", " intersect "};
     for (uint32_t i = 0; i < body->set.arm_count; i++) {
         const struct ast_set_arm *arm = &body->set.arms[i];
-        put(out, words[arm->op]);
-        if (arm->is_all) put(out, "all ");
+        buffer_append_text(out, words[arm->op]);
+        if (arm->is_all) buffer_append_text(out, "all ");
         print_body(out, arm->body);
     }
 }
@@ -269,17 +267,17 @@ static void print_body(struct buffer *out, const struct ast_body *body) {
     switch (body->kind) {
     case AST_BODY_SELECT: print_select(out, body->select); return;
     case AST_BODY_VALUES:
-        put(out, "values ");
+        buffer_append_text(out, "values ");
         print_rows(out, body->rows, "row");
         return;
     case AST_BODY_TABLE:
-        put(out, "table ");
+        buffer_append_text(out, "table ");
         print_name(out, body->table);
         return;
     case AST_BODY_QUERY:
-        put(out, "(");
+        buffer_append_text(out, "(");
         ast_print_query(out, body->query);
-        put(out, ")");
+        buffer_append_text(out, ")");
         return;
     case AST_BODY_SET: print_set(out, body); return;
     }
@@ -289,16 +287,16 @@ static void print_body(struct buffer *out, const struct ast_body *body) {
 
 static void print_with(struct buffer *out, const struct ast_with *with) {
     if (with == NULL) return;
-    put(out, with->is_recursive ? "with recursive " : "with ");
+    buffer_append_text(out, with->is_recursive ? "with recursive " : "with ");
     for (uint32_t i = 0; i < with->count; i++) {
-        if (i > 0) put(out, ",");
+        if (i > 0) buffer_append_text(out, ",");
         quote_name(out, with->items[i].name);
         print_identifiers(out, &with->items[i].columns, " (");
-        put(out, " as (");
+        buffer_append_text(out, " as (");
         ast_print_query(out, with->items[i].query);
-        put(out, ")");
+        buffer_append_text(out, ")");
     }
-    put(out, " ");
+    buffer_append_text(out, " ");
 }
 
 static void print_limit(struct buffer *out, const struct ast_limit *limit) {
@@ -310,29 +308,30 @@ static void print_locks(struct buffer *out, const struct ast_locks *locks) {
     static const char *const waits[] = {"", " nowait", " skip locked"};
     for (uint32_t i = 0; i < locks->count; i++) {
         const struct ast_lock *lock = &locks->items[i];
-        put(out, lock->strength == AST_LOCK_UPDATE ? " for update" : " for share");
-        if (lock->tables.count > 0) put(out, " of ");
+        buffer_append_text(out, lock->strength == AST_LOCK_UPDATE ? " for update" : " for share");
+        if (lock->tables.count > 0) buffer_append_text(out, " of ");
         print_names(out, &lock->tables);
-        put(out, waits[lock->wait]);
+        buffer_append_text(out, waits[lock->wait]);
     }
 }
 
 static void print_part(struct buffer *out, const char *word, struct slice text) {
-    put(out, word);
+    buffer_append_text(out, word);
     ast_print_string(out, text);
 }
 
 static void print_file_format(struct buffer *out, const struct ast_file_format *format) {
     if (format->charset.size > 0) {
-        put(out, " character set ");
+        buffer_append_text(out, " character set ");
         quote_name(out, format->charset);
     }
-    if (format->has_field_end || format->has_enclosed || format->has_escape) put(out, " fields");
+    if (format->has_field_end || format->has_enclosed || format->has_escape)
+        buffer_append_text(out, " fields");
     if (format->has_field_end) print_part(out, " terminated by ", format->field_end);
-    if (format->is_optionally_enclosed) put(out, " optionally");
+    if (format->is_optionally_enclosed) buffer_append_text(out, " optionally");
     if (format->has_enclosed) print_part(out, " enclosed by ", format->enclosed);
     if (format->has_escape) print_part(out, " escaped by ", format->escape);
-    if (format->has_line_start || format->has_line_end) put(out, " lines");
+    if (format->has_line_start || format->has_line_end) buffer_append_text(out, " lines");
     if (format->has_line_start) print_part(out, " starting by ", format->line_start);
     if (format->has_line_end) print_part(out, " terminated by ", format->line_end);
 }
@@ -345,7 +344,7 @@ static void print_into(struct buffer *out, const struct ast_into *into) {
         return;
     case AST_INTO_DUMPFILE: print_part(out, " into dumpfile ", into->path); return;
     case AST_INTO_VARIABLES:
-        put(out, " into ");
+        buffer_append_text(out, " into ");
         print_exprs(out, &into->variables);
         return;
     }
@@ -364,69 +363,69 @@ void ast_print_query(struct buffer *out, const struct ast_query *query) {
 
 static void print_priority(struct buffer *out, enum ast_priority priority) {
     static const char *const words[] = {"", " low_priority", " high_priority", " delayed"};
-    put(out, words[priority]);
+    buffer_append_text(out, words[priority]);
 }
 
 static void print_assignments(struct buffer *out, const struct ast_assignments *set,
                               const char *word) {
     for (uint32_t i = 0; i < set->count; i++) {
-        put(out, i == 0 ? word : ",");
+        buffer_append_text(out, i == 0 ? word : ",");
         ast_print_expr(out, set->items[i].target);
-        put(out, " = ");
+        buffer_append_text(out, " = ");
         ast_print_expr(out, set->items[i].value);
     }
 }
 
 static void print_packed_literal(struct buffer *out, const struct ast_packed_literal *literal) {
     if (literal->kind == AST_PACKED_DEFAULT) {
-        put(out, "default");
+        buffer_append_text(out, "default");
         return;
     }
     struct ast_expr node = {.kind = AST_EXPR_LITERAL};
     node.literal.kind = (enum ast_literal_kind)literal->kind;
     node.literal.text = slice_of(literal->text, literal->size);
-    if (literal->is_negative) put(out, "(-");
+    if (literal->is_negative) buffer_append_text(out, "(-");
     ast_print_expr(out, &node);
-    if (literal->is_negative) put(out, ")");
+    if (literal->is_negative) buffer_append_text(out, ")");
 }
 
 static void print_packed_run(struct buffer *out, const struct ast_packed_run *run) {
     for (uint32_t i = 0; i < run->row_count * run->literal_count; i++) {
-        put(out, i % run->literal_count > 0 ? "," : i > 0 ? "),(" : "(");
+        buffer_append_text(out, i % run->literal_count > 0 ? "," : i > 0 ? "),(" : "(");
         print_packed_literal(out, &run->literals[i]);
     }
-    put(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static void print_insert_rows(struct buffer *out, const struct ast_insert *insert) {
     uint32_t listed = 0, run = 0, row = 0;
     for (uint32_t count = packed_rows_count(insert); row < count;) {
-        if (row > 0) put(out, ",");
+        if (row > 0) buffer_append_text(out, ",");
         if (run < insert->packed.count && insert->packed.items[run].first_row == row) {
             print_packed_run(out, &insert->packed.items[run]);
             row += insert->packed.items[run++].row_count;
         } else {
-            put(out, "(");
+            buffer_append_text(out, "(");
             print_exprs(out, &insert->rows.items[listed++]);
-            put(out, ")");
+            buffer_append_text(out, ")");
             row++;
         }
     }
 }
 
 static void print_insert(struct buffer *out, const struct ast_insert *insert) {
-    put(out, insert->is_replace ? "replace" : "insert");
+    buffer_append_text(out, insert->is_replace ? "replace" : "insert");
     print_hints(out, insert->hints);
     print_priority(out, insert->priority);
-    put(out, insert->is_ignore ? " ignore into " : " into ");
+    buffer_append_text(out, insert->is_ignore ? " ignore into " : " into ");
     print_name(out, &insert->table);
     print_identifiers(out, &insert->partitions, " partition (");
     if (insert->has_columns) {
-        put(out, " (");
+        buffer_append_text(out, " (");
         print_exprs(out, &insert->columns);
-        put(out, ")");
+        buffer_append_text(out, ")");
     }
-    put(out, insert->query == NULL ? " values " : " ");
+    buffer_append_text(out, insert->query == NULL ? " values " : " ");
     print_insert_rows(out, insert);
     if (insert->query != NULL) ast_print_query(out, insert->query);
     print_alias(out, insert->row_alias);
@@ -436,10 +435,10 @@ static void print_insert(struct buffer *out, const struct ast_insert *insert) {
 
 static void print_update(struct buffer *out, const struct ast_update *update) {
     print_with(out, update->with);
-    put(out, "update");
+    buffer_append_text(out, "update");
     print_hints(out, update->hints);
     print_priority(out, update->priority);
-    put(out, update->is_ignore ? " ignore " : " ");
+    buffer_append_text(out, update->is_ignore ? " ignore " : " ");
     print_tables(out, &update->tables);
     print_assignments(out, &update->set, " set ");
     print_clause(out, " where ", update->where);
@@ -449,15 +448,15 @@ static void print_update(struct buffer *out, const struct ast_update *update) {
 
 static void print_delete(struct buffer *out, const struct ast_delete *delete) {
     print_with(out, delete->with);
-    put(out, "delete");
+    buffer_append_text(out, "delete");
     print_hints(out, delete->hints);
     print_priority(out, delete->priority);
-    if (delete->is_quick) put(out, " quick");
-    if (delete->is_ignore) put(out, " ignore");
-    put(out, " from ");
+    if (delete->is_quick) buffer_append_text(out, " quick");
+    if (delete->is_ignore) buffer_append_text(out, " ignore");
+    buffer_append_text(out, " from ");
     if (delete->is_multi) {
         print_names(out, &delete->targets);
-        put(out, " using ");
+        buffer_append_text(out, " using ");
         print_tables(out, &delete->tables);
     } else {
         const struct ast_table_ref *table = delete->tables.items[0];

@@ -55,8 +55,6 @@ static const struct {
     {"SUBQUERY", HINT_NO_SEMIJOIN, 0},
 };
 
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= 9 && byte <= 13); }
-
 static bool is_word(uint8_t byte) {
     return byte == '_' || byte == '$' || byte == '.' || byte == '#' || byte >= 128 ||
            (byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z') ||
@@ -67,7 +65,7 @@ static void skip(struct slice *text, size_t size) { *text = slice_part(*text, si
 
 static void skip_spaces(struct slice *text) {
     size_t size = 0;
-    while (size < text->size && is_space(text->data[size])) size++;
+    while (size < text->size && ascii_is_space(text->data[size])) size++;
     skip(text, size);
 }
 
@@ -100,7 +98,7 @@ static struct slice take_word(struct slice *text, bool *is_quoted_out) {
 
 static bool find_kind(struct hint *hint) {
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        if (!slice_equal_nocase(hint->name, slice_of_text(names[i].name))) continue;
+        if (!slice_is_word(hint->name, names[i].name)) continue;
         hint->kind = names[i].kind;
         hint->rule = names[i].rule;
         return true;
@@ -151,9 +149,9 @@ struct slice hints_of_statement(struct slice statement) {
     if (statement.size == 0 || memchr(statement.data, '+', statement.size) == NULL)
         return SLICE_EMPTY;
     size_t at = 0;
-    while (at < statement.size && is_space(statement.data[at])) at++;
+    while (at < statement.size && ascii_is_space(statement.data[at])) at++;
     while (at < statement.size && is_word(statement.data[at])) at++;
-    while (at < statement.size && is_space(statement.data[at])) at++;
+    while (at < statement.size && ascii_is_space(statement.data[at])) at++;
     struct slice rest = slice_part(statement, at, statement.size);
     if (rest.size < 3 || memcmp(rest.data, "/*+", 3) != 0) return SLICE_EMPTY;
     for (size_t i = 3; i + 1 < rest.size; i++)

@@ -319,7 +319,7 @@ static bool is_charset(struct slice name) {
         "latin7",   "macce",   "macroman", "sjis",   "swe7",    "tis620",  "ucs2",
         "ujis",     "utf16",   "utf16le",  "utf32",  "utf8",    "utf8mb3", "utf8mb4"};
     for (size_t i = 0; i < ARRAY_COUNT(charsets); i++) {
-        if (slice_equal_nocase(name, slice_of_text(charsets[i]))) return true;
+        if (slice_is_word(name, charsets[i])) return true;
     }
     return false;
 }

@@ -201,11 +201,11 @@ static const struct unsupported_form forms[] = {
  * is positioned after that token. */
 static bool matches_form(struct lexer lexer, struct slice first,
                          const struct unsupported_form *form) {
-    if (!slice_equal_nocase(first, slice_of_text(form->words[0]))) return false;
+    if (!slice_is_word(first, form->words[0])) return false;
     for (size_t i = 1; i < ARRAY_COUNT(form->words) && form->words[i] != NULL; i++) {
         struct token token = lexer_next(&lexer);
         struct slice word = slice_of(token.data, token.size);
-        if (!slice_equal_nocase(word, slice_of_text(form->words[i]))) return false;
+        if (!slice_is_word(word, form->words[i])) return false;
     }
     return true;
 }

@@ -23,20 +23,18 @@ static bool ends_with_password(struct slice word) {
            slice_equal_nocase(slice_part(word, word.size - suffix.size, suffix.size), suffix);
 }
 
-static bool is_word(struct slice token, const char *word) {
-    return slice_equal_nocase(token, slice_of_text(word));
-}
-
 static void context_follow(struct context *context, struct slice token) {
-    bool assigns = is_word(token, "=") || is_word(token, ":=");
-    context->is_set_password |= is_word(context->previous, "set") && is_word(token, "password");
-    context->is_of_password |= context->is_set_password || is_word(token, "identified");
+    bool assigns = slice_is_word(token, "=") || slice_is_word(token, ":=");
+    context->is_set_password |=
+        slice_is_word(context->previous, "set") && slice_is_word(token, "password");
+    context->is_of_password |= context->is_set_password || slice_is_word(token, "identified");
     if (assigns)
         context->is_secret_next = context->is_set_password || ends_with_password(context->previous);
-    else if (is_word(token, "by") || is_word(token, "as") || is_word(token, "replace"))
+    else if (slice_is_word(token, "by") || slice_is_word(token, "as") ||
+             slice_is_word(token, "replace"))
         context->is_secret_next = context->is_of_password;
     else if (token.data[0] != '_' && token.data[0] != '(') /* A character set may precede it. */
-        context->is_secret_next = is_word(token, "password");
+        context->is_secret_next = slice_is_word(token, "password");
     context->previous = token;
 }
 

@@ -301,7 +301,7 @@ static bool is_strategy(struct slice word) {
     static const char *const strategies[] = {"DUPSWEEDOUT", "FIRSTMATCH", "INTOEXISTS", "LOOSESCAN",
                                              "MATERIALIZATION"};
     for (size_t i = 0; i < ARRAY_COUNT(strategies); i++)
-        if (slice_equal_nocase(word, slice_of_text(strategies[i]))) return true;
+        if (slice_is_word(word, strategies[i])) return true;
     return false;
 }
 

@@ -127,7 +127,7 @@ static bool bytes_of_opaque(const struct json *json, struct arena *arena, struct
     struct buffer bytes = buffer_of(arena);
     json_opaque_type(json, &lines);
     if (!base64_lines_decode(lines, NULL, &bytes)) return false;
-    *out = value_of_string(buffer_slice(&bytes), COLLATION_BINARY);
+    *out = value_of_binary(buffer_slice(&bytes));
     return true;
 }
 

@@ -22,7 +22,7 @@ static struct access_path *path_of(const struct access_input *input) {
 
 static bool is_call_of(const struct ast_expr *expr, const char *name) {
     return expr->kind == AST_EXPR_CALL && expr->arg_count == 1 &&
-           slice_equal_nocase(expr->call.name, slice_of_text(name));
+           slice_is_word(expr->call.name, name);
 }
 
 /* Returns which monotonic function the call is for a column of this kind, or MONOTONE_NOT. */

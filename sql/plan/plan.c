@@ -51,6 +51,12 @@ bool slots_intersect(const struct planner *planner, const uint64_t *a, const uin
     return false;
 }
 
+bool slots_are_read_by(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
+    uint64_t *read = slots_new(planner);
+    expr_slots(expr, read);
+    return slots_intersect(planner, read, slots);
+}
+
 void slots_add(const struct planner *planner, uint64_t *set, const uint64_t *more) {
     for (uint32_t i = 0; i < planner->slot_words; i++) set[i] |= more[i];
 }

@@ -195,6 +195,8 @@ uint64_t *slots_new(struct planner *planner);
 /* Returns whether every slot of `part` is in `set`. */
 bool slots_contain(const struct planner *planner, const uint64_t *set, const uint64_t *part);
 bool slots_intersect(const struct planner *planner, const uint64_t *a, const uint64_t *b);
+/* Returns whether the expression reads any of the slots. */
+bool slots_are_read_by(struct planner *planner, const struct expr *expr, const uint64_t *slots);
 void slots_add(const struct planner *planner, uint64_t *set, const uint64_t *more);
 void slots_set(uint64_t *set, uint32_t slot);
 void slots_of_table(const struct bound_table *table, uint64_t *set);

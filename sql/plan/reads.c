@@ -34,19 +34,13 @@ static void note_scan(const struct access_path *path, enum place place, struct p
     if (is_range && place == PLACE_JOINED) reads->range_joins++;
 }
 
-/* Returns whether the index has the column's whole value. */
-static bool index_has_value(const struct index_definition *index, uint32_t column) {
-    for (uint32_t i = 0; i < index->part_count; i++)
-        if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
-    return false;
-}
-
 /* Returns whether the index and the primary key together have all columns that are read. */
 static bool index_covers(const struct bound_table *table, const struct index_definition *index) {
     const struct index_definition *primary = table_primary(table->base->definition);
     for (uint32_t i = 0; i < table->column_count; i++) {
         const bool is_read = table->columns[i] != NULL && table->columns[i]->reference_count > 0;
-        if (is_read && !index_has_value(index, i) && !index_has_value(primary, i)) return false;
+        if (is_read && !index_has_whole_column(index, i) && !index_has_whole_column(primary, i))
+            return false;
     }
     return true;
 }

@@ -25,10 +25,6 @@ static bool pin_parents(struct session *session, const struct table *table) {
     return true;
 }
 
-static bool action_writes(uint8_t action) {
-    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-}
-
 static bool pin_children(struct session *session, const struct table *table) {
     for (uint32_t i = 0; i < table->child_key_count; i++) {
         const struct table_child_key *child_key = &table->child_keys[i];
@@ -36,7 +32,8 @@ static bool pin_children(struct session *session, const struct table *table) {
         if (child == NULL) continue;
         const struct foreign_key_definition *key =
             &child->definition->foreign_keys[child_key->foreign_key];
-        bool writes = action_writes(key->on_delete) || action_writes(key->on_update) ||
+        bool writes = foreign_key_action_writes(key->on_delete) ||
+                      foreign_key_action_writes(key->on_update) ||
                       table_expires(child->definition); /* FOREIGN-KEY-9 */
         if (!pin(session, child, writes ? PIN_CHILD_KEYS : PIN_DEFINITION)) return false;
     }

@@ -195,10 +195,6 @@ static void gate_use_name(struct gate *gate, const struct table_access *access) 
     if (use_mode(uses, uses->count, id) < access->mode) gate_record(gate, id, access->mode);
 }
 
-static bool action_writes(uint8_t action) {
-    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-}
-
 /* Records that the transaction uses the tables that a write reaches through foreign keys. The write
  * reads the parent tables. It reads the child tables, or writes them if the foreign key has CASCADE
  * or SET NULL. */
@@ -216,9 +212,10 @@ static void gate_use_related(struct gate *gate, const struct table *table, uint3
         if (child == NULL || (child->definition->options & TABLE_HIDDEN) != 0) continue;
         const struct foreign_key_definition *foreign_key =
             &child->definition->foreign_keys[table->child_keys[i].foreign_key];
-        bool writes = ((changes & NEED_DELETE) != 0 && action_writes(foreign_key->on_delete)) ||
-                      ((changes & NEED_UPDATE) != 0 && action_writes(foreign_key->on_update)) ||
-                      table_expires(child->definition); /* FOREIGN-KEY-9 */
+        bool writes =
+            ((changes & NEED_DELETE) != 0 && foreign_key_action_writes(foreign_key->on_delete)) ||
+            ((changes & NEED_UPDATE) != 0 && foreign_key_action_writes(foreign_key->on_update)) ||
+            table_expires(child->definition); /* FOREIGN-KEY-9 */
         gate_use(gate, child, writes ? TABLE_LOCK_WRITE : TABLE_LOCK_READ);
     }
 }

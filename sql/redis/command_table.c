@@ -236,7 +236,7 @@ struct redis_call redis_resolve(const struct redis_command *command) {
     const int64_t count = command->word_count;
     if (definition == NULL)
         definition =
-            redis_word_is(name, "post") || redis_word_is(name, "host:") ? &http : &malformed;
+            slice_is_word(name, "post") || slice_is_word(name, "host:") ? &http : &malformed;
     else if (definition->arity > 0 ? count != definition->arity : count < -definition->arity)
         definition = &malformed;
     return (struct redis_call){
@@ -269,7 +269,7 @@ static void reply_definition(struct redis_group *group, const struct redis_defin
 
 void redis_command(struct redis_group *group, const struct redis_call *call) {
     const struct slice question = call->word_count > 1 ? call->words[1] : SLICE_LITERAL("info");
-    const bool is_info = redis_word_is(question, "info"), is_alone = call->word_count <= 2;
+    const bool is_info = slice_is_word(question, "info"), is_alone = call->word_count <= 2;
     if (is_info && !is_alone) {
         redis_reply_count(group, REDIS_ARRAY, call->word_count - 2);
         for (uint32_t i = 2; i < call->word_count && redis_has_room(group, 0); i++) {
@@ -280,11 +280,11 @@ void redis_command(struct redis_group *group, const struct redis_call *call) {
         redis_reply_count(group, REDIS_ARRAY, ARRAY_COUNT(definitions));
         for (size_t i = 0; i < ARRAY_COUNT(definitions); i++)
             reply_definition(group, &definitions[i]);
-    } else if (is_alone && redis_word_is(question, "list")) {
+    } else if (is_alone && slice_is_word(question, "list")) {
         redis_reply_count(group, REDIS_ARRAY, ARRAY_COUNT(definitions));
         for (size_t i = 0; i < ARRAY_COUNT(definitions); i++)
             redis_reply_text(group, definitions[i].name);
-    } else if (is_alone && redis_word_is(question, "count")) {
+    } else if (is_alone && slice_is_word(question, "count")) {
         redis_reply_integer(group, ARRAY_COUNT(definitions));
     } else {
         redis_reply_unknown_subcommand(group, call, "COUNT, INFO and LIST");

@@ -81,9 +81,9 @@ void redis_hello(struct redis_group *group, const struct redis_call *call) {
         error = "NOPROTO unsupported protocol version";
     for (uint32_t i = 2; i < call->word_count && error == NULL; i += 2) {
         const uint32_t left = call->word_count - i - 1;
-        if (redis_word_is(call->words[i], "auth") && left >= 2)
+        if (slice_is_word(call->words[i], "auth") && left >= 2)
             login = &call->words[++i];
-        else if (redis_word_is(call->words[i], "setname") && left >= 1)
+        else if (slice_is_word(call->words[i], "setname") && left >= 1)
             name = &call->words[i + 1];
         else
             error = arena_printf(group->arena, "ERR Syntax error in HELLO option '%s'",
@@ -161,10 +161,10 @@ static void reply_client_info(struct redis_group *group) {
 
 /* Returns the label that CLIENT SETNAME or CLIENT SETINFO sets, or NULL for another command. */
 static struct redis_label *label_of(struct redis_client *client, const struct redis_call *call) {
-    if (call->word_count == 3 && redis_word_is(call->words[1], "setname")) return &client->name;
-    if (call->word_count != 4 || !redis_word_is(call->words[1], "setinfo")) return NULL;
-    if (redis_word_is(call->words[2], "lib-name")) return &client->library;
-    return redis_word_is(call->words[2], "lib-ver") ? &client->library_version : NULL;
+    if (call->word_count == 3 && slice_is_word(call->words[1], "setname")) return &client->name;
+    if (call->word_count != 4 || !slice_is_word(call->words[1], "setinfo")) return NULL;
+    if (slice_is_word(call->words[2], "lib-name")) return &client->library;
+    return slice_is_word(call->words[2], "lib-ver") ? &client->library_version : NULL;
 }
 
 void redis_client(struct redis_group *group, const struct redis_call *call) {
@@ -174,13 +174,13 @@ void redis_client(struct redis_group *group, const struct redis_call *call) {
     if (label != NULL) {
         if (set_label(group, label, call->words[call->word_count - 1]))
             redis_reply_status(group, "OK");
-    } else if (redis_word_is(question, "getname") && name[0] == '\0') {
+    } else if (slice_is_word(question, "getname") && name[0] == '\0') {
         redis_reply_null(group);
-    } else if (redis_word_is(question, "getname")) {
+    } else if (slice_is_word(question, "getname")) {
         redis_reply_string(group, arena_copy(group->arena, slice_of_text(name)));
-    } else if (redis_word_is(question, "id")) {
+    } else if (slice_is_word(question, "id")) {
         redis_reply_integer(group, (int64_t)group->session->id);
-    } else if (redis_word_is(question, "info")) {
+    } else if (slice_is_word(question, "info")) {
         reply_client_info(group);
     } else {
         redis_reply_unknown_subcommand(

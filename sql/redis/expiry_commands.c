@@ -49,7 +49,7 @@ static bool take_conditions(struct redis_group *group, const struct redis_call *
     unsigned given = 0;
     for (uint32_t i = 3; i < call->word_count && error == NULL; i++) {
         size_t bit = 0;
-        while (bit < ARRAY_COUNT(names) && !redis_word_is(call->words[i], names[bit])) bit++;
+        while (bit < ARRAY_COUNT(names) && !slice_is_word(call->words[i], names[bit])) bit++;
         given |= 1u << bit;
         if (bit == ARRAY_COUNT(names))
             error = arena_printf(group->arena, "ERR Unsupported option %s",

@@ -100,7 +100,7 @@ static struct slice describe(const struct redis_group *group) {
     if (group->call_count == 1) return slice_of_text(name);
     struct buffer text = buffer_of(group->arena);
     char digits[TEXT_U64_BYTES_MAX];
-    buffer_append(&text, slice_of_text(name));
+    buffer_append_text(&text, name);
     buffer_append(&text, SLICE_LITERAL(" in a pipeline of "));
     buffer_append(&text, slice_of(digits, text_format_u64(digits, group->call_count)));
     return buffer_slice(&text);

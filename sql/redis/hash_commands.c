@@ -115,7 +115,7 @@ void redis_hrandfield(struct redis_group *group, const struct redis_call *call) 
     const enum parts parts = call->word_count == 4 ? PAIRS : NAMES;
     int64_t count = 1;
     if (call->word_count > 2 && !redis_take_integer(group, call->words[2], &count)) return;
-    if (call->word_count > 4 || (parts == PAIRS && !redis_word_is(call->words[3], "withvalues"))) {
+    if (call->word_count > 4 || (parts == PAIRS && !slice_is_word(call->words[3], "withvalues"))) {
         redis_reply_error(group, REDIS_SYNTAX_ERROR);
         return;
     }

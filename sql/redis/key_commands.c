@@ -31,8 +31,8 @@ void redis_type(struct redis_group *group, const struct redis_call *call) {
 
 /* MEMORY USAGE returns the bytes of the name and the value. It is exact, and needs no SAMPLES. */
 void redis_memory(struct redis_group *group, const struct redis_call *call) {
-    const bool has_samples = call->word_count == 5 && redis_word_is(call->words[3], "samples");
-    if (!redis_word_is(call->words[1], "usage") || (call->word_count != 3 && !has_samples)) {
+    const bool has_samples = call->word_count == 5 && slice_is_word(call->words[3], "samples");
+    if (!slice_is_word(call->words[1], "usage") || (call->word_count != 3 && !has_samples)) {
         redis_reply_unknown_subcommand(group, call, "USAGE");
         return;
     }
@@ -83,7 +83,7 @@ void redis_renamenx(struct redis_group *group, const struct redis_call *call) {
 uint8_t redis_destination_database(const struct redis_call *call, uint8_t database) {
     if (call->definition->run == redis_move) redis_parse_database(call->words[2], &database);
     for (uint32_t i = 3; i + 1 < call->word_count; i++)
-        if (redis_word_is(call->words[i], "db")) redis_parse_database(call->words[++i], &database);
+        if (slice_is_word(call->words[i], "db")) redis_parse_database(call->words[++i], &database);
     return database;
 }
 
@@ -101,9 +101,9 @@ void redis_copy(struct redis_group *group, const struct redis_call *call) {
     bool replaces = false;
     uint8_t database;
     for (uint32_t i = 3; i < call->word_count; i++) {
-        if (redis_word_is(call->words[i], "replace")) {
+        if (slice_is_word(call->words[i], "replace")) {
             replaces = true;
-        } else if (!redis_word_is(call->words[i], "db") || ++i == call->word_count) {
+        } else if (!slice_is_word(call->words[i], "db") || ++i == call->word_count) {
             redis_reply_error(group, REDIS_SYNTAX_ERROR);
             return;
         } else if (!redis_take_database(group, call->words[i], &database)) {

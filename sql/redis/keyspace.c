@@ -41,7 +41,7 @@ static const struct key_target target = {.database = NAME("redis"),
 static const struct value *key_of(struct redis_group *group, const struct redis_entry *entry) {
     struct value *key = arena_alloc(group->arena, 2 * sizeof *key);
     key[0] = value_of_uint(entry->database);
-    key[1] = value_of_string(entry->name, COLLATION_BINARY);
+    key[1] = value_of_binary(entry->name);
     return key;
 }
 
@@ -96,7 +96,7 @@ void redis_keyspace_write(struct redis_group *group, struct redis_entry *entry) 
     redis_hash_pack(group, entry);
     struct value *values = arena_alloc(group->arena, COLUMN_COUNT * sizeof *values);
     values[IS_HASH] = value_of_int(entry->type == REDIS_HASH_TYPE);
-    values[VALUE] = value_of_string(entry->value, COLLATION_BINARY);
+    values[VALUE] = value_of_binary(entry->value);
     values[EXPIRES_AT] = expiry_value(entry->expires_ms);
     values[VERSION] = value_of_int((int64_t)(random_u64(&group->session->random) >> 1));
     write->kind = KEY_UPSERT;

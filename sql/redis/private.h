@@ -355,7 +355,6 @@ const char *redis_shown(struct redis_group *group, struct slice word);
 
 /* ---- words.c ---- */
 
-bool redis_word_is(struct slice word, const char *keyword);
 /* These two return false, and reply with the error, for a word that is not a valid number. */
 bool redis_take_integer(struct redis_group *group, struct slice word, int64_t *number_out);
 bool redis_take_database(struct redis_group *group, struct slice word, uint8_t *database_out);

@@ -72,7 +72,7 @@ static bool parse_name(struct redis_row *row, struct slice text, struct arena *a
         struct slice part;
         if (row->target.key_count == KEY_PARTS_MAX) return false;
         has_more = take_part(&name, ':', arena, &part);
-        key[row->target.key_count++] = value_of_string(part, COLLATION_BINARY);
+        key[row->target.key_count++] = value_of_binary(part);
     }
     row->key = arena_alloc(arena, row->target.key_count * sizeof *key);
     memcpy(row->key, key, row->target.key_count * sizeof *key);
@@ -270,7 +270,7 @@ void redis_row_write(struct redis_group *group, struct redis_entry *entry) {
         }
         names[target->column_count] = field->name;
         values[target->column_count++] =
-            field->is_present ? value_of_string(field->value, COLLATION_BINARY) : value_null();
+            field->is_present ? value_of_binary(field->value) : value_null();
     }
     target->columns = names;
     write->kind = entry->is_stored ? KEY_UPDATE : KEY_INSERT;

@@ -68,7 +68,7 @@ static void reply_names(struct redis_group *group, struct page page, const struc
         const enum redis_type type = row[IS_HASH].i != 0 ? REDIS_HASH_TYPE : REDIS_STRING_TYPE;
         waiter_count(group->waiter, REDIS_ITEM_WORK + name.size);
         if (!name_passes(group, filter, name) ||
-            (filter->type != NULL && !redis_word_is(*filter->type, redis_type_name(type))))
+            (filter->type != NULL && !slice_is_word(*filter->type, redis_type_name(type))))
             continue;
         redis_reply_string(group, arena_copy(group->arena, name));
         group->items[array].number++;
@@ -90,13 +90,13 @@ static bool take_filter(struct redis_group *group, const struct redis_call *call
     for (uint32_t i = 2 + call->key_count; i < call->word_count; i += 2) {
         const struct slice option = i + 1 < call->word_count ? call->words[i] : SLICE_EMPTY;
         bool is_valid = true;
-        if (redis_word_is(option, "count")) {
+        if (slice_is_word(option, "count")) {
             if (!redis_take_integer(group, call->words[i + 1], &filter_out->count)) return false;
             is_valid = filter_out->count > 0;
-        } else if (redis_word_is(option, "match")) {
+        } else if (slice_is_word(option, "match")) {
             filter_out->pattern = &call->words[i + 1];
         } else {
-            is_valid = redis_word_is(option, "type") && call->key_count == 0;
+            is_valid = slice_is_word(option, "type") && call->key_count == 0;
             filter_out->type = &call->words[i + 1];
         }
         if (is_valid) continue;
@@ -168,11 +168,11 @@ void redis_keys(struct redis_group *group, const struct redis_call *call) {
     for (uint64_t limit = 100;; limit = MIN(4 * limit, (uint64_t)PAGE_KEYS_MAX)) {
         struct page page =
             read_page(group, STATEMENT(SELECT_KEYS "AND name >= ? ORDER BY name LIMIT ?", 3),
-                      value_of_string(from, COLLATION_BINARY), limit + 1);
+                      value_of_binary(from), limit + 1);
         reply_names(group, (struct page){page.rows, MIN(page.count, limit)}, &filter, array);
         if (page.count <= limit) return;
         from = arena_copy(group->arena, value_slice(&page.rows[limit * WIDTH + NAME]));
-        if (!slice_equal(slice_part(from, 0, prefix.size), prefix)) return;
+        if (!slice_has_prefix(from, prefix)) return;
     }
 }
 
@@ -208,8 +208,8 @@ static void flush(struct redis_group *group, const struct redis_call *call, uint
                                    value_of_uint(PAGE_KEYS_MAX)};
     const struct key_statement statement =
         STATEMENT("DELETE FROM " REDIS_KEYSPACE " WHERE db >= ? AND db <= ? LIMIT ?", 3);
-    if (call->word_count > 2 || (call->word_count == 2 && !redis_word_is(call->words[1], "sync") &&
-                                 !redis_word_is(call->words[1], "async"))) {
+    if (call->word_count > 2 || (call->word_count == 2 && !slice_is_word(call->words[1], "sync") &&
+                                 !slice_is_word(call->words[1], "async"))) {
         redis_reply_error(group, REDIS_SYNTAX_ERROR);
         return;
     }

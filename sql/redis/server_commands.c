@@ -77,9 +77,9 @@ static bool is_wanted(const struct section *section, const struct redis_call *ca
     bool wanted = call->word_count == 1 && section->is_default;
     for (uint32_t i = 1; i < call->word_count && !wanted; i++) {
         const struct slice word = call->words[i];
-        wanted = redis_word_is(word, section->name) || redis_word_is(word, "all") ||
-                 redis_word_is(word, "everything") ||
-                 (redis_word_is(word, "default") && section->is_default);
+        wanted = slice_is_word(word, section->name) || slice_is_word(word, "all") ||
+                 slice_is_word(word, "everything") ||
+                 (slice_is_word(word, "default") && section->is_default);
     }
     return wanted;
 }
@@ -149,9 +149,9 @@ static void config_set(struct redis_group *group, const struct redis_call *call)
 }
 
 void redis_config(struct redis_group *group, const struct redis_call *call) {
-    if (redis_word_is(call->words[1], "get") && call->word_count > 2)
+    if (slice_is_word(call->words[1], "get") && call->word_count > 2)
         config_get(group, call);
-    else if (redis_word_is(call->words[1], "set") && call->word_count > 2 &&
+    else if (slice_is_word(call->words[1], "set") && call->word_count > 2 &&
              call->word_count % 2 == 0)
         config_set(group, call);
     else
@@ -171,7 +171,7 @@ void redis_time(struct redis_group *group, const struct redis_call *call) {
 /* Tools that empty a server send FUNCTION FLUSH. No function can exist, so none has to be
  * deleted. */
 void redis_function(struct redis_group *group, const struct redis_call *call) {
-    if (redis_word_is(call->words[1], "flush") && call->word_count <= 3)
+    if (slice_is_word(call->words[1], "flush") && call->word_count <= 3)
         redis_reply_status(group, "OK");
     else
         redis_reply_unknown_subcommand(group, call, "FLUSH, because it runs no scripts");

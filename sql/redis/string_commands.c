@@ -49,7 +49,7 @@ static bool parse_options(const struct redis_call *call, uint32_t first, uint64_
     *options_out = (struct options){0};
     for (uint32_t i = first; i < call->word_count; i++) {
         unsigned option = 0;
-        while (option < OPTION_COUNT && !redis_word_is(call->words[i], names[option])) option++;
+        while (option < OPTION_COUNT && !slice_is_word(call->words[i], names[option])) option++;
         if ((allowed & BIT(option)) == 0) return false;
         options_out->given |= BIT(option);
         if ((BIT(option) & TIME_OPTIONS) == 0) continue;

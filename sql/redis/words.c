@@ -8,10 +8,6 @@
 /* The longest text of a long double without an exponent is shorter than this. */
 #define FLOAT_BYTES_MAX 5120
 
-bool redis_word_is(struct slice word, const char *keyword) {
-    return slice_equal_nocase(word, slice_of_text(keyword));
-}
-
 /* ---- integers ---- */
 
 bool redis_take_integer(struct redis_group *group, struct slice word, int64_t *number_out) {

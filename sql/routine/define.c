@@ -12,13 +12,9 @@
 #include "sql/ddl/user.h"
 #include "sql/routine/private.h"
 
-static const char *text_of(struct session *session, struct slice text) {
-    return arena_text(session->frame->arena, text);
-}
-
 static const char *full_name(struct session *session, struct slice database, struct slice name) {
-    return arena_printf(session->frame->arena, "%s.%s", text_of(session, database),
-                        text_of(session, name));
+    return arena_printf(session->frame->arena, "%s.%s", session_text(session, database),
+                        session_text(session, name));
 }
 
 static struct slice setting_text(struct session *session, enum variable variable) {
@@ -98,7 +94,8 @@ enum status define_put(struct session *session, enum ddl_kind kind, struct slice
 static bool is_there(struct session *session, const struct ast_routine *ast,
                      enum status *status_out) {
     struct stored_routine old;
-    const char *kind = routine_kind_name(ast->kind), *name = text_of(session, ast->name.object);
+    const char *kind = routine_kind_name(ast->kind),
+               *name = session_text(session, ast->name.object);
     if (!routine_find(session, ast->kind, &ast->name, &old, NULL)) return false;
     *status_out = STATUS_OK;
     if (ast->if_exists)
@@ -156,7 +153,7 @@ static enum status create_routine(struct user_changes *changes,
     if (status == STATUS_OK && ast->has_definer) status = ddl_check_definer(session, &ast->definer);
     if (status == STATUS_OK && !schema_has_database(session->schema, database))
         status = diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
-                                   text_of(session, database));
+                                   session_text(session, database));
     if (status == STATUS_OK) status = ddl_name_fits(session, ast->name.object);
     if (status != STATUS_OK || is_there(session, ast, &status)) return status;
     uint16_t collation = database_collation(session, database);
@@ -254,7 +251,7 @@ static enum status place_of(struct session *session, const struct ast_routine *a
         return STATUS_OK;
     }
     return diagnostics_error(session->frame->diagnostics, ER_REFERENCED_TRG_DOES_NOT_EXIST,
-                             text_of(session, ast->other));
+                             session_text(session, ast->other));
 }
 
 static enum status check_columns(struct session *session, const struct ast_routine *ast,
@@ -267,7 +264,7 @@ static enum status check_columns(struct session *session, const struct ast_routi
             is_there = slice_equal_nocase(table->definition->columns[c].name, variable->name);
         if (is_there) continue;
         return diagnostics_error(session->frame->diagnostics, ER_BAD_FIELD_ERROR,
-                                 text_of(session, variable->name),
+                                 session_text(session, variable->name),
                                  variable->is_new ? "NEW" : "OLD");
     }
     return STATUS_OK;
@@ -287,7 +284,7 @@ static enum status find_table(struct session *session, const struct ast_routine 
     if (view_find(session, *database_out, name.object, &view) ||
         temporary_find(session, *database_out, name.object) != NULL)
         return diagnostics_error(session->frame->diagnostics, ER_TRG_ON_VIEW_OR_TEMP_TABLE,
-                                 text_of(session, name.object));
+                                 session_text(session, name.object));
     status = catalog_table(session, &name, table_out);
     return status == STATUS_OK ? check_columns(session, ast, *table_out) : status;
 }
@@ -306,7 +303,7 @@ static enum status create_trigger(struct session *session, const struct ast_rout
     if (status == STATUS_OK) status = define_check_body(session, ast);
     if (status != STATUS_OK) return status;
     if (trigger_find(session, database, ast->name.object, &triggers, &place)) {
-        const char *name = text_of(session, ast->name.object);
+        const char *name = session_text(session, ast->name.object);
         if (!ast->if_exists)
             return diagnostics_error(session->frame->diagnostics, ER_TRG_ALREADY_EXISTS, name);
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_TRG_ALREADY_EXISTS, name);
@@ -418,7 +415,7 @@ static enum status show_stored(struct session *session, const struct stored_rout
     struct value row[ARRAY_COUNT(names)];
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         put_column(session, &columns[i], names[i]);
-        row[i] = value_of_string(texts[i], COLLATION_UTF8MB3_GENERAL_CI);
+        row[i] = value_of_system_text(texts[i]);
     }
     row[2] = text;
     columns[6].type =
@@ -441,7 +438,7 @@ static enum status show_trigger(struct session *session, const struct ast_show *
     status = privilege_check_table(session, PRIVILEGE(TRIGGER), database, trigger->table);
     if (status != STATUS_OK) return status;
     struct slice text = routine_show_create(trigger, session->frame->arena);
-    return show_stored(session, trigger, value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI));
+    return show_stored(session, trigger, value_of_system_text(text));
 }
 
 /* The text of a routine is shown to its definer, and to accounts with global SELECT or
@@ -463,10 +460,8 @@ enum status routine_show(struct session *session, const struct ast_show *show) {
     uint64_t held = privilege_routine(session, database, (uint8_t)kind, show->name.object);
     if (!is_there || (!sees_all && (held & any) == 0))
         return diagnostics_error(session->frame->diagnostics, ER_SP_DOES_NOT_EXIST,
-                                 routine_kind_name(kind), text_of(session, show->name.object));
+                                 routine_kind_name(kind), session_text(session, show->name.object));
     struct value text = value_null();
-    if (sees_all)
-        text = value_of_string(routine_show_create(&stored, session->frame->arena),
-                               COLLATION_UTF8MB3_GENERAL_CI);
+    if (sees_all) text = value_of_system_text(routine_show_create(&stored, session->frame->arena));
     return show_stored(session, &stored, text);
 }

@@ -13,10 +13,6 @@
 #include "sql/expr/timezone.h"
 #include "sql/routine/private.h"
 
-static const char *text_of(struct session *session, struct slice text) {
-    return arena_text(session->frame->arena, text);
-}
-
 static int64_t now_s(const struct session *session) {
     return session->command->now_us / US_PER_SECOND;
 }
@@ -30,7 +26,7 @@ static enum status bad_value(struct session *session, const char *clause,
     if (!value_is_null(value))
         text = value->kind == VALUE_STRING ? value_slice(value) : value_text(value, memory);
     return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE, clause,
-                             text_of(session, text));
+                             session_text(session, text));
 }
 
 static enum status evaluate(struct session *session, const struct ast_expr *expr,
@@ -135,18 +131,18 @@ static enum status find_database(struct session *session, const struct ast_name 
     if (status != STATUS_OK) return status;
     if (!schema_has_database(session->schema, *database_out))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
-                                 text_of(session, *database_out));
+                                 session_text(session, *database_out));
     return STATUS_OK;
 }
 
 static enum status exists_already(struct session *session, struct slice name) {
     return diagnostics_error(session->frame->diagnostics, ER_EVENT_ALREADY_EXISTS,
-                             text_of(session, name));
+                             session_text(session, name));
 }
 
 static enum status unknown(struct session *session, struct slice name) {
     return diagnostics_error(session->frame->diagnostics, ER_EVENT_DOES_NOT_EXIST,
-                             text_of(session, name));
+                             session_text(session, name));
 }
 
 /* ---- CREATE ---- */
@@ -179,7 +175,7 @@ static enum status create(struct session *session, const struct ast_routine *ast
     if (routine_find(session, AST_EVENT, &ast->name, &old, NULL)) {
         if (!ast->if_exists) return exists_already(session, ast->name.object);
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_EVENT_ALREADY_EXISTS,
-                         text_of(session, ast->name.object));
+                         session_text(session, ast->name.object));
         return STATUS_OK;
     }
     status = check_past(session, ast, ER_EVENT_CANNOT_CREATE_IN_THE_PAST, &stored.schedule);
@@ -239,7 +235,7 @@ enum status event_drop(struct session *session, const struct ast_routine *ast) {
     if (!routine_find(session, AST_EVENT, &ast->name, &stored, NULL)) {
         if (!ast->if_exists) return unknown(session, ast->name.object);
         diagnostics_warn(session->frame->diagnostics, CONDITION_NOTE, ER_SP_DOES_NOT_EXIST, "Event",
-                         text_of(session, ast->name.object));
+                         session_text(session, ast->name.object));
         return STATUS_OK;
     }
     status = privilege_check_system_definer(session, stored.definer.user, stored.definer.host);
@@ -397,7 +393,7 @@ enum status event_show(struct session *session, const struct ast_show *show) {
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         columns[i].name = slice_of_text(names[i]);
         columns[i].type = column_type_varchar(1024, COLLATION_UTF8MB3_GENERAL_CI);
-        row[i] = value_of_string(texts[i], COLLATION_UTF8MB3_GENERAL_CI);
+        row[i] = value_of_system_text(texts[i]);
     }
     answer_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));

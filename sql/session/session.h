@@ -190,6 +190,10 @@ static inline struct session *session_of_waiter(const struct sql_server *server,
 static inline struct cluster *session_cluster(const struct session *session) {
     return session->server->options.cluster;
 }
+/* Copies the text into the arena of the current frame, and ends it with a NUL. */
+static inline const char *session_text(struct session *session, struct slice text) {
+    return arena_text(session->frame->arena, text);
+}
 /* Returns the database that the client has selected. Name resolution and DATABASE() use the frame's
  * database instead, which differs inside a stored program. */
 static inline struct slice session_database(const struct session *session) {

@@ -19,7 +19,7 @@ struct slice statement_instrument_name(uint32_t instrument, struct arena *arena)
         return slice_of_text(others[instrument - TALLY_COUNT + STATEMENT_QUERY]);
     struct buffer name = buffer_of(arena);
     buffer_append(&name, SLICE_LITERAL("statement/sql/"));
-    buffer_append(&name, slice_of_text(tally_name((enum tally)instrument)));
+    buffer_append_text(&name, tally_name((enum tally)instrument));
     return buffer_slice(&name);
 }
 

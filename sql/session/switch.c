@@ -35,15 +35,11 @@ static struct slice state_in(struct slice list, struct slice name) {
     return SLICE_EMPTY;
 }
 
-static bool is_word(struct slice text, const char *word) {
-    return slice_equal_nocase(text, slice_of_text(word));
-}
-
 static bool command_is_legal(struct slice command, struct slice rest, struct slice flags) {
-    if (is_word(command, "default")) return true;
+    if (slice_is_word(command, "default")) return true;
     struct flag flag = flag_of(command);
-    bool is_state =
-        is_word(flag.state, "on") || is_word(flag.state, "off") || is_word(flag.state, "default");
+    bool is_state = slice_is_word(flag.state, "on") || slice_is_word(flag.state, "off") ||
+                    slice_is_word(flag.state, "default");
     return is_state && state_in(flags, flag.name).size > 0 && state_in(rest, flag.name).size == 0;
 }
 
@@ -54,7 +50,7 @@ enum status switch_change(const struct switch_change *change, struct arena *aren
     for (rest = change->commands; rest.size > 0;) {
         *out = item_next(&rest);
         if (!command_is_legal(*out, rest, flags)) return STATUS_INVALID;
-        is_default |= is_word(*out, "default");
+        is_default |= slice_is_word(*out, "default");
     }
     struct buffer text = buffer_of(arena);
     for (rest = flags; rest.size > 0;) {
@@ -62,10 +58,11 @@ enum status switch_change(const struct switch_change *change, struct arena *aren
         struct slice state = state_in(change->commands, flag.name);
         if (state.size == 0) state = is_default ? flag.state : state_in(change->before, flag.name);
         /* A persisted value lacks the flags that were added since, which is no format change. */
-        if (state.size == 0 || is_word(state, "default")) state = flag.state;
+        if (state.size == 0 || slice_is_word(state, "default")) state = flag.state;
         if (text.size > 0) buffer_append_byte(&text, ',');
         buffer_append(&text, flag.name);
-        buffer_append(&text, is_word(state, "on") ? SLICE_LITERAL("=on") : SLICE_LITERAL("=off"));
+        buffer_append(&text,
+                      slice_is_word(state, "on") ? SLICE_LITERAL("=on") : SLICE_LITERAL("=off"));
     }
     *out = buffer_slice(&text);
     return STATUS_OK;

@@ -9,22 +9,16 @@
 
 /* ---- names ---- */
 
-static void append_u32(struct buffer *out, uint32_t value) {
-    uint8_t bytes[sizeof value];
-    store_le32(bytes, value);
-    buffer_append(out, slice_of(bytes, sizeof bytes));
-}
-
 static void names_append(struct buffer *out, const struct table_access *access) {
-    append_u32(out, (uint32_t)access->database.size);
+    buffer_append_le32(out, (uint32_t)access->database.size);
     buffer_append(out, access->database);
-    append_u32(out, (uint32_t)access->table.size);
+    buffer_append_le32(out, (uint32_t)access->table.size);
     buffer_append(out, access->table);
 }
 
 static void names_read(struct reader *reader, struct table_access *access) {
-    access->database = reader_take(reader, reader_u32(reader));
-    access->table = reader_take(reader, reader_u32(reader));
+    access->database = reader_slice32(reader);
+    access->table = reader_slice32(reader);
 }
 
 /* Reads the names of a use that has TABLE_USE_NAMED, and returns the offset at which they end. */
@@ -109,7 +103,7 @@ bool table_use_exists(const struct sql_server *server, const struct table_use_qu
 
 /* The format is a u32 before_version, and then a u8 mode, a database and a table for each lock. */
 void table_use_encode(const struct table_use_question *question, struct buffer *out) {
-    append_u32(out, question->before_version);
+    buffer_append_le32(out, question->before_version);
     for (uint32_t i = 0; i < question->lock_count; i++) {
         const struct table_access *lock = &question->locks[i];
         buffer_append_byte(out, (uint8_t)lock->mode);

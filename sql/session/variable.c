@@ -333,8 +333,7 @@ enum status variable_accept(enum variable variable, const struct value *value, s
     enum status status = accept_by_type(&accept, value, out);
     const bool tunes_ndb = info->change == VARIABLE_ALLOWED && strncmp(info->name, "ndb_", 4) == 0;
     if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !tunes_ndb)) return status;
-    if (slice_equal_nocase(variable_text(variable, out, arena), slice_of_text(info->text)))
-        return STATUS_OK;
+    if (slice_is_word(variable_text(variable, out, arena), info->text)) return STATUS_OK;
     /* A user who comes from NDB would expect these to change how the cluster performs. */
     if (tunes_ndb) {
         diagnostics_warn_text(diagnostics, ER_NOT_SUPPORTED_YET,

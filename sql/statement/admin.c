@@ -54,7 +54,7 @@ static enum status flush_word(struct session *session, struct slice word) {
     /* These options succeed without any work here, because Tessera has no such cache or log to
      * flush (ADMIN-1). flush_run handles STATUS and USER_RESOURCES. */
     for (size_t i = 0; i < ARRAY_COUNT(accepted); i++)
-        if (slice_equal_nocase(word, slice_of_text(accepted[i]))) return STATUS_OK;
+        if (slice_is_word(word, accepted[i])) return STATUS_OK;
     return diagnostics_unsupported(
         session->frame->diagnostics,
         arena_printf(session->frame->arena, "FLUSH %s", arena_text(session->frame->arena, word)));
@@ -139,7 +139,7 @@ enum status alter_instance_run(struct session *session, const struct ast_stateme
 /* ---- ANALYZE, CHECK, OPTIMIZE, REPAIR, CHECKSUM ---- */
 
 static struct value text_value(const char *text) {
-    return value_of_string(slice_of_text(text), COLLATION_UTF8MB3_GENERAL_CI);
+    return value_of_system_text(slice_of_text(text));
 }
 
 static void maintain_columns(struct session *session) {
@@ -290,8 +290,7 @@ static enum status maintain_partitions(struct session *session, const struct ast
     struct ast_maintain maintain = {.tables = {.items = (struct ast_name *)name, .count = 1}};
     struct ast_statement statement = {.maintain = &maintain};
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        if (slice_equal_nocase(action->word, slice_of_text(kinds[i].word)))
-            statement.kind = kinds[i].kind;
+        if (slice_is_word(action->word, kinds[i].word)) statement.kind = kinds[i].kind;
     return maintain_run(session, &statement);
 }
 

@@ -71,7 +71,7 @@ static enum status for_options(struct session *session, const struct ast_identif
     for (uint32_t i = 0; i < options->count && status == STATUS_OK; i++) {
         uint64_t enough = PRIVILEGE(RELOAD);
         for (size_t k = 0; k < ARRAY_COUNT(narrower); k++)
-            if (slice_equal_nocase(options->items[i], slice_of_text(narrower[k].option)))
+            if (slice_is_word(options->items[i], narrower[k].option))
                 enough |= narrower[k].privileges;
         status = privilege_check_global(session, enough);
     }

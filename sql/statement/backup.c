@@ -196,8 +196,7 @@ static const struct procedure *procedure_find(const struct session *session,
                                               const struct ast_name *name) {
     if (session->run != NULL || !slice_equal(name->schema, SYSTEM_DATABASE)) return NULL;
     for (size_t i = 0; i < ARRAY_COUNT(procedures); i++)
-        if (slice_equal_nocase(name->object, slice_of_text(procedures[i].name)))
-            return &procedures[i];
+        if (slice_is_word(name->object, procedures[i].name)) return &procedures[i];
     return NULL;
 }
 

@@ -25,9 +25,6 @@
 /* These two handle CALL. They pass the call of a stored procedure on to sql/routine/. */
 statement_handler backup_authorize_call, backup_run_call;
 
-static inline struct value value_of_binary(struct slice bytes) {
-    return value_of_string(bytes, COLLATION_BINARY);
-}
 /* Reports why a kept snapshot cannot be taken, renewed or read. */
 MUST_USE enum status backup_refuse(struct session *session, enum status status);
 /* Describes a result whose columns are binary strings, so that no character set applies. */

@@ -72,10 +72,6 @@ static enum status send_number(const struct listing *listing, const char *kind, 
     return item_send(listing, &(struct item){.kind = kind, .number = number});
 }
 
-static bool has_prefix(struct slice text, struct slice prefix) {
-    return slice_equal(slice_part(text, 0, prefix.size), prefix);
-}
-
 /* Returns what follows `head` and the quoted name in a statement of SHOW CREATE. */
 static struct slice text_after_name(const struct listing *listing, struct slice statement,
                                     struct slice head, struct slice name) {
@@ -197,7 +193,7 @@ static enum status send_table(const struct listing *listing, const struct table 
 }
 
 bool backup_names_progress_table(struct slice name) {
-    return has_prefix(name, SLICE_LITERAL("tessera_restore_"));
+    return slice_has_prefix(name, SLICE_LITERAL("tessera_restore_"));
 }
 
 static bool table_is_listed(const struct table_definition *definition) {
@@ -286,7 +282,7 @@ static enum status send_program(const struct listing *listing, struct slice data
 }
 
 static bool key_is_of(struct slice key, enum ast_routine_kind kind, struct arena *arena) {
-    return has_prefix(key, routine_key(arena, kind, SLICE_EMPTY));
+    return slice_has_prefix(key, routine_key(arena, kind, SLICE_EMPTY));
 }
 
 /* Other objects, such as table locks and replication channels, are not part of a backup. */
@@ -391,7 +387,7 @@ static enum status send_database(const struct listing *listing, struct slice dat
     while (status == STATUS_OK &&
            schema_next_object(session->schema, database, &cursor, &key, &bytes)) {
         const struct arena_mark mark = arena_mark(listing->arena);
-        status = has_accounts && has_prefix(key, ACCOUNT_PREFIX)
+        status = has_accounts && slice_has_prefix(key, ACCOUNT_PREFIX)
                      ? send_account(listing, key, bytes)
                      : send_object(listing, database, key, bytes);
         if (status == STATUS_OK) arena_release(listing->arena, &mark);

@@ -9,10 +9,6 @@
 #include "sql/statement/binlog_cursor.h"
 #include "sql/statement/show_private.h"
 
-static struct value text_value(struct slice text) {
-    return value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
-}
-
 static bool client_open(struct session *session, struct binlog_client *client) {
     return binlog_client_open(client, session_cluster(session), session->waiter);
 }
@@ -47,9 +43,10 @@ enum status show_binary_log_status(struct session *session) {
     if (position.file.size == 0) return STATUS_OK;
     struct buffer executed = buffer_of(session->frame->arena);
     gtid_set_print(&position.executed, &executed);
-    const struct value row[] = {text_value(position.file), value_of_uint(position.position),
-                                text_value(SLICE_LITERAL("")), text_value(SLICE_LITERAL("")),
-                                text_value(buffer_slice(&executed))};
+    const struct value row[] = {
+        value_of_system_text(position.file), value_of_uint(position.position),
+        value_of_system_text(SLICE_LITERAL("")), value_of_system_text(SLICE_LITERAL("")),
+        value_of_system_text(buffer_slice(&executed))};
     return answer_row(session, row, ARRAY_COUNT(row));
 }
 
@@ -66,9 +63,10 @@ enum status show_binary_logs(struct session *session) {
     if (status != STATUS_OK) return status;
     show_send_columns(session, columns, ARRAY_COUNT(columns));
     for (uint32_t i = 0; i < files.count && status == STATUS_OK; i++) {
-        const struct value row[] = {
-            text_value(binlog_client_name(&client, files.items[i].file, session->frame->arena)),
-            value_of_uint(files.items[i].size), text_value(SLICE_LITERAL("No"))};
+        const struct value row[] = {value_of_system_text(binlog_client_name(
+                                        &client, files.items[i].file, session->frame->arena)),
+                                    value_of_uint(files.items[i].size),
+                                    value_of_system_text(SLICE_LITERAL("No"))};
         status = answer_row(session, row, ARRAY_COUNT(row));
     }
     return status;
@@ -108,9 +106,9 @@ static enum status event_send(struct session *session, struct binlog_cursor *cur
     const enum status status = event_describe(cursor, header, &info);
     if (status != STATUS_OK) return events_failed(session, status);
     const struct value row[] = {
-        text_value(binlog_client_name(cursor->client, cursor->at.file, arena)),
+        value_of_system_text(binlog_client_name(cursor->client, cursor->at.file, arena)),
         value_of_uint(cursor->at.offset),
-        text_value(slice_of_text(binlog_event_name(header->type))),
+        value_of_system_text(slice_of_text(binlog_event_name(header->type))),
         value_of_uint(header->server_id),
         value_of_uint(cursor->at.offset + header->size),
         value_of_string(buffer_slice(&info), COLLATION_DEFAULT)};

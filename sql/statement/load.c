@@ -203,7 +203,7 @@ static enum status request_file(struct load *load) {
 static struct value value_of_field(struct load *load, const struct load_field *field) {
     struct slice text = field->text;
     if (field->is_null) return value_null();
-    if (load->charset == CHARSET_BINARY) return value_of_string(text, COLLATION_BINARY);
+    if (load->charset == CHARSET_BINARY) return value_of_binary(text);
     if (!charset_is_part_of_utf8mb4(load->charset)) {
         enum status status =
             charset_convert(load->charset, CHARSET_UTF8MB4, text, &load->row_arena, &text);

@@ -127,7 +127,7 @@ static struct slice drop_text(struct session *session, const struct ddl_change *
 
 static struct slice text_with_name(const char *head, struct slice name, struct arena *arena) {
     struct buffer out = buffer_of(arena);
-    buffer_append(&out, slice_of_text(head));
+    buffer_append_text(&out, head);
     quote_name(&out, name);
     return buffer_slice(&out);
 }

@@ -81,7 +81,7 @@ static void put_options(struct buffer *out, const struct ast_user_options *optio
         const char *head = heads[group];
         for (uint32_t i = 0; i < options->count; i++) {
             if (forms[options->items[i].kind].group != group) continue;
-            buffer_append(out, slice_of_text(head));
+            buffer_append_text(out, head);
             put_option(out, &options->items[i]);
             head = "";
         }

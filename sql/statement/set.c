@@ -126,8 +126,7 @@ static enum status compute_user(struct session *session, const struct ast_expr *
     if (status != STATUS_OK || out->kind != VALUE_BIT || ast->kind != AST_EXPR_LITERAL)
         return status;
     uint8_t memory[VALUE_TEXT_BYTES_MAX];
-    *out = value_of_string(arena_copy(session->frame->arena, value_text(out, memory)),
-                           COLLATION_BINARY);
+    *out = value_of_binary(arena_copy(session->frame->arena, value_text(out, memory)));
     return STATUS_OK;
 }
 

@@ -290,7 +290,7 @@ static struct slice column_name(const struct show *show, uint32_t place) {
     if (place != 0 || ((list->flags & SHOW_NAMES_DATABASE) == 0 && !is_database))
         return slice_of_text(list->columns[place].name);
     struct buffer name = buffer_of(show->session->frame->arena);
-    buffer_append(&name, slice_of_text(list->columns[0].name));
+    buffer_append_text(&name, list->columns[0].name);
     if (!is_database) buffer_append(&name, show->database);
     if (show->ast->has_like) {
         buffer_append(&name, SLICE_LITERAL(" ("));

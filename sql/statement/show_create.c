@@ -29,10 +29,6 @@
 #include "sql/statement/show.h"
 #include "sql/statement/statement.h"
 
-static void append(struct buffer *out, const char *text) {
-    buffer_append(out, slice_of_text(text));
-}
-
 /* ---- SHOW CREATE TABLE ---- */
 
 static void put_collation(struct buffer *out, const struct table_definition *definition,
@@ -57,28 +53,28 @@ static void put_default(struct buffer *out, const struct column_definition *colu
     switch ((enum default_kind)column->default_kind) {
     case DEFAULT_NONE: return;
     case DEFAULT_NOW:
-        append(out, " DEFAULT ");
+        buffer_append_text(out, " DEFAULT ");
         buffer_append(out, column_now_text(&column->type, arena));
         return;
     case DEFAULT_EXPRESSION:
-        append(out, " DEFAULT (");
+        buffer_append_text(out, " DEFAULT (");
         buffer_append(out, column->default_text);
-        append(out, ")");
+        buffer_append_text(out, ")");
         return;
     case DEFAULT_VALUE: break;
     }
     if (value_is_null(&column->default_value)) {
-        if (!is_long) append(out, " DEFAULT NULL");
+        if (!is_long) buffer_append_text(out, " DEFAULT NULL");
         return;
     }
-    append(out, " DEFAULT ");
+    buffer_append_text(out, " DEFAULT ");
     struct slice text = column_default_text(column, arena);
     const bool is_binary =
         column->default_value.kind == VALUE_STRING && column->type.collation == COLLATION_BINARY;
     if (column->type.kind == COLUMN_BIT) {
         buffer_append(out, text);
     } else if (is_binary && charset_check(CHARSET_UTF8MB3, text) < text.size) {
-        append(out, "0x"); /* A client would damage such bytes between quotes. */
+        buffer_append_text(out, "0x"); /* A client would damage such bytes between quotes. */
         hex_append(text, HEX_UPPER, out);
     } else {
         quote_string(out, text);
@@ -87,46 +83,48 @@ static void put_default(struct buffer *out, const struct column_definition *colu
 
 static void put_generated(struct buffer *out, const struct column_definition *column) {
     if ((column->options & COLUMN_GENERATED) == 0) return;
-    append(out, " GENERATED ALWAYS AS (");
+    buffer_append_text(out, " GENERATED ALWAYS AS (");
     buffer_append(out, column->default_text);
-    append(out, column->options & COLUMN_GENERATED_STORED ? ") STORED" : ") VIRTUAL");
+    buffer_append_text(out, column->options & COLUMN_GENERATED_STORED ? ") STORED" : ") VIRTUAL");
 }
 
 static void put_hints(struct buffer *out, const struct column_definition *column) {
-    if (column->hints & COLUMN_HINT_DISK) append(out, " /*!50606 STORAGE DISK */");
-    if (column->hints & COLUMN_HINT_MEMORY) append(out, " /*!50606 STORAGE MEMORY */");
-    if (column->hints & COLUMN_HINT_FIXED) append(out, " /*!50606 COLUMN_FORMAT FIXED */");
-    if (column->hints & COLUMN_HINT_DYNAMIC) append(out, " /*!50606 COLUMN_FORMAT DYNAMIC */");
+    if (column->hints & COLUMN_HINT_DISK) buffer_append_text(out, " /*!50606 STORAGE DISK */");
+    if (column->hints & COLUMN_HINT_MEMORY) buffer_append_text(out, " /*!50606 STORAGE MEMORY */");
+    if (column->hints & COLUMN_HINT_FIXED)
+        buffer_append_text(out, " /*!50606 COLUMN_FORMAT FIXED */");
+    if (column->hints & COLUMN_HINT_DYNAMIC)
+        buffer_append_text(out, " /*!50606 COLUMN_FORMAT DYNAMIC */");
 }
 
 static void put_column(struct session *session, struct buffer *out,
                        const struct table_definition *definition, uint32_t place) {
     const struct column_definition *column = &definition->columns[place];
     struct arena *arena = session->frame->arena;
-    append(out, place == 0 ? "  " : ",\n  ");
+    buffer_append_text(out, place == 0 ? "  " : ",\n  ");
     session_quote_name(session, out, column->name);
-    append(out, " ");
+    buffer_append_text(out, " ");
     column_type_print(&column->type, out);
     put_collation(out, definition, &column->type);
     put_generated(out, column);
     if (!column_type_is_nullable(&column->type))
-        append(out, " NOT NULL");
+        buffer_append_text(out, " NOT NULL");
     else if (column->type.kind == COLUMN_TIMESTAMP && (column->options & COLUMN_GENERATED) == 0)
-        append(out, " NULL");
+        buffer_append_text(out, " NULL");
     if (column->type.flags & COLUMN_HAS_SRID)
         buffer_printf(out, " /*!80003 SRID %u */", (unsigned)column->type.srid);
     put_hints(out, column);
     if (column->options & COLUMN_AUTO_INCREMENT)
-        append(out, " AUTO_INCREMENT");
+        buffer_append_text(out, " AUTO_INCREMENT");
     else
         put_default(out, column, arena);
     if (column->options & COLUMN_ON_UPDATE_NOW) {
-        append(out, " ON UPDATE ");
+        buffer_append_text(out, " ON UPDATE ");
         buffer_append(out, column_now_text(&column->type, arena));
     }
-    if (column->options & COLUMN_INVISIBLE) append(out, " /*!80023 INVISIBLE */");
+    if (column->options & COLUMN_INVISIBLE) buffer_append_text(out, " /*!80023 INVISIBLE */");
     if (column->comment.size > 0) {
-        append(out, " COMMENT ");
+        buffer_append_text(out, " COMMENT ");
         quote_string(out, column->comment);
     }
 }
@@ -136,22 +134,22 @@ static void put_parts(struct session *session, struct buffer *out,
                       const struct index_definition *index) {
     /* The first part of a full-text index is a hidden column of words. */
     uint32_t first = index->kind == INDEX_INVERTED ? 1 : 0;
-    append(out, " (");
+    buffer_append_text(out, " (");
     for (uint32_t i = first; i < index->part_count; i++) {
         const struct index_part *part = &index->parts[i];
-        if (i > first) append(out, ",");
+        if (i > first) buffer_append_text(out, ",");
         const struct column_definition *column = &definition->columns[part->column];
         if (column->options & COLUMN_HIDDEN) {
-            append(out, "(");
+            buffer_append_text(out, "(");
             buffer_append(out, column->default_text);
-            append(out, ")");
+            buffer_append_text(out, ")");
         } else {
             session_quote_name(session, out, column->name);
         }
         if (part->prefix_chars > 0) buffer_printf(out, "(%u)", (unsigned)part->prefix_chars);
-        if (part->flags & INDEX_PART_DESCENDING) append(out, " DESC");
+        if (part->flags & INDEX_PART_DESCENDING) buffer_append_text(out, " DESC");
     }
-    append(out, ")");
+    buffer_append_text(out, ")");
 }
 
 static const char *key_word(const struct index_definition *index) {
@@ -172,31 +170,31 @@ static void put_parser(struct buffer *out, const struct table_definition *defini
     bool is_read =
         full_text_rules_of(definition->columns[index->parts[0].column].default_text, &rules);
     if (is_read && rules.parser == WORD_PARSER_NGRAM)
-        append(out, " /*!50100 WITH PARSER `ngram` */ ");
+        buffer_append_text(out, " /*!50100 WITH PARSER `ngram` */ ");
 }
 
 static void put_index(struct session *session, struct buffer *out,
                       const struct table_definition *definition,
                       const struct index_definition *index) {
-    append(out, ",\n  ");
-    append(out, key_word(index));
+    buffer_append_text(out, ",\n  ");
+    buffer_append_text(out, key_word(index));
     if (index->kind != INDEX_PRIMARY) session_quote_name(session, out, index->name);
     put_parts(session, out, definition, index);
-    if (index->names_btree) append(out, " USING BTREE");
-    if (index->names_hash) append(out, " USING HASH");
+    if (index->names_btree) buffer_append_text(out, " USING BTREE");
+    if (index->names_hash) buffer_append_text(out, " USING HASH");
     if (index->comment.size > 0) {
-        append(out, " COMMENT ");
+        buffer_append_text(out, " COMMENT ");
         quote_string(out, index->comment);
     }
-    if (index->is_invisible) append(out, " /*!80000 INVISIBLE */");
-    if (index->is_global) append(out, " /*T![global_index] GLOBAL */");
+    if (index->is_invisible) buffer_append_text(out, " /*!80000 INVISIBLE */");
+    if (index->is_global) buffer_append_text(out, " /*T![global_index] GLOBAL */");
     put_parser(out, definition, index);
 }
 
 static void put_foreign_keys(struct buffer *out, const struct table_definition *definition) {
     const struct foreign_key_definition **sorted = foreign_keys_by_name(definition, out->arena);
     for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
-        append(out, ",\n  ");
+        buffer_append_text(out, ",\n  ");
         foreign_key_print(out, definition, sorted[i]);
     }
 }
@@ -206,12 +204,12 @@ static void put_checks(struct session *session, struct buffer *out,
     const struct check_definition **checks =
         table_checks_by_name(definition, session->frame->arena);
     for (uint32_t i = 0; i < definition->check_count; i++) {
-        append(out, ",\n  CONSTRAINT ");
+        buffer_append_text(out, ",\n  CONSTRAINT ");
         if (checks[i]->name.size > 0) session_quote_name(session, out, checks[i]->name);
-        append(out, " CHECK (");
+        buffer_append_text(out, " CHECK (");
         buffer_append(out, checks[i]->text);
-        append(out, ")");
-        if (!checks[i]->is_enforced) append(out, " /*!80016 NOT ENFORCED */");
+        buffer_append_text(out, ")");
+        if (!checks[i]->is_enforced) buffer_append_text(out, " /*!80016 NOT ENFORCED */");
     }
 }
 
@@ -221,7 +219,7 @@ static void put_options(struct buffer *out, const struct table_definition *defin
                         uint64_t next) {
     const struct collation *collation = collation_find(definition->collation);
     const struct charset *charset = collation_charset(definition->collation);
-    append(out, "\n)");
+    buffer_append_text(out, "\n)");
     storage_option_print_tablespace(definition, out);
     buffer_printf(out, " ENGINE=%s", engine_name_of(definition));
     if (next > 1) buffer_printf(out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
@@ -236,7 +234,7 @@ static void put_options(struct buffer *out, const struct table_definition *defin
                       1u << definition->shard_run_bits);
     storage_option_print_tuning(definition, out);
     if (definition->comment.size == 0) return;
-    append(out, " COMMENT=");
+    buffer_append_text(out, " COMMENT=");
     quote_string(out, definition->comment);
 }
 
@@ -250,10 +248,10 @@ struct slice show_create_table(struct session *session, const struct table_defin
 struct slice show_create_table_at(struct session *session,
                                   const struct table_definition *definition, uint64_t next) {
     struct buffer out = buffer_of(session->frame->arena);
-    append(&out,
-           definition->options & TABLE_TEMPORARY ? "CREATE TEMPORARY TABLE " : "CREATE TABLE ");
+    buffer_append_text(&out, definition->options & TABLE_TEMPORARY ? "CREATE TEMPORARY TABLE "
+                                                                   : "CREATE TABLE ");
     session_quote_name(session, &out, definition->name);
-    append(&out, " (\n");
+    buffer_append_text(&out, " (\n");
     uint32_t columns = table_visible_column_count(definition);
     for (uint32_t i = 0; i < columns; i++) put_column(session, &out, definition, i);
     bool has_row_id = table_row_id_column(definition) >= 0;
@@ -277,12 +275,12 @@ struct slice show_create_database(struct session *session, struct slice name, en
     struct buffer out = buffer_of(session->frame->arena);
     uint16_t collation = database_collation(session, name);
     const struct charset *charset = collation_charset(collation);
-    append(&out, "CREATE DATABASE ");
-    if (form == SHOW_IF_NOT_EXISTS) append(&out, "/*!32312 IF NOT EXISTS*/ ");
+    buffer_append_text(&out, "CREATE DATABASE ");
+    if (form == SHOW_IF_NOT_EXISTS) buffer_append_text(&out, "/*!32312 IF NOT EXISTS*/ ");
     session_quote_name(session, &out, name);
     buffer_printf(&out, " /*!40100 DEFAULT CHARACTER SET %s", charset->name);
     if (!collation_find(collation)->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(&out, " COLLATE %s", collation_find(collation)->name);
-    append(&out, " */ /*!80016 DEFAULT ENCRYPTION='N' */");
+    buffer_append_text(&out, " */ /*!80016 DEFAULT ENCRYPTION='N' */");
     return buffer_slice(&out);
 }

@@ -22,10 +22,6 @@ void show_send_columns(struct session *session, const struct text_column *list, 
     answer_columns(session, columns, count);
 }
 
-static struct value text_value(struct slice text) {
-    return value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
-}
-
 /* ---- WARNINGS, ERRORS ---- */
 
 enum status show_limits(struct session *session, const struct ast_limit *limit,
@@ -60,8 +56,9 @@ static enum status show_conditions(struct session *session, const struct ast_sho
         if (show->kind == AST_SHOW_ERRORS && condition->level != CONDITION_ERROR) continue;
         if (seen++ < offset) continue;
         if (seen > offset && seen - offset > count) break;
-        struct value row[] = {text_value(slice_of_text(levels[condition->level])),
-                              value_of_uint(condition->number), text_value(condition->message)};
+        struct value row[] = {value_of_system_text(slice_of_text(levels[condition->level])),
+                              value_of_uint(condition->number),
+                              value_of_system_text(condition->message)};
         status = answer_row(session, row, ARRAY_COUNT(row));
     }
     return status;
@@ -117,9 +114,10 @@ static enum status show_view(struct session *session, const struct ast_show *sho
     status =
         privilege_check_table(session, PRIVILEGE(SELECT) | PRIVILEGE(SHOW_VIEW), database, name);
     if (status != STATUS_OK) return status;
-    struct value row[] = {text_value(name), text_value(view_show_create(session, &view, name)),
-                          text_value(SLICE_LITERAL("utf8mb4")),
-                          text_value(slice_of_text(collation_find(view.collation)->name))};
+    struct value row[] = {
+        value_of_system_text(name), value_of_system_text(view_show_create(session, &view, name)),
+        value_of_system_text(SLICE_LITERAL("utf8mb4")),
+        value_of_system_text(slice_of_text(collation_find(view.collation)->name))};
     show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
@@ -144,8 +142,8 @@ static enum status show_table(struct session *session, const struct ast_show *sh
     }
     struct table_definition definition =
         virtual_table != NULL ? virtual_definition(session, virtual_table) : *table->definition;
-    struct value row[] = {text_value(definition.name),
-                          text_value(show_create_table(session, &definition, table))};
+    struct value row[] = {value_of_system_text(definition.name),
+                          value_of_system_text(show_create_table(session, &definition, table))};
     show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
@@ -158,9 +156,9 @@ static enum status show_database(struct session *session, const struct ast_show 
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, name));
     struct value row[] = {
-        text_value(name),
-        text_value(show_create_database(session, name,
-                                        show->if_not_exists ? SHOW_IF_NOT_EXISTS : SHOW_PLAIN))};
+        value_of_system_text(name),
+        value_of_system_text(show_create_database(
+            session, name, show->if_not_exists ? SHOW_IF_NOT_EXISTS : SHOW_PLAIN))};
     show_send_columns(session, columns, ARRAY_COUNT(columns));
     return answer_row(session, row, ARRAY_COUNT(row));
 }
@@ -181,8 +179,8 @@ static enum status show_engine(struct session *session, const struct ast_show *s
     enum status status = is_status ? engine_status_text(session, &text) : STATUS_OK;
     if (status != STATUS_OK) return status;
     show_send_columns(session, columns, ARRAY_COUNT(columns));
-    struct value row[] = {text_value(SLICE_LITERAL("InnoDB")), text_value(SLICE_EMPTY),
-                          text_value(text)};
+    struct value row[] = {value_of_system_text(SLICE_LITERAL("InnoDB")),
+                          value_of_system_text(SLICE_EMPTY), value_of_system_text(text)};
     return is_status ? answer_row(session, row, ARRAY_COUNT(row)) : STATUS_OK;
 }
 
@@ -220,8 +218,9 @@ static enum status show_privileges(struct session *session) {
         const char *context = info->levels & PRIVILEGE_TABLE      ? "Databases,Tables"
                               : info->levels & PRIVILEGE_DATABASE ? "Databases"
                                                                   : "Server Admin";
-        struct value row[] = {text_value(slice_of_text(info->text)),
-                              text_value(slice_of_text(context)), text_value(SLICE_EMPTY)};
+        struct value row[] = {value_of_system_text(slice_of_text(info->text)),
+                              value_of_system_text(slice_of_text(context)),
+                              value_of_system_text(SLICE_EMPTY)};
         status = answer_row(session, row, ARRAY_COUNT(row));
     }
     return status;

@@ -149,11 +149,11 @@ static void recover_columns(struct session *session) {
 
 static struct value data_value(struct session *session, const struct ast_xa *xa,
                                struct slice data) {
-    if (!xa->convert_xid) return value_of_string(data, COLLATION_BINARY);
+    if (!xa->convert_xid) return value_of_binary(data);
     struct buffer text = buffer_of(session->frame->arena);
     buffer_append(&text, SLICE_LITERAL("0x"));
     hex_append(data, HEX_UPPER, &text);
-    return value_of_string(buffer_slice(&text), COLLATION_UTF8MB3_GENERAL_CI);
+    return value_of_system_text(buffer_slice(&text));
 }
 
 static enum status recover_run(struct session *session, const struct ast_xa *xa) {

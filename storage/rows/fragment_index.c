@@ -33,8 +33,7 @@
 bool fragment_is_index_table(uint32_t options, struct slice name) {
     const struct slice unique = SLICE_LITERAL("$unique_"), global = SLICE_LITERAL("$global_");
     if ((options & TABLE_HIDDEN) == 0) return false;
-    return slice_equal(slice_part(name, 0, unique.size), unique) ||
-           slice_equal(slice_part(name, 0, global.size), global);
+    return slice_has_prefix(name, unique) || slice_has_prefix(name, global);
 }
 
 struct fragment_schema *fragment_schema_make(const struct table_definition *definition,

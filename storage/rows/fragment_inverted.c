@@ -171,7 +171,7 @@ bool fragment_entries_next(struct fragment_entries *entries, struct buffer *entr
 static bool entry_has_key(struct slice entry, struct slice key) {
     if (entry.size == 0 || (entry.data[0] == KEY_LIST_MARK_EMPTY) != (key.size == 0)) return false;
     struct slice rest = slice_part(entry, 1, entry.size);
-    return rest.size >= key.size && slice_equal(slice_part(rest, 0, key.size), key);
+    return slice_has_prefix(rest, key);
 }
 
 bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct slice row,
@@ -196,9 +196,8 @@ static int place_of(const struct pack_range *range, struct slice entry) {
     if (low < 0 || (low == 0 && (range->flags & RANGE_LOWER_OPEN) != 0)) return -1;
     if (!has_upper) return 0;
     int high = slice_compare(entry, range->upper);
-    bool is_below_prefix = (range->flags & RANGE_UPPER_PREFIX) != 0 &&
-                           entry.size >= range->upper.size &&
-                           slice_equal(slice_part(entry, 0, range->upper.size), range->upper);
+    bool is_below_prefix =
+        (range->flags & RANGE_UPPER_PREFIX) != 0 && slice_has_prefix(entry, range->upper);
     if (high < 0 || is_below_prefix) return 0;
     return high == 0 && (range->flags & RANGE_UPPER_OPEN) == 0 ? 0 : 1;
 }

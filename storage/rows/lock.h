@@ -73,6 +73,16 @@ struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
 void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count);
 /* Releases all locks and frees their memory. */
 void lock_table_close(struct lock_table *table);
+/* Returns the status of a request with this outcome. A queued request has not failed. */
+static inline MUST_USE enum status lock_outcome_status(enum lock_outcome outcome) {
+    switch (outcome) {
+    case LOCK_GRANTED:
+    case LOCK_QUEUED: return STATUS_OK;
+    case LOCK_REFUSED: return STATUS_LOCK_NOWAIT;
+    case LOCK_FULL: return STATUS_FULL;
+    }
+    UNREACHABLE();
+}
 
 /* Grants a lock, queues the request, or refuses it. The owner must not be waiting already (LOCK-3).
  */

@@ -366,13 +366,6 @@ static enum status table_create(struct shard_schema *schema, uint32_t table_id, 
     return STATUS_OK;
 }
 
-static const struct index_definition *definition_index(const struct table_definition *definition,
-                                                       uint32_t index_id) {
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].id == index_id) return &definition->indexes[i];
-    return NULL;
-}
-
 /* Keeps the table in schema->working exactly while it has background work. */
 static void table_note_work(struct shard_schema *schema, struct shard_table *table) {
     bool has_work = table->is_dropped ? table->fragment != NULL
@@ -501,7 +494,7 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
     arena_open(&arena, schema->source, 0);
     enum status status = schema_decode(change->table_id, change->definition, &arena, &definition);
     bool is_given_up = status == STATUS_OK && table->backfill_index_id != 0 &&
-                       definition_index(definition, table->backfill_index_id) == NULL;
+                       table_secondary_index(definition, table->backfill_index_id) == NULL;
     if (is_given_up) table_backfill_end(schema, table);
     bool moves_columns =
         status == STATUS_OK && !table_keeps_positions(definition, table->layout->definition);

@@ -87,9 +87,7 @@ struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) 
 static void items_append_daemon(struct buffer *items, const struct outcome_daemon *daemon) {
     struct buffer exceptions = buffer_of(items->arena);
     for (uint32_t i = 0; i < daemon->exception_count; i++) {
-        uint8_t number[8];
-        store_le64(number, daemon->exceptions[i]);
-        buffer_append(&exceptions, slice_of(number, sizeof number));
+        buffer_append_le64(&exceptions, daemon->exceptions[i]);
     }
     struct item low_watermark = {
         .kind = ITEM_LOW_WATERMARK,

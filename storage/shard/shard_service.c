@@ -379,9 +379,7 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
     CHECK(statistics.index_count <= TABLE_INDEX_COUNT_MAX);
     struct buffer distinct = buffer_of(out->arena);
     for (uint32_t i = 0; i < statistics.index_count; i++) {
-        uint8_t count[8];
-        store_le64(count, statistics.distinct[i]);
-        buffer_append(&distinct, slice_of(count, sizeof count));
+        buffer_append_le64(&distinct, statistics.distinct[i]);
     }
     struct buffer samples = buffer_of(out->arena);
     fragment_sample(table->fragment, &samples);

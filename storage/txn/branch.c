@@ -36,16 +36,6 @@ struct slice branch_ops(const struct shard_txn *txn, struct slice ops, struct ar
     return buffer_slice(&all);
 }
 
-static enum status enter_status(enum lock_outcome outcome) {
-    switch (outcome) {
-    case LOCK_GRANTED:
-    case LOCK_QUEUED: return STATUS_OK;
-    case LOCK_REFUSED: return STATUS_LOCK_NOWAIT;
-    case LOCK_FULL: return STATUS_FULL;
-    }
-    UNREACHABLE();
-}
-
 struct run_end branch_on_enter(struct run *run) {
     const struct branch *branch = &run->message->branch;
     const struct txn_request request = {{branch->incarnation, branch->txn_number},
@@ -64,7 +54,7 @@ struct run_end branch_on_enter(struct run *run) {
                                       .wait_policy = WAIT_NOWAIT};
         enum lock_outcome outcome = txn_lock(run, &lock);
         if (outcome == LOCK_QUEUED) return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
-        status = enter_status(outcome);
+        status = lock_outcome_status(outcome);
     }
     participant_answer_done(run, request.id, status, 0);
     return run_done();

@@ -299,8 +299,6 @@ void carried_apply_term(struct shard *shard, uint64_t position) {
 
 /* ---- restoring ---- */
 
-static struct slice take_bytes(struct reader *in) { return reader_take(in, reader_u32(in)); }
-
 static struct writer_id take_id(struct reader *in) {
     uint32_t incarnation = reader_u32(in);
     struct writer_id id = {incarnation, reader_u64(in)};
@@ -361,7 +359,7 @@ static enum status restore_statement(struct shard_txn *txn, uint32_t number, str
 static struct range_end take_range_end(struct reader *in) {
     uint8_t side = reader_u8(in);
     if (side > RECORD_RANGE_SIDE_MAX) reader_fail(in);
-    return (struct range_end){take_bytes(in), (enum ordered_side)side};
+    return (struct range_end){reader_slice32(in), (enum ordered_side)side};
 }
 
 static enum status restore_range(struct shard *shard, struct shard_txn *txn, uint32_t lock_round,
@@ -400,7 +398,7 @@ static enum status restore_version(struct shard *shard, struct shard_txn *txn,
                                    uint32_t request_number, struct reader *in) {
     uint32_t table_id = reader_u32(in);
     enum write_kind kind = reader_u8(in) != 0 ? WRITE_DELETE : WRITE_PUT;
-    const struct slice key = take_bytes(in), row = take_bytes(in);
+    const struct slice key = reader_slice32(in), row = reader_slice32(in);
     if (txn == NULL || in->failed) return STATUS_OK;
     if (request_number < MAX(shard->carried->current_request, 1u) ||
         request_number > txn->request_count || table_id_is_dictionary(table_id))

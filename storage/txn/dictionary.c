@@ -71,10 +71,6 @@ static struct access access_of(struct shard *shard, uint32_t table_id, struct sh
 
 /* ---- rows ---- */
 
-static struct value value_of_binary(struct slice bytes) {
-    return value_of_string(bytes, COLLATION_BINARY);
-}
-
 /* Returns the primary key of the row that begins with these values, which must fit their types. */
 static struct fragment_key key_of(const struct access *access, const struct value *values) {
     const struct key_layout *primary = access->table->layout->primary;

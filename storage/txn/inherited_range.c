@@ -134,7 +134,7 @@ static bool take_range(struct reader *ranges, struct range_request *range_io) {
 static bool take_owner(struct reader *list, struct writer_id *id_out, struct slice *ranges_out) {
     if (reader_left(list) == 0) return false;
     *id_out = wait_edges_take_name(list);
-    *ranges_out = reader_take(list, reader_u32(list));
+    *ranges_out = reader_slice32(list);
     return !list->failed;
 }
 

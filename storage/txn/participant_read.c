@@ -166,9 +166,7 @@ __attribute__((noinline)) static void read_put_prefixes(struct position_scan *sc
     struct read_answer *answer = scan->context;
     if (answer->is_with_keys) read_put_key(scan, key, row, &answer->rows);
     if ((scan->lock_flags & READ_WITH_LOCK_HASH) == 0) return;
-    uint8_t hash[sizeof(uint64_t)];
-    store_le64(hash, hash_bytes(key));
-    buffer_append(&answer->rows, slice_of(hash, sizeof hash));
+    buffer_append_le64(&answer->rows, hash_bytes(key));
 }
 
 /* Begins a row of the reply. If the request asks for them, the row is preceded by its index key and

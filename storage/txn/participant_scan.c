@@ -97,9 +97,7 @@ uint32_t position_scan_examined(const struct position_scan *scan) {
 
 struct slice position_scan_resume(const struct position_scan *scan) {
     struct buffer resume = buffer_of(scan->run->out->arena);
-    uint8_t position[4];
-    store_le32(position, scan->position);
-    buffer_append(&resume, slice_of(position, sizeof position));
+    buffer_append_le32(&resume, scan->position);
     if (scan->entry.size > 0) buffer_append(&resume, buffer_slice(&scan->entry));
     CHECK(resume.size == 4 + scan->entry.size);
     return buffer_slice(&resume);

@@ -69,16 +69,6 @@ static struct run_end write_done(struct run *run, const struct written *written,
 
 /* ---- WRITE ---- */
 
-static enum status write_lock_status(enum lock_outcome outcome) {
-    switch (outcome) {
-    case LOCK_GRANTED:
-    case LOCK_QUEUED: return STATUS_OK;
-    case LOCK_REFUSED: return STATUS_LOCK_NOWAIT;
-    case LOCK_FULL: return STATUS_FULL;
-    }
-    UNREACHABLE();
-}
-
 /* An operation of a WRITE that was decoded early, so that its lock and row are prefetched
  * (PARTICIPANT-WRITE-3). */
 struct op_ahead {
@@ -197,7 +187,7 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     for (*at_out = 0; (next = op_walk_next(&walk)) != NULL; (*at_out)++) {
         bool is_duplicate;
         enum lock_outcome outcome = op_lock(run, table, next, &is_duplicate);
-        *status_out = write_lock_status(outcome);
+        *status_out = lock_outcome_status(outcome);
         if (outcome == LOCK_QUEUED) {
             txn_note_awaited_row(run->txn, next->key.bytes);
             return false;

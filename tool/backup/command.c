@@ -32,14 +32,9 @@ static const char restore_usage[] =
 
 /* ---- options ---- */
 
-static struct setting text_setting(const char *name, char **value, const char *what,
-                                   const char *help) {
-    return (struct setting){
-        .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
-}
-
 static struct setting id_setting(char **value) {
-    return text_setting("backup", value, "ID", "The backup to use. The default is the newest.");
+    return tool_text_setting("backup", value, "ID",
+                             "The backup to use. The default is the newest.");
 }
 
 bool backup_call_read(struct backup_call *call, int argument_count, char **arguments) {
@@ -49,12 +44,12 @@ bool backup_call_read(struct backup_call *call, int argument_count, char **argum
     uint32_t count = 0;
     for (; count < BACKUP_CALL_OWN_MAX && call->own[count].name != NULL; count++)
         settings[count] = call->own[count];
-    settings[count++] = text_setting(
+    settings[count++] = tool_text_setting(
         "key-file", &key_file, "FILE",
         "The key with which the store is encrypted: a file of at least 32 random bytes.");
     settings[count++] =
-        text_setting("credentials-file", &credentials_file, "FILE",
-                     "The credentials for S3, in the format of ~/.aws/credentials.");
+        tool_text_setting("credentials-file", &credentials_file, "FILE",
+                          "The credentials for S3, in the format of ~/.aws/credentials.");
     settings[count++] = (struct setting){
         .name = "jobs",
         .kind = SETTING_NUMBER,
@@ -233,13 +228,13 @@ int tool_restore(int argument_count, char **arguments) {
         .usage = restore_usage,
         .needs = NEEDS_STORE_AND_CLUSTER,
         .own = {id_setting(&id),
-                text_setting("database", &database, "NAME", "Restore only this database."),
-                text_setting("table", &table, "DATABASE.TABLE", "Restore only this table."),
-                text_setting(
+                tool_text_setting("database", &database, "NAME", "Restore only this database."),
+                tool_text_setting("table", &table, "DATABASE.TABLE", "Restore only this table."),
+                tool_text_setting(
                     "as", &as, "NAME",
                     "Give the database or the table this name. A table's may be DATABASE.TABLE."),
-                text_setting("until", &until, "TIME|GTID|latest",
-                             "Apply the uploaded binlog up to this moment. A time is in UTC."),
+                tool_text_setting("until", &until, "TIME|GTID|latest",
+                                  "Apply the uploaded binlog up to this moment. A time is in UTC."),
                 tool_flag_setting("disable-events", &options.disables_events,
                                   "Restore scheduled events as disabled. --as implies this.")}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;

@@ -71,8 +71,7 @@ static bool item_read(struct reader *reader, struct backup_item *item_out) {
                                                     &item_out->sql_mode,
                                                     &item_out->collation,
                                                     &item_out->zone};
-    for (uint32_t i = 0; i < ITEM_FIELD_COUNT; i++)
-        *fields[i] = reader_take(reader, reader_u32(reader));
+    for (uint32_t i = 0; i < ITEM_FIELD_COUNT; i++) *fields[i] = reader_slice32(reader);
     if (reader->failed || text_parse_u64(number, &item_out->number) != STATUS_OK) return false;
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         item_out->kind = (enum backup_item_kind)i;

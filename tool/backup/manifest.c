@@ -57,10 +57,6 @@ struct slice manifest_encode(const struct manifest *manifest, struct arena *aren
     return buffer_slice(&out);
 }
 
-static struct slice read_bytes(struct reader *reader) {
-    return reader_take(reader, reader_u32(reader));
-}
-
 static void read_summary(struct reader *reader, struct archive_summary *summary_out) {
     summary_out->size = reader_u64(reader);
     summary_out->stored_size = reader_u64(reader);
@@ -92,7 +88,7 @@ static void read_lists(struct reader *reader, struct arena *arena, struct manife
         struct backup_task *task = &manifest->tasks[i];
         task->table = reader_u32(reader);
         task->bucket_set = reader_u32(reader);
-        task->cursor = read_bytes(reader);
+        task->cursor = reader_slice32(reader);
         if (task->table >= manifest->table_next) reader_fail(reader);
     }
 }
@@ -110,9 +106,9 @@ enum status manifest_decode(struct slice bytes, struct arena *arena,
     manifest_out->snapshot = reader_u64(&reader);
     manifest_out->snapshot_us = reader_u64(&reader);
     manifest_out->written_us = reader_u64(&reader);
-    manifest_out->binlog_uuid = read_bytes(&reader);
-    manifest_out->gtid_set = read_bytes(&reader);
-    manifest_out->binlog_file = read_bytes(&reader);
+    manifest_out->binlog_uuid = reader_slice32(&reader);
+    manifest_out->gtid_set = reader_slice32(&reader);
+    manifest_out->binlog_file = reader_slice32(&reader);
     manifest_out->binlog_position = reader_u64(&reader);
     read_summary(&reader, &manifest_out->definitions);
     manifest_out->table_count = reader_u32(&reader);

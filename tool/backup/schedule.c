@@ -78,9 +78,9 @@ bool schedule_read(const struct deployment *deployment, struct arena *arena,
     const struct json *document = schedule_file_read(deployment, DEPLOYMENT_SCHEDULE_FILE, arena);
     *schedule_out = (struct backup_schedule){
         .location = member_text(document, "location", arena),
-        .every_s = json_as_number(json_get(document, "every_seconds")),
-        .keep_s = json_as_number(json_get(document, "keep_seconds")),
-        .upload_s = json_as_number(json_get(document, "upload_seconds")),
+        .every_s = json_get_number(document, "every_seconds"),
+        .keep_s = json_get_number(document, "keep_seconds"),
+        .upload_s = json_get_number(document, "upload_seconds"),
         .key_file = secret_find(deployment, document, "key", arena),
         .credentials_file = secret_find(deployment, document, "credentials", arena),
         .password_file = secret_find(deployment, document, "password", arena),
@@ -254,12 +254,6 @@ static int schedule_run(struct schedule_call *own) {
                                                                   : 0;
 }
 
-static struct setting text_option(const char *name, char **value, const char *what,
-                                  const char *help) {
-    return (struct setting){
-        .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
-}
-
 int schedule_command(int argument_count, char **arguments) {
     struct schedule_call own = {0};
     struct backup_schedule *schedule = &own.schedule;
@@ -267,20 +261,20 @@ int schedule_command(int argument_count, char **arguments) {
         .name = "tessera backup schedule",
         .usage = usage,
         .takes = CALL_WITH_ANY_NODE,
-        .own = {
-            text_option("every", &own.every, "TIME",
-                        "The time between backups, such as 6h. Default: 1d."),
-            text_option("keep", &own.keep, "TIME", "How far back a restore can go. Default: 7d."),
-            text_option("upload-every", &own.upload, "TIME",
-                        "How often the binlog is uploaded. Default: 5s."),
-            text_option("key-file", &schedule->key_file, "FILE",
-                        "Encrypt with the key in this file."),
-            text_option("credentials-file", &schedule->credentials_file, "FILE",
-                        "The credentials for S3. Default: as for the AWS tools."),
-            text_option("user", &schedule->user, "NAME", "The account. Default: root."),
-            text_option("password-file", &schedule->password_file, "FILE",
-                        "A file whose first line is the account's password."),
-            tool_flag_setting("off", &own.is_off, "Remove this host's schedule.")}};
+        .own = {tool_text_setting("every", &own.every, "TIME",
+                                  "The time between backups, such as 6h. Default: 1d."),
+                tool_text_setting("keep", &own.keep, "TIME",
+                                  "How far back a restore can go. Default: 7d."),
+                tool_text_setting("upload-every", &own.upload, "TIME",
+                                  "How often the binlog is uploaded. Default: 5s."),
+                tool_text_setting("key-file", &schedule->key_file, "FILE",
+                                  "Encrypt with the key in this file."),
+                tool_text_setting("credentials-file", &schedule->credentials_file, "FILE",
+                                  "The credentials for S3. Default: as for the AWS tools."),
+                tool_text_setting("user", &schedule->user, "NAME", "The account. Default: root."),
+                tool_text_setting("password-file", &schedule->password_file, "FILE",
+                                  "A file whose first line is the account's password."),
+                tool_flag_setting("off", &own.is_off, "Remove this host's schedule.")}};
     if (!tool_read_options(&own.call, argument_count, arguments)) return own.call.exit_status;
     schedule->location = own.call.node_name;
     own.call.node_name = NULL;

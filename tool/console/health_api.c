@@ -48,10 +48,10 @@ static void node_add_shards(const struct view *view, const struct node_state *no
     const uint16_t number = storing_node(view->report, &node->node);
     struct json_builder all = json_build_array(view->arena), led = json_build_array(view->arena);
     for (uint32_t i = 0; i < json_array_length(shards); i++) {
-        const uint64_t id = json_as_number(json_get(&shards->items[i], "shard"));
+        const uint64_t id = json_get_number(&shards->items[i], "shard");
         if (list_has(json_get(&shards->items[i], "in_sync"), number))
             json_add_number(&all, NULL, id);
-        if (json_as_number(json_get(&shards->items[i], "primary")) == number)
+        if (json_get_number(&shards->items[i], "primary") == number)
             json_add_number(&led, NULL, id);
     }
     json_add(json, "shards", &all.value);
@@ -126,7 +126,7 @@ static struct json shards_of(const struct view *view) {
 
 static struct json backups_of(const struct view *view) {
     const struct json *backups = view->report->backups;
-    const uint64_t last_us = json_as_number(json_get(backups, "last_backup_us"));
+    const uint64_t last_us = json_get_number(backups, "last_backup_us");
     const uint64_t now_us = clock_wall_us();
     struct json_builder json = json_build_object(view->arena);
     if (last_us != 0)
@@ -176,7 +176,7 @@ static void part_add(struct json_builder *json, const char *key, struct json par
 
 static struct json_builder health_of(const struct view *view, const struct console_survey *survey) {
     const struct verdict *verdict = view->has_details ? &survey->verdict : &survey->reduced_verdict;
-    const uint64_t replicas = json_as_number(json_get(view->report->newest, "replicas"));
+    const uint64_t replicas = json_get_number(view->report->newest, "replicas");
     struct json_builder json = json_build_object(view->arena);
     json_add_text(&json, "health", health_name(verdict->health));
     json_add_text(&json, "reason", verdict->reason);

@@ -47,13 +47,13 @@ static void compare_primaries(struct journal *journal, const struct status_repor
                               const struct console_survey *survey) {
     const struct json *shards = survey->report->shards;
     for (uint32_t i = 0; i < json_array_length(shards); i++) {
-        const uint64_t id = json_as_number(json_get(&shards->items[i], "shard"));
-        const uint64_t number = json_as_number(json_get(&shards->items[i], "primary"));
+        const uint64_t id = json_get_number(&shards->items[i], "shard");
+        const uint64_t number = json_get_number(&shards->items[i], "primary");
         const struct node_state *primary = report_find(survey->report, number);
         for (uint32_t k = 0; k < json_array_length(old->shards) && primary != NULL; k++) {
             const struct json *shard = &old->shards->items[k];
-            if (json_as_number(json_get(shard, "shard")) == id &&
-                json_as_number(json_get(shard, "primary")) != number)
+            if (json_get_number(shard, "shard") == id &&
+                json_get_number(shard, "primary") != number)
                 journal_add(journal, survey, "info", "%s is now the primary of shard %lu",
                             primary->name, (unsigned long)id);
         }

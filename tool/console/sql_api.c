@@ -31,10 +31,6 @@ struct sql_request {
 
 /* ---- on the job's thread ---- */
 
-static void append_text(struct buffer *out, const char *text) {
-    buffer_append(out, slice_of_text(text));
-}
-
 static void error_print(struct sql_job *job, struct sql_request *request) {
     const struct json_builder json =
         exchange_error_json(&request->scratch, job->link.error_number, sql_job_error_text(job));
@@ -44,15 +40,15 @@ static void error_print(struct sql_job *job, struct sql_request *request) {
 /* Prints a binary string as a hexadecimal literal. */
 static void field_print(struct slice field, const struct sql_column *column, struct buffer *out) {
     if (field.data == NULL) {
-        append_text(out, "null");
+        buffer_append_text(out, "null");
     } else if (!column->is_binary) {
         struct json_builder valid = json_build_array(out->arena);
         json_add_slice(&valid, NULL, field);
         json_print_string(valid.value.items[0].text, out);
     } else {
-        append_text(out, "\"0x");
+        buffer_append_text(out, "\"0x");
         hex_append(field, HEX_UPPER, out);
-        append_text(out, "\"");
+        buffer_append_text(out, "\"");
     }
 }
 
@@ -62,13 +58,13 @@ static bool row_print(struct sql_request *request, const struct slice *fields,
     const size_t room = ROWS_BYTES_MAX - MIN(ROWS_BYTES_MAX, request->reply.size);
     arena_reset(&request->scratch);
     struct buffer row = buffer_of(&request->scratch);
-    if (request->reply.data[request->reply.size - 1] != '[') append_text(&row, ",");
+    if (request->reply.data[request->reply.size - 1] != '[') buffer_append_text(&row, ",");
     for (uint32_t i = 0; i < count; i++) {
         if (row.size + fields[i].size > room) return false;
-        append_text(&row, i == 0 ? "[" : ",");
+        buffer_append_text(&row, i == 0 ? "[" : ",");
         field_print(fields[i], &columns[i], &row);
     }
-    append_text(&row, "]");
+    buffer_append_text(&row, "]");
     if (row.size <= room) buffer_append(&request->reply, buffer_slice(&row));
     return row.size <= room;
 }
@@ -88,15 +84,15 @@ static enum status rows_print(struct sql_job *job, struct sql_request *request) 
         json_add_bool(&json, "is_number", columns[i].is_number);
         json_add(&list, NULL, &json.value);
     }
-    append_text(&request->reply, "\"columns\":");
+    buffer_append_text(&request->reply, "\"columns\":");
     buffer_append(&request->reply, json_build_text(&list));
-    append_text(&request->reply, ",\"rows\":[");
+    buffer_append_text(&request->reply, ",\"rows\":[");
     enum status status = sql_link_next(&job->link, fields, count);
     for (uint64_t i = 0; status == STATUS_OK && i < request->rows_max; i++) {
         if (!row_print(request, fields, columns, count)) break;
         status = sql_link_next(&job->link, fields, count);
     }
-    append_text(&request->reply, "]");
+    buffer_append_text(&request->reply, "]");
     return status;
 }
 
@@ -126,7 +122,7 @@ static enum status statement_run(struct sql_job *job, struct sql_request *reques
     enum status status = sql_link_query(link, request->statements[index].text);
     if (status != STATUS_OK) return status;
     const uint64_t affected = sql_link_column_count(link) > 0 ? 0 : sql_link_affected_rows(link);
-    append_text(&request->reply, "{");
+    buffer_append_text(&request->reply, "{");
     status = rows_print(job, request);
     const bool is_truncated = status == STATUS_OK;
     if (is_truncated && index + 1 == request->statement_count && !sql_link_has_more_results(link))
@@ -142,19 +138,19 @@ static enum status statement_run(struct sql_job *job, struct sql_request *reques
                   is_truncated ? "true" : "false", (unsigned long)affected,
                   (unsigned long)(clock_monotonic_us() - began_us));
     buffer_append(&request->reply, warnings_text(link, &request->scratch));
-    append_text(&request->reply, "}");
+    buffer_append_text(&request->reply, "}");
     return STATUS_OK;
 }
 
 static void statements_run(struct sql_job *job, struct sql_request *request) {
-    if (request->is_batch) append_text(&request->reply, "{\"results\":[");
+    if (request->is_batch) buffer_append_text(&request->reply, "{\"results\":[");
     for (uint32_t i = 0; i < request->statement_count; i++) {
-        if (i > 0) append_text(&request->reply, ",");
+        if (i > 0) buffer_append_text(&request->reply, ",");
         if (statement_run(job, request, i) == STATUS_OK) continue;
         error_print(job, request);
         if (request->stops_at_error) break;
     }
-    if (request->is_batch) append_text(&request->reply, "]}");
+    if (request->is_batch) buffer_append_text(&request->reply, "]}");
 }
 
 static void request_run(struct sql_job *job) {

@@ -100,7 +100,7 @@ static bool demo_find_victim(const struct demo *demo, struct deployment_node *vi
     for (uint32_t i = json_array_length(report->shards); i-- > 0;) {
         const struct json *shard = &report->shards->items[i];
         is_whole &= json_array_length(json_get(shard, "in_sync")) == demo->deployment.replicas;
-        primary = report_find(report, json_as_number(json_get(shard, "primary")));
+        primary = report_find(report, json_get_number(shard, "primary"));
     }
     if (primary != NULL) *victim_out = primary->node;
     report_free(report);

@@ -146,12 +146,9 @@ struct plan_call {
 
 static void plan_settings(struct plan_call *call, struct setting rows_out[SETTING_COUNT]) {
     const struct setting rows[SETTING_COUNT] = {
-        {.name = "topology",
-         .kind = SETTING_TEXT,
-         .value = &call->description,
-         .what = "TEXT",
-         .help = "Plan for another machine, given in hwloc's synthetic format, such as "
-                 "\"numa:2(memory=64GiB) core:8 pu:2\"."},
+        tool_text_setting("topology", &call->description, "TEXT",
+                          "Plan for another machine, given in hwloc's synthetic format, such as "
+                          "\"numa:2(memory=64GiB) core:8 pu:2\"."),
         tool_size_setting(TOOL_SIZE_MEMORY, &call->options.memory_bytes,
                           "The memory of the whole cluster, such as 8G."),
         tool_size_setting(TOOL_SIZE_STORAGE, &call->options.storage,

@@ -43,11 +43,9 @@ struct setting tool_timeout_setting(uint64_t *value) {
 /* ---- safe mode (START-3) ---- */
 
 struct setting tool_safe_mode_setting(bool *value) {
-    return (struct setting){.name = "safe-mode",
-                            .kind = SETTING_FLAG,
-                            .value = value,
-                            .help = "Start or restart the SQL daemons without events and persisted "
-                                    "variables, for repairs."};
+    return tool_flag_setting("safe-mode", value,
+                             "Start or restart the SQL daemons without events and persisted "
+                             "variables, for repairs.");
 }
 
 void tool_print_safe_mode(const struct deployment *deployment) {

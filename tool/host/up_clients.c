@@ -72,8 +72,7 @@ static bool root_is_open(const struct deployment *deployment) {
     arena_open(&arena, &heap.source, 0);
     if (deployment_find_role(deployment, ROLE_SQL, &node))
         (void)!request_state(deployment, &node, &arena, &reply); /* A failure leaves it NULL. */
-    const struct json *answer = json_get(reply, "root_is_open");
-    bool is_open = answer != NULL && answer->kind == JSON_TRUE;
+    bool is_open = json_get_flag(reply, "root_is_open");
     arena_close(&arena);
     heap_close(&heap);
     return is_open;

@@ -333,12 +333,10 @@ int tool_import(int argument_count, char **arguments) {
          .value = &options.source_tls,
          .choices = "preferred|disabled|required",
          .help = "Whether to encrypt the connections to MySQL."},
-        {.name = "source-ssl-ca",
-         .kind = SETTING_TEXT,
-         .value = &options.source_ca_file,
-         .what = "FILE",
-         .help = "Verify MySQL's certificate with this CA. Every SQL daemon must be able to read "
-                 "the file."},
+        tool_text_setting(
+            "source-ssl-ca", &options.source_ca_file, "FILE",
+            "Verify MySQL's certificate with this CA. Every SQL daemon must be able to read "
+            "the file."),
     };
     sql_options_settings(&options.target, settings + OWN_SETTING_COUNT);
     const char *url = NULL;

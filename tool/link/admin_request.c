@@ -64,8 +64,8 @@ static void contacts_learn(struct contacts *contacts, const struct deployment *d
     }
     for (uint32_t i = 0; i < json_array_length(known); i++) {
         const struct json *address = json_get(&known->items[i], "address");
-        uint16_t node = (uint16_t)json_as_number(json_get(&known->items[i], "node"));
-        bool is_controller = json_as_number(json_get(&known->items[i], "role")) == ROLE_META;
+        uint16_t node = (uint16_t)json_get_number(&known->items[i], "node");
+        bool is_controller = json_get_number(&known->items[i], "role") == ROLE_META;
         if (is_controller && address != NULL && address->kind == JSON_STRING)
             contacts_add(contacts, (struct contact){node, node, arena_text(arena, address->text)});
     }

@@ -58,11 +58,8 @@ struct join_call {
 static void join_settings(struct join_call *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
     const struct setting rows[OWN_SETTING_COUNT] = {
         tool_data_setting(&join->up.given_directory),
-        {.name = "token",
-         .kind = SETTING_TEXT,
-         .value = &join->token_text,
-         .what = "TOKEN",
-         .help = "The token that `tessera invite` has printed. Required."},
+        tool_text_setting("token", &join->token_text, "TOKEN",
+                          "The token that `tessera invite` has printed. Required."),
         tool_flag_setting(
             "witness", &join->is_witness,
             "Run only a controller, which votes but stores no rows and serves no clients."),

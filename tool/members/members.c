@@ -66,7 +66,7 @@ static enum watch_outcome watch_judge(const struct watch *watch, const struct js
     const struct json *moves = json_get(status, "moves"), *nodes = json_get(status, "nodes");
     if (watch->host[0] == '\0') {
         const struct json *is_complete = json_get(moves, "is_complete");
-        if (json_as_number(json_get(moves, "replicas")) == watch->replicas)
+        if (json_get_number(moves, "replicas") == watch->replicas)
             return is_complete != NULL && is_complete->kind == JSON_TRUE ? WATCH_DONE
                                                                          : WATCH_GOES_ON;
         log_error("another command has changed the number of replicas meanwhile");
@@ -155,8 +155,7 @@ static bool replicas_show(struct watch *watch) {
     else if (status == NULL)
         log_error("no leading controller answers. Run `tessera status` to see which are down.");
     else
-        printf("%lu\n",
-               (unsigned long)json_as_number(json_get(json_get(status, "moves"), "replicas")));
+        printf("%lu\n", (unsigned long)json_get_number(json_get(status, "moves"), "replicas"));
     return status != NULL;
 }
 

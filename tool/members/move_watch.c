@@ -21,12 +21,12 @@ void move_watch_print(struct move_watch *watch, const struct json *moves, struct
     uint64_t texts_hash = 0;
     for (uint32_t i = 0; i < json_array_length(steps); i++) {
         const struct json *step = &steps->items[i], *name = json_get(step, "step");
-        steps_hash += json_as_number(json_get(step, "node")) << 16;
-        steps_hash += json_as_number(json_get(step, "shard")) << 32;
+        steps_hash += json_get_number(step, "node") << 16;
+        steps_hash += json_get_number(step, "shard") << 32;
         if (name != NULL && name->kind == JSON_STRING)
             steps_hash = hash_bytes_seeded(name->text, steps_hash);
-        copied_bytes += json_as_number(json_get(step, "copied_bytes"));
-        copied_bytes -= json_as_number(json_get(step, "buckets_left"));
+        copied_bytes += json_get_number(step, "copied_bytes");
+        copied_bytes -= json_get_number(step, "buckets_left");
         const struct json *text = json_get(step, "text");
         if (text != NULL && text->kind == JSON_STRING)
             texts_hash = hash_bytes_seeded(text->text, texts_hash);

@@ -115,16 +115,16 @@ static bool recover_fetch_plan(struct tool_recover *recover) {
     const struct json *plan =
         json_get(recover_ask(recover, &recover->starts[0], "meta"), "recover");
     const struct json *text = json_get(plan, "text");
-    struct deployment_node awaited = {.node = (uint16_t)json_as_number(json_get(plan, "awaited")),
+    struct deployment_node awaited = {.node = (uint16_t)json_get_number(plan, "awaited"),
                                       .role = ROLE_STORAGE};
     if (awaited.node != 0) deployment_name_node(&awaited);
     memcpy(recover->awaited, awaited.name, sizeof recover->awaited);
     if (text == NULL || text->kind != JSON_STRING) return false;
-    recover->plan = (struct recover_plan){
-        .state = (enum recover_state)json_as_number(json_get(plan, "state")),
-        .id = (uint32_t)json_as_number(json_get(plan, "id")),
-        .report_count = (uint32_t)json_as_number(json_get(plan, "report_count")),
-        .text = text->text};
+    recover->plan =
+        (struct recover_plan){.state = (enum recover_state)json_get_number(plan, "state"),
+                              .id = (uint32_t)json_get_number(plan, "id"),
+                              .report_count = (uint32_t)json_get_number(plan, "report_count"),
+                              .text = text->text};
     return recover->plan.id != 0;
 }
 
@@ -275,19 +275,14 @@ int tool_recover(int argument_count, char **arguments) {
             "is lost or old, or because a replica that it needs is lost. This host must be down.\n"
             "The command prints its plan, and asks first if acknowledged commits may be lost.",
         .takes = CALL_WITHOUT_NODE,
-        .own = {{.name = "dry-run",
-                 .kind = SETTING_FLAG,
-                 .value = &flags.is_dry_run,
-                 .help = "Only print the plan."},
-                {.name = "accept-loss",
-                 .kind = SETTING_FLAG,
-                 .value = &flags.accepts_loss,
-                 .help = "Go on without asking, even if acknowledged commits may be lost."},
-                {.name = "etcd",
-                 .kind = SETTING_FLAG,
-                 .value = &flags.is_for_etcd,
-                 .help = "Only let this host's member of etcd continue alone, because the other "
-                         "two are lost. The cluster may be running."}}};
+        .own = {
+            tool_flag_setting("dry-run", &flags.is_dry_run, "Only print the plan."),
+            tool_flag_setting("accept-loss", &flags.accepts_loss,
+                              "Go on without asking, even if acknowledged commits may be lost."),
+            tool_flag_setting(
+                "etcd", &flags.is_for_etcd,
+                "Only let this host's member of etcd continue alone, because the other "
+                "two are lost. The cluster may be running.")}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!deployment_check_for_start(&call.deployment)) return 1;
     if (flags.is_for_etcd) return recover_etcd(&call.deployment, flags);

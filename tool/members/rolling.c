@@ -50,29 +50,18 @@ struct rolling {
     struct restart_lease lease;
 };
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
-static bool flag_of(const struct json *object, const char *key) {
-    const struct json *value = json_get(object, key);
-    return value != NULL && value->kind == JSON_TRUE;
-}
-
-static const char *text_of(struct arena *arena, const struct json *object, const char *key) {
-    const struct json *value = json_get(object, key);
-    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
-}
-
 static const struct json *node_now(const struct rolling *rolling, const struct json *node) {
     const struct json *nodes = json_get(rolling->leader, "nodes");
     for (uint32_t i = 0; i < json_array_length(nodes); i++)
-        if (number_of(&nodes->items[i], "node") == number_of(node, "node")) return &nodes->items[i];
+        if (json_get_number(&nodes->items[i], "node") == json_get_number(node, "node"))
+            return &nodes->items[i];
     return NULL;
 }
 
 /* Returns whether the node belongs to the cluster, as opposed to having left it. */
-static bool is_member(const struct json *node) { return node != NULL && !flag_of(node, "removed"); }
+static bool is_member(const struct json *node) {
+    return node != NULL && !json_get_flag(node, "removed");
+}
 
 /* Fetches the leader's status. Returns why no daemon may be stopped now, or NULL (ROLLING-1). */
 static const char *rolling_obstacle(struct rolling *rolling) {
@@ -82,16 +71,17 @@ static const char *rolling_obstacle(struct rolling *rolling) {
     if (rolling->leader == NULL) return "no leading controller answers";
     const struct json *nodes = json_get(rolling->leader, "nodes");
     for (uint32_t i = 0; i < json_array_length(nodes); i++)
-        if (is_member(&nodes->items[i]) && !flag_of(&nodes->items[i], "live"))
-            return arena_printf(arena, "%s is down", text_of(arena, &nodes->items[i], "name"));
+        if (is_member(&nodes->items[i]) && !json_get_flag(&nodes->items[i], "live"))
+            return arena_printf(arena, "%s is down",
+                                json_get_text(&nodes->items[i], "name", arena));
     const struct json *shards = json_get(rolling->leader, "shards");
     for (uint32_t i = 0; i < json_array_length(shards); i++) {
         const struct json *shard = &shards->items[i];
-        uint64_t wanted = MAX(number_of(rolling->leader, "replicas"), (uint64_t)2);
-        if (number_of(shard, "primary") == 0 ||
+        uint64_t wanted = MAX(json_get_number(rolling->leader, "replicas"), (uint64_t)2);
+        if (json_get_number(shard, "primary") == 0 ||
             json_array_length(json_get(shard, "in_sync")) < wanted)
             return arena_printf(arena, "a replica of shard %lu is not in sync",
-                                (unsigned long)number_of(shard, "shard"));
+                                (unsigned long)json_get_number(shard, "shard"));
     }
     return NULL;
 }
@@ -110,7 +100,8 @@ static bool rolling_await(struct rolling *rolling, const struct json *node, uint
     for (uint64_t explain_us = clock_monotonic_us() + EXPLAIN_US;; usleep(LOOK_US)) {
         const char *obstacle = rolling_obstacle(rolling);
         const struct json *now = node_now(rolling, node); /* Its host may have left meanwhile. */
-        if (obstacle == NULL && is_member(now) && number_of(now, "incarnation") <= incarnation)
+        if (obstacle == NULL && is_member(now) &&
+            json_get_number(now, "incarnation") <= incarnation)
             obstacle = "the daemon has not restarted";
         if (obstacle == NULL) return true;
         obstacle_explain(obstacle, &explain_us);
@@ -158,22 +149,23 @@ static bool rolling_restart_remote(struct rolling *rolling, const char *name,
 static bool rolling_prepare(struct rolling *rolling, const struct json *node, const char *name,
                             uint64_t incarnation) {
     uint64_t wait_s = rolling->deployment->start_timeout_s;
-    if (rolling->patience == ROLLING_FORCES || number_of(node, "role") == ROLE_META ||
-        number_of(node, "role") == ROLE_STREAM)
+    if (rolling->patience == ROLLING_FORCES || json_get_number(node, "role") == ROLE_META ||
+        json_get_number(node, "role") == ROLE_STREAM)
         return true;
     if (!stop_wait_prepare(rolling->deployment, name, incarnation,
                            wait_s != 0 ? wait_s : WAIT_S_DEFAULT))
         return false;
-    const char *obstacle = number_of(node, "role") == ROLE_SQL ? NULL : rolling_obstacle(rolling);
+    const char *obstacle =
+        json_get_number(node, "role") == ROLE_SQL ? NULL : rolling_obstacle(rolling);
     if (obstacle != NULL)
         log_error("the rolling restart ends early, because %s. See `tessera status`.", obstacle);
     return obstacle == NULL;
 }
 
 static bool rolling_restart_node(struct rolling *rolling, const struct json *node) {
-    const char *name = text_of(&rolling->arena, node, "name");
-    const char *host = text_of(&rolling->arena, node, "host");
-    uint64_t incarnation = number_of(node_now(rolling, node), "incarnation");
+    const char *name = json_get_text(node, "name", &rolling->arena);
+    const char *host = json_get_text(node, "host", &rolling->arena);
+    uint64_t incarnation = json_get_number(node_now(rolling, node), "incarnation");
     struct deployment_node local;
     printf("  restarting %s%s%s (%u of %u)\n", name, host[0] == '\0' ? "" : " on ", host,
            ++rolling->begun_count, rolling->chosen_count);
@@ -184,21 +176,21 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     bool has_begun = is_local ? rolling_restart_local(rolling, &local)
                               : rolling_restart_remote(rolling, name, incarnation);
     if (!has_begun || !rolling_await(rolling, node, incarnation)) return false;
-    uint64_t role = number_of(node, "role");
+    uint64_t role = json_get_number(node, "role");
     if (role == ROLE_META || (role == ROLE_SQL && !is_local)) usleep(SETTLE_US);
     return true;
 }
 
 static bool is_chosen(const struct rolling *rolling, const struct json *node) {
-    uint64_t number = number_of(node, "node");
+    uint64_t number = json_get_number(node, "node");
     if (!is_member(node_now(rolling, node))) return false;
     return rolling->choose == NULL ||
            (number < NODE_NUMBER_END && rolling->choice.is_chosen[number]);
 }
 
 static bool have_one_host(struct rolling *rolling, uint32_t a, uint32_t b) {
-    return strcmp(text_of(&rolling->arena, &rolling->nodes->items[a], "host"),
-                  text_of(&rolling->arena, &rolling->nodes->items[b], "host")) == 0;
+    return strcmp(json_get_text(&rolling->nodes->items[a], "host", &rolling->arena),
+                  json_get_text(&rolling->nodes->items[b], "host", &rolling->arena)) == 0;
 }
 
 /* Restarts the nodes on the host of the node at index `first`, unless an earlier node has it. */
@@ -247,12 +239,13 @@ static bool rolling_is_possible(const struct json *leader) {
     if (leader == NULL)
         log_error("nothing was restarted, because no leading controller answers. See `tessera "
                   "status`.");
-    else if (!format_range_has(levels, number_of(leader, "format_level")))
+    else if (!format_range_has(levels, json_get_number(leader, "format_level")))
         log_error("nothing was restarted, because the cluster has format level %lu, and the "
                   "installed programs read only the levels %u to %u. Install the release that the "
                   "daemons run.",
-                  (unsigned long)number_of(leader, "format_level"), levels.lowest, levels.highest);
-    else if (number_of(leader, "replicas") < 2)
+                  (unsigned long)json_get_number(leader, "format_level"), levels.lowest,
+                  levels.highest);
+    else if (json_get_number(leader, "replicas") < 2)
         log_error("this cluster keeps only one copy of each row, so it cannot serve during a "
                   "restart. Run `tessera restart` without --rolling.");
     else

@@ -44,18 +44,16 @@ bool scale_look(struct scale *scale) {
 static const struct json *status_node(const struct scale *scale, uint16_t node) {
     const struct json *nodes = json_get(scale->status, "nodes");
     for (uint32_t i = 0; i < json_array_length(nodes); i++)
-        if (json_as_number(json_get(&nodes->items[i], "node")) == node) return &nodes->items[i];
+        if (json_get_number(&nodes->items[i], "node") == node) return &nodes->items[i];
     return NULL;
 }
-
-static bool is_true(const struct json *value) { return value != NULL && value->kind == JSON_TRUE; }
 
 bool scale_knows_node(const struct scale *scale, uint16_t node) {
     return status_node(scale, node) != NULL;
 }
 
 bool scale_runs_node(const struct scale *scale, uint16_t node) {
-    return is_true(json_get(status_node(scale, node), "live"));
+    return json_get_flag(status_node(scale, node), "live");
 }
 
 bool scale_has_dismissed(const struct scale *scale, uint16_t node) {
@@ -105,8 +103,8 @@ bool scale_store(struct scale *scale, const struct deployment *sized) {
 
 static bool is_finished(struct scale *scale) {
     return scale_surplus_is_gone(scale) &&
-           is_true(json_get(json_get(scale->status, "moves"), "is_complete")) &&
-           is_true(json_get(json_get(scale->status, "rebalancing"), "is_complete"));
+           json_get_flag(json_get(scale->status, "moves"), "is_complete") &&
+           json_get_flag(json_get(scale->status, "rebalancing"), "is_complete");
 }
 
 /* A new leader does not know of --force, so the request is repeated. */
@@ -155,8 +153,7 @@ static void notes_print(struct scale *scale, const struct deployment *before) {
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     for (uint32_t i = 0, count = deployment_nodes(now, nodes); i < count; i++) {
         const struct json *node = status_node(scale, nodes[i].node);
-        if (nodes[i].role == ROLE_STORAGE && node != NULL &&
-            json_as_number(json_get(node, "group")) == 0)
+        if (nodes[i].role == ROLE_STORAGE && node != NULL && json_get_number(node, "group") == 0)
             printf("note: %s is a spare, because it completes no node group\n", nodes[i].name);
         if (nodes[i].role == ROLE_SQL && nodes[i].index >= before->sql && now->port == 0)
             printf("note: %s accepts clients only on its own port %lu\n", nodes[i].name,
@@ -227,7 +224,7 @@ static bool change_request(struct scale *scale) {
     const bool adds = scale->storage > scale->call.deployment.storage || scale->replicas != 0;
     if (!adds) return change_send(scale) && scale_command(scale, ADMIN_RESUME_REBALANCING, 0);
     if (!scale_look(scale)) return false;
-    const bool was_paused = is_true(json_get(json_get(scale->status, "rebalancing"), "is_paused"));
+    const bool was_paused = json_get_flag(json_get(scale->status, "rebalancing"), "is_paused");
     starts_hold_signals();
     bool is_requested = scale_command(scale, ADMIN_PAUSE_REBALANCING, 0) && change_send(scale);
     if (is_requested || !was_paused)
@@ -244,7 +241,7 @@ static uint64_t other_storage_count(const struct scale *scale) {
     uint64_t count = 0;
     if (deployment->is_embedded) return 0;
     for (uint32_t i = 0; i < json_array_length(known); i++)
-        count += json_as_number(json_get(&known->items[i], "role")) == ROLE_STORAGE;
+        count += json_get_number(&known->items[i], "role") == ROLE_STORAGE;
     for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
         count -= nodes[i].role == ROLE_STORAGE && scale_knows_node(scale, nodes[i].node);
     return count;

@@ -126,11 +126,10 @@ int tool_restart(int argument_count, char **arguments) {
     bool is_rolling = false, is_forced = false;
     struct node_call call = {
         .name = "tessera restart",
-        .own[2] = {.name = "rolling",
-                   .kind = SETTING_FLAG,
-                   .value = &is_rolling,
-                   .help = "Restart the daemons of all hosts one at a time, while the cluster "
-                           "serves. --timeout is then the wait for each daemon. Default: 600."},
+        .own[2] =
+            tool_flag_setting("rolling", &is_rolling,
+                              "Restart the daemons of all hosts one at a time, while the cluster "
+                              "serves. --timeout is then the wait for each daemon. Default: 600."),
         .own[3] = stop_wait_force_setting(&is_forced),
         .usage =
             "tessera restart [NODE | --rolling [--force]] [--data DIR]\n\n"

@@ -35,13 +35,9 @@ struct setting stop_wait_force_setting(bool *value) {
         "Wait only a few seconds for long or large transactions, and abort them instead.");
 }
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
 static uint64_t incarnation_of(const struct node_state *node) {
-    return number_of(json_get(node->reply, node->node.role == ROLE_SQL ? "cluster" : "store"),
-                     "incarnation");
+    return json_get_number(json_get(node->reply, node->node.role == ROLE_SQL ? "cluster" : "store"),
+                           "incarnation");
 }
 
 /* ---- naming the connections ---- */
@@ -50,14 +46,15 @@ static uint64_t incarnation_of(const struct node_state *node) {
 static const char *replica_waits_because(const struct json *replica, const struct json *work,
                                          uint64_t incarnation, struct arena *arena) {
     const struct json *blocker = json_get(replica, "hand_over_waits_for");
-    uint64_t snapshot = number_of(work, "snapshot"), number = number_of(work, "transaction");
-    if (snapshot != 0 && snapshot < number_of(blocker, "snapshot_below"))
+    uint64_t snapshot = json_get_number(work, "snapshot"),
+             number = json_get_number(work, "transaction");
+    if (snapshot != 0 && snapshot < json_get_number(blocker, "snapshot_below"))
         return arena_printf(arena, "only the primary of shard %" PRIu64 " has its snapshot",
-                            number_of(replica, "id"));
-    if (number != 0 && number == number_of(blocker, "transaction") &&
-        incarnation == number_of(blocker, "incarnation"))
+                            json_get_number(replica, "id"));
+    if (number != 0 && number == json_get_number(blocker, "transaction") &&
+        incarnation == json_get_number(blocker, "incarnation"))
         return arena_printf(arena, "it is too large to move with shard %" PRIu64,
-                            number_of(replica, "id"));
+                            json_get_number(replica, "id"));
     return NULL;
 }
 
@@ -66,7 +63,7 @@ static const char *replica_waits_because(const struct json *replica, const struc
 static const char *work_matters_because(struct status_report *report,
                                         const struct node_state *daemon, const struct json *work,
                                         const struct node_state *stopping) {
-    if (number_of(work, "age_ms") < NAMED_AGE_MS_MIN) return NULL;
+    if (json_get_number(work, "age_ms") < NAMED_AGE_MS_MIN) return NULL;
     if (daemon == stopping || json_is_text(json_get(daemon->reply, "state"), "stopping"))
         return "its SQL daemon has to stop";
     for (uint32_t i = 0; i < report->count; i++) {
@@ -94,16 +91,17 @@ static void connections_name(struct naming *naming, struct status_report *report
         const char *reason = work_matters_because(report, daemon, work, stopping);
         if (reason == NULL) continue;
         naming->count++;
-        naming->hash =
-            hash_bytes_seeded(slice_of_text(reason), naming->hash) + number_of(work, "connection");
+        naming->hash = hash_bytes_seeded(slice_of_text(reason), naming->hash) +
+                       json_get_number(work, "connection");
         buffer_printf(&naming->text,
                       "  waiting for connection %" PRIu64 " (%s@%s) of %s%s%s, which has had %s "
                       "open for %" PRIu64 " s: %s\n",
-                      number_of(work, "connection"), report_text(report, json_get(work, "user")),
+                      json_get_number(work, "connection"),
+                      report_text(report, json_get(work, "user")),
                       report_text(report, json_get(work, "client")), daemon->name,
                       daemon->host[0] == '\0' ? "" : " on ", daemon->host,
-                      report_text(report, json_get(work, "kind")), number_of(work, "age_ms") / 1000,
-                      reason);
+                      report_text(report, json_get(work, "kind")),
+                      json_get_number(work, "age_ms") / 1000, reason);
     }
 }
 
@@ -117,9 +115,9 @@ static void shards_name(struct naming *naming, struct status_report *report,
         if (json_get(replica, "hand_over_waits_for") == NULL) continue;
         const char *reason = report_text(report, json_get(replica, "hand_over_waits_because"));
         naming->hash =
-            hash_bytes_seeded(slice_of_text(reason), naming->hash) + number_of(replica, "id");
+            hash_bytes_seeded(slice_of_text(reason), naming->hash) + json_get_number(replica, "id");
         buffer_printf(&naming->text, "  shard %" PRIu64 " cannot leave %s yet, because %s\n",
-                      number_of(replica, "id"), node->name, reason);
+                      json_get_number(replica, "id"), node->name, reason);
     }
 }
 
@@ -200,7 +198,7 @@ static bool node_may_stop(const struct node_state *node, uint64_t incarnation) {
 static bool node_has_older_work(const struct node_state *node, uint64_t since_us) {
     const struct json *list = json_get(node->reply, "open_work");
     return json_array_length(list) > 0 &&
-           number_of(&list->items[0], "age_ms") > (clock_monotonic_us() - since_us) / 1000;
+           json_get_number(&list->items[0], "age_ms") > (clock_monotonic_us() - since_us) / 1000;
 }
 
 /* Looks at the daemon once, and repeats the request to prepare. Returns whether it may stop. */

@@ -295,12 +295,6 @@ static int switch_over(struct switchover *work, const char *channel) {
 
 /* ---- options ---- */
 
-static struct setting text_setting(const char *name, char **value, const char *what,
-                                   const char *help) {
-    return (struct setting){
-        .name = name, .kind = SETTING_TEXT, .value = value, .what = what, .help = help};
-}
-
 static bool find_servers(struct switchover *work, struct sql_options own,
                          struct sql_options replica, const char *const *words) {
     struct side *sides[] = {&work->old, &work->new};
@@ -318,19 +312,21 @@ static int run_command(struct switchover *work, int argument_count, char **argum
     char *channel = NULL, *source_ca = NULL;
     const char *words[2];
     const struct setting settings[] = {
-        text_setting("user", &own.user, "NAME", "An administrator on both. The default is root."),
-        text_setting("password-file", &own.password_file, "FILE",
-                     "A file whose first line is that account's password."),
-        text_setting("ssl-ca", &own.ca_file, "FILE",
-                     "Require TLS with a certificate that this CA has signed."),
-        text_setting("replica-user", &replica.user, "NAME",
-                     "The account with which the old primary follows. The default is --user."),
-        text_setting("replica-password-file", &replica.password_file, "FILE",
-                     "A file whose first line is that account's password."),
-        text_setting("replica-ssl-ca", &source_ca, "PATH",
-                     "A file on the old primary's hosts with the CA of the new primary."),
-        text_setting("channel", &channel, "NAME",
-                     "The name of a new channel on the old primary. The default is switchover."),
+        tool_text_setting("user", &own.user, "NAME",
+                          "An administrator on both. The default is root."),
+        tool_text_setting("password-file", &own.password_file, "FILE",
+                          "A file whose first line is that account's password."),
+        tool_text_setting("ssl-ca", &own.ca_file, "FILE",
+                          "Require TLS with a certificate that this CA has signed."),
+        tool_text_setting("replica-user", &replica.user, "NAME",
+                          "The account with which the old primary follows. The default is --user."),
+        tool_text_setting("replica-password-file", &replica.password_file, "FILE",
+                          "A file whose first line is that account's password."),
+        tool_text_setting("replica-ssl-ca", &source_ca, "PATH",
+                          "A file on the old primary's hosts with the CA of the new primary."),
+        tool_text_setting(
+            "channel", &channel, "NAME",
+            "The name of a new channel on the old primary. The default is switchover."),
         {.name = "timeout",
          .kind = SETTING_NUMBER,
          .value = &work->timeout_s,

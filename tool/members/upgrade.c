@@ -70,7 +70,7 @@ static int upgrade_conclude(const struct deployment *deployment) {
 }
 
 static unsigned level_now(const struct deployment *deployment, struct arena *arena) {
-    return (unsigned)json_as_number(json_get(admin_describe(deployment, arena), "format_level"));
+    return (unsigned)json_get_number(admin_describe(deployment, arena), "format_level");
 }
 
 static bool level_raise(const struct deployment *deployment, struct arena *arena) {
@@ -122,13 +122,11 @@ int tool_upgrade(int argument_count, char **arguments) {
         .name = "tessera upgrade",
         .usage = usage,
         .takes = CALL_WITHOUT_NODE,
-        .own = {{.name = "finish",
-                 .kind = SETTING_FLAG,
-                 .value = &finishes,
-                 .help = "Restart nothing, and raise the format level. All daemons must be up and "
-                         "run the new programs. The old programs are refused afterwards."},
-                tool_timeout_setting(&timeout_s),
-                stop_wait_force_setting(&is_forced)}};
+        .own = {tool_flag_setting(
+                    "finish", &finishes,
+                    "Restart nothing, and raise the format level. All daemons must be up and "
+                    "run the new programs. The old programs are refused afterwards."),
+                tool_timeout_setting(&timeout_s), stop_wait_force_setting(&is_forced)}};
     call.own[1].help = "Stop waiting for a daemon after this long. Default: 600.";
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (finishes && is_forced) {

@@ -18,7 +18,7 @@ static const char *difference_note(const struct json *store, struct arena *arena
                             "replica: see docs/operating/disks.md.",
                             text_of(&differences->items[0], "backup", arena),
                             text_of(&differences->items[0], "table", arena),
-                            (unsigned long)json_as_number(json_get(&shards->items[i], "id")));
+                            (unsigned long)json_get_number(&shards->items[i], "id"));
     }
     return NULL;
 }
@@ -28,10 +28,7 @@ bool disk_note_is_full(const struct json *store) {
     return space != NULL && !json_is_text(space, "ample");
 }
 
-bool disk_note_is_stalled(const struct json *store) {
-    const struct json *is_stalled = json_get(store, "disk_stalled");
-    return is_stalled != NULL && is_stalled->kind == JSON_TRUE;
-}
+bool disk_note_is_stalled(const struct json *store) { return json_get_flag(store, "disk_stalled"); }
 
 const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_stalled(store))

@@ -8,23 +8,13 @@ struct etcd_view {
     const struct json *leader, *failing; /* One such member each, or NULL. */
 };
 
-static bool member_is(const struct json *member, const char *key) {
-    const struct json *value = json_get(member, key);
-    return value != NULL && value->kind == JSON_TRUE;
-}
-
-static const char *member_text(const struct json *member, const char *key, struct arena *arena) {
-    const struct json *value = json_get(member, key);
-    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
-}
-
 static struct etcd_view view_of(const struct json *reply) {
     const struct json *members = json_get(json_get(reply, "etcd"), "members");
     struct etcd_view view = {.member_count = json_array_length(members)};
     for (uint32_t i = 0; i < view.member_count; i++) {
         const struct json *member = &members->items[i];
-        view.healthy_count += member_is(member, "healthy");
-        if (member_is(member, "leader")) view.leader = member;
+        view.healthy_count += json_get_flag(member, "healthy");
+        if (json_get_flag(member, "leader")) view.leader = member;
         /* A member that has not been probed yet is neither healthy nor failing. */
         if (json_is_text(json_get(member, "problem"), "")) continue;
         view.failing = member;
@@ -45,10 +35,10 @@ bool etcd_note_is_whole(const struct json *reply) {
 const char *etcd_note_of(const struct json *reply, struct arena *arena) {
     struct etcd_view view = view_of(reply);
     if (view.failing == NULL) return NULL;
-    const char *problem = member_text(view.failing, "problem", arena);
+    const char *problem = json_get_text(view.failing, "problem", arena);
     bool is_refused = view.healthy_count == 0 && strstr(problem, "bad certificate") != NULL;
     return arena_printf(
-        arena, "cannot use etcd at %s: %s.%s%s", member_text(view.failing, "url", arena), problem,
+        arena, "cannot use etcd at %s: %s.%s%s", json_get_text(view.failing, "url", arena), problem,
         view.healthy_count == 0 ? " No member is healthy." : "",
         is_refused ? " If this host has left the cluster, run `tessera down`." : "");
 }
@@ -58,8 +48,8 @@ const char *etcd_note_summary(const struct json *reply, struct arena *arena) {
     if (view.member_count == 0) return NULL;
     return arena_printf(arena, "etcd: %u of %u members are healthy%s%s%s", view.healthy_count,
                         view.member_count, view.leader == NULL ? "" : ", and the leader is ",
-                        member_text(view.leader, "url", arena),
-                        member_is(json_get(reply, "etcd"), "has_placement")
+                        json_get_text(view.leader, "url", arena),
+                        json_get_flag(json_get(reply, "etcd"), "has_placement")
                             ? ""
                             : ". The placement has not moved there yet.");
 }

@@ -151,10 +151,7 @@ int tool_logs(int argument_count, char **arguments) {
                  .greatest = LINES_MAX,
                  .what = "N",
                  .help = "The number of lines to print. Default: 50."},
-                {.name = "follow",
-                 .kind = SETTING_FLAG,
-                 .value = &follows,
-                 .help = "Go on printing new lines until Ctrl-C."}}};
+                tool_flag_setting("follow", &follows, "Go on printing new lines until Ctrl-C.")}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     struct logs *logs = logs_open(&call);
     logs->keep_count = line_count;

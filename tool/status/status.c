@@ -31,19 +31,16 @@ static bool is_recovering(const struct node_state *node) {
 }
 
 static bool is_spare(const struct node_state *node) {
-    const struct json *answer = json_get(json_get(node->reply, "store"), "is_spare");
-    return answer != NULL && answer->kind == JSON_TRUE;
+    return json_get_flag(json_get(node->reply, "store"), "is_spare");
 }
 
 static bool is_cut_off(const struct node_state *node) {
-    const struct json *answer = json_get(json_get(node->reply, "cluster"), "cut_off");
-    return node->serves && answer != NULL && answer->kind == JSON_TRUE;
+    return node->serves && json_get_flag(json_get(node->reply, "cluster"), "cut_off");
 }
 
 static const char *state_of_stream(const struct node_state *node) {
     const struct json *stream = json_get(node->reply, "stream");
-    const struct json *serves = json_get(stream, "serves");
-    if (serves != NULL && serves->kind == JSON_TRUE) return "serving";
+    if (json_get_flag(stream, "serves")) return "serving";
     return json_is_text(json_get(stream, "state"), "copying") ? "joining" : "starting";
 }
 
@@ -80,7 +77,7 @@ struct storage_wait {
 
 static void shard_look(struct status_report *report, const struct node_state *node,
                        const struct json *shard, struct storage_wait *wait) {
-    uint64_t number = json_as_number(json_get(shard, "primary"));
+    uint64_t number = json_get_number(shard, "primary");
     const struct node_state *primary = report_find(report, number);
     const struct json *replicas = json_get(shard, "in_sync");
     if (primary == NULL || !list_has(json_get(shard, "nodes"), node->node.node)) return;
@@ -150,8 +147,7 @@ static void note_of_waiting(struct status_report *report, struct node_state *nod
 }
 
 static bool has_full_config_store(const struct node_state *node) {
-    const struct json *is_full = json_get(json_get(node->reply, "meta"), "config_store_is_full");
-    return is_full != NULL && is_full->kind == JSON_TRUE;
+    return json_get_flag(json_get(node->reply, "meta"), "config_store_is_full");
 }
 
 /* Returns how the node's clock differs from the cluster time, or NULL if it is right (X21). */
@@ -161,7 +157,7 @@ static const struct json *clock_skew_of(const struct status_report *report,
     if (controller == NULL) return NULL;
     const struct json *clocks = json_get(json_get(controller->reply, "meta"), "wrong_clocks");
     for (uint32_t i = 0; i < json_array_length(clocks); i++)
-        if (report_find(report, json_as_number(json_get(&clocks->items[i], "node"))) == node)
+        if (report_find(report, json_get_number(&clocks->items[i], "node")) == node)
             return json_get(&clocks->items[i], "skew");
     return NULL;
 }
@@ -275,21 +271,14 @@ int tool_status(int argument_count, char **arguments) {
         .usage = usage,
         .takes = CALL_WITHOUT_NODE,
         .takes_any_level = true,
-        .own = {{.name = "json",
-                 .kind = SETTING_FLAG,
-                 .value = &options.wants_json,
-                 .help = "Print a JSON document, which includes the daemons' counters."},
-                {.name = "meta",
-                 .kind = SETTING_TEXT,
-                 .value = &options.meta,
-                 .what = "ADDRESS",
-                 .help = "Ask the controller at this address, which may be on another host, "
-                         "instead of reading a data directory."},
-                {.name = "secret-file",
-                 .kind = SETTING_TEXT,
-                 .value = &options.secret_file,
-                 .what = "FILE",
-                 .help = "The cluster's secret, for --meta."}}};
+        .own = {
+            tool_flag_setting("json", &options.wants_json,
+                              "Print a JSON document, which includes the daemons' counters."),
+            tool_text_setting("meta", &options.meta, "ADDRESS",
+                              "Ask the controller at this address, which may be on another host, "
+                              "instead of reading a data directory."),
+            tool_text_setting("secret-file", &options.secret_file, "FILE",
+                              "The cluster's secret, for --meta.")}};
     if (!tool_read_options(&call, argument_count, arguments)) return call.exit_status;
     if ((options.meta == NULL) != (options.secret_file == NULL) ||
         (options.meta != NULL && call.directory != NULL)) {

@@ -19,10 +19,6 @@ const char *moment_text(uint64_t wall_us, struct arena *arena) {
     return arena_printf(arena, "%s.%06uZ", text, (unsigned)(wall_us % 1000000));
 }
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
 static const char *text_of(const struct json *value, struct arena *arena) {
     return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
 }
@@ -37,7 +33,8 @@ static struct json warnings_of(const struct deployment *deployment,
                                struct arena *arena) {
     const struct deployment_node node = DEPLOYMENT_ARCHIVER;
     struct json_builder list = json_build_array(arena);
-    uint64_t latest_us = number_of(report, "latest_us"), backup_us = number_of(report, "backup_us");
+    uint64_t latest_us = json_get_number(report, "latest_us"),
+             backup_us = json_get_number(report, "backup_us");
     if (deployment_node_pid(deployment, &node) == 0)
         json_add_text(&list, NULL, "this host's archiver is not running. Run `tessera start`.");
     if (latest_us != 0 && age_s(latest_us) > 3 * schedule->upload_s + LAG_S_MAX)
@@ -70,13 +67,13 @@ const struct json *backups_describe(const struct deployment *deployment, struct 
     json_add_text(json, "archiver",
                   report == NULL ? "starting" : text_of(json_get(report, "role"), arena));
     json_add_text(json, "binlog", text_of(json_get(report, "stream"), arena));
-    moment_add(json, "last_backup", number_of(report, "backup_us"));
-    if (number_of(report, "backup_us") != 0)
-        json_add_number(json, "last_backup_us", number_of(report, "backup_us"));
-    if (number_of(report, "latest_us") != 0)
-        json_add_number(json, "latest_us", number_of(report, "latest_us"));
-    moment_add(json, "earliest", number_of(report, "earliest_us"));
-    moment_add(json, "latest", number_of(report, "latest_us"));
+    moment_add(json, "last_backup", json_get_number(report, "backup_us"));
+    if (json_get_number(report, "backup_us") != 0)
+        json_add_number(json, "last_backup_us", json_get_number(report, "backup_us"));
+    if (json_get_number(report, "latest_us") != 0)
+        json_add_number(json, "latest_us", json_get_number(report, "latest_us"));
+    moment_add(json, "earliest", json_get_number(report, "earliest_us"));
+    moment_add(json, "latest", json_get_number(report, "latest_us"));
     json_add(json, "warnings", &warnings);
     return &json->value;
 }
@@ -86,9 +83,9 @@ const char *backups_text(const struct json *backups, struct arena *arena) {
     const char *last = text_of(json_get(backups, "last_backup"), arena);
     struct buffer out = buffer_of(arena);
     buffer_printf(&out, "backups: every %s to %s, kept for %s. This host's archiver is %s.\n",
-                  duration_text(arena, number_of(backups, "every_seconds")),
+                  duration_text(arena, json_get_number(backups, "every_seconds")),
                   text_of(json_get(backups, "location"), arena),
-                  duration_text(arena, number_of(backups, "keep_seconds")),
+                  duration_text(arena, json_get_number(backups, "keep_seconds")),
                   text_of(json_get(backups, "archiver"), arena));
     if (json_get(backups, "earliest") != NULL)
         buffer_printf(&out, "  restorable: any moment from %s to %s\n",

@@ -2,15 +2,6 @@
  * The leading controller names the stream and its members, and each member reports its files. */
 #include "tool/status/status_report.h"
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
-static bool flag_of(const struct json *object, const char *key) {
-    const struct json *value = json_get(object, key);
-    return value != NULL && value->kind == JSON_TRUE;
-}
-
 const struct json *report_binlog(const struct status_report *report) {
     for (uint32_t i = 0; i < report->count; i++) {
         const struct json *meta = json_get(report->nodes[i].reply, "meta");
@@ -25,7 +16,7 @@ static const struct json *member_status(const struct status_report *report,
                                         const struct json *member) {
     for (uint32_t i = 0; i < report->count; i++)
         if (report->deployment.is_embedded ||
-            report->nodes[i].node.node == number_of(member, "node"))
+            report->nodes[i].node.node == json_get_number(member, "node"))
             return json_get(report->nodes[i].reply, "stream");
     return NULL;
 }
@@ -37,8 +28,8 @@ const char *report_binlog_problem(const struct status_report *report) {
     uint32_t serving_count = 0;
     for (uint32_t i = 0; i < json_array_length(members); i++) {
         const struct json *member = &members->items[i], *status = member_status(report, member);
-        if (flag_of(status, "disk_is_full")) return "the disk of the binlog is nearly full";
-        serving_count += flag_of(member, "live") && flag_of(member, "has_files");
+        if (json_get_flag(status, "disk_is_full")) return "the disk of the binlog is nearly full";
+        serving_count += json_get_flag(member, "live") && json_get_flag(member, "has_files");
     }
     if (serving_count == 0) return "no stream node serves the binlog";
     return serving_count < json_array_length(members) ? "only one stream node serves the binlog"
@@ -49,20 +40,21 @@ static const char *member_text(struct status_report *report, const struct json *
     struct arena *arena = &report->arena;
     const struct json *status = member_status(report, member);
     const struct json *state = json_get(status, "state");
-    if (status == NULL) return flag_of(member, "live") ? "does not answer" : "is down";
+    if (status == NULL) return json_get_flag(member, "live") ? "does not answer" : "is down";
     if (json_is_text(state, "copying"))
         return arena_printf(arena, "is copying the files, and has %s",
-                            size_text(arena, number_of(status, "copied_bytes")));
+                            size_text(arena, json_get_number(status, "copied_bytes")));
     if (json_is_text(state, "founding"))
         return "waits for the transactions that were writing when the binlog was turned on";
     if (json_is_text(state, "empty")) return "waits for a stream node from which it can copy";
     if (!json_is_text(state, "writing")) return "is recovering";
-    return arena_printf(
-        arena, "is at %s:%lu, after transaction %lu, and has %s in %lu file%s",
-        report_text(report, json_get(status, "file")), (unsigned long)number_of(status, "position"),
-        (unsigned long)number_of(status, "transactions"),
-        size_text(arena, number_of(status, "bytes")), (unsigned long)number_of(status, "files"),
-        number_of(status, "files") == 1 ? "" : "s");
+    return arena_printf(arena, "is at %s:%lu, after transaction %lu, and has %s in %lu file%s",
+                        report_text(report, json_get(status, "file")),
+                        (unsigned long)json_get_number(status, "position"),
+                        (unsigned long)json_get_number(status, "transactions"),
+                        size_text(arena, json_get_number(status, "bytes")),
+                        (unsigned long)json_get_number(status, "files"),
+                        json_get_number(status, "files") == 1 ? "" : "s");
 }
 
 const char *report_binlog_text(struct status_report *report) {
@@ -73,9 +65,9 @@ const char *report_binlog_text(struct status_report *report) {
     if (binlog == NULL || json_is_text(json_get(binlog, "stage"), "off")) return "";
     buffer_printf(&text, "binlog: on, UUID %s. Files of %s are kept for %s, up to %s.\n",
                   report_text(report, json_get(binlog, "uuid")),
-                  size_text(arena, number_of(binlog, "file_bytes")),
-                  duration_text(arena, number_of(binlog, "keep_seconds")),
-                  size_text(arena, number_of(binlog, "keep_bytes")));
+                  size_text(arena, json_get_number(binlog, "file_bytes")),
+                  duration_text(arena, json_get_number(binlog, "keep_seconds")),
+                  size_text(arena, json_get_number(binlog, "keep_bytes")));
     for (uint32_t i = 0; i < json_array_length(members); i++) {
         const struct json *member = &members->items[i];
         const char *host = report_text(report, json_get(member, "host"));

@@ -41,14 +41,14 @@ static void search_add_branch(struct search *search, const struct json *txn) {
 static void search_add_replica(struct search *search, const struct json *replica) {
     const struct json *txns = json_get(replica, "blocking_transactions");
     search->snapshot_below =
-        MAX(search->snapshot_below, json_as_number(json_get(replica, "blocking_snapshots_below")));
+        MAX(search->snapshot_below, json_get_number(replica, "blocking_snapshots_below"));
     for (uint32_t i = 0; i < json_array_length(txns); i++) {
         const struct json *txn = &txns->items[i];
         if (json_get(txn, "xid") != NULL) {
             search_add_branch(search, txn);
         } else if (search->names.size < NAMES_BYTES_MAX) {
-            pack_u32(&search->names, (uint32_t)json_as_number(json_get(txn, "incarnation")));
-            pack_u64(&search->names, json_as_number(json_get(txn, "transaction")));
+            pack_u32(&search->names, (uint32_t)json_get_number(txn, "incarnation"));
+            pack_u64(&search->names, json_get_number(txn, "transaction"));
         }
     }
 }
@@ -65,13 +65,13 @@ static void search_ask(struct search *search, const struct node_state *daemon, s
                   .payload = buffer_slice(&search->names)}};
     const struct json *reply = NULL;
     if (request_json(&target, &query, &report->arena, &reply) != STATUS_OK) return;
-    if (json_as_number(json_get(reply, "blocking_backups")) > 0) search->has_backup = true;
+    if (json_get_number(reply, "blocking_backups") > 0) search->has_backup = true;
     const struct json *sessions = json_get(reply, "blockers");
     for (uint32_t i = 0; i < json_array_length(sessions); i++) {
         const struct json *session = &sessions->items[i];
         buffer_printf(&search->text, "  %s connection %" PRIu64 " (%s@%s) of %s%s%s: %s\n",
                       action == BLOCKERS_KILL ? "killed" : "waiting for",
-                      json_as_number(json_get(session, "connection")),
+                      json_get_number(session, "connection"),
                       report_text(report, json_get(session, "user")),
                       report_text(report, json_get(session, "client")), daemon->name,
                       daemon->host[0] == '\0' ? "" : " on ", daemon->host,

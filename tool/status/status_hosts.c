@@ -10,12 +10,12 @@ struct host_record report_host(struct status_report *report, const struct json *
         .name = slice_of_text(report_text(report, json_get(host, "name"))),
         .address = slice_of_text(report_text(report, json_get(host, "address"))),
         .zone = slice_of_text(report_text(report, json_get(host, "zone"))),
-        .port = (uint16_t)json_as_number(json_get(host, "port")),
-        .nodes = {.controller = (uint16_t)json_as_number(json_get(host, "controller")),
-                  .storage_first = (uint16_t)json_as_number(json_get(host, "first_storage")),
-                  .storage_count = (uint16_t)json_as_number(json_get(host, "storage")),
-                  .sql_first = (uint16_t)json_as_number(json_get(host, "first_sql")),
-                  .sql_count = (uint16_t)json_as_number(json_get(host, "sql"))},
+        .port = (uint16_t)json_get_number(host, "port"),
+        .nodes = {.controller = (uint16_t)json_get_number(host, "controller"),
+                  .storage_first = (uint16_t)json_get_number(host, "first_storage"),
+                  .storage_count = (uint16_t)json_get_number(host, "storage"),
+                  .sql_first = (uint16_t)json_get_number(host, "first_sql"),
+                  .sql_count = (uint16_t)json_get_number(host, "sql")},
         .is_witness = is_witness != NULL && is_witness->kind == JSON_TRUE};
     (void)!host_runs_parse(report_text(report, json_get(host, "node_numbers")), &record.nodes);
     return record;
@@ -39,8 +39,7 @@ const char *report_host_daemons(struct status_report *report, const char *name) 
     struct buffer text = buffer_of(&report->arena);
     for (const struct node_state *node = report->nodes; node < report->nodes + report->count;
          node++) {
-        bool leads =
-            json_as_number(json_get(json_get(node->reply, "meta"), "leader")) == node->node.node;
+        bool leads = json_get_number(json_get(node->reply, "meta"), "leader") == node->node.node;
         if (strcmp(node->host, name) == 0)
             buffer_printf(&text, "%s%s%s", text.size == 0 ? "" : " ", node->name, leads ? "*" : "");
     }
@@ -72,7 +71,7 @@ const char *report_hosts_warning(struct status_report *report) {
     uint32_t count = 0;
     if (report->deployment.is_embedded) return "";
     for (uint32_t i = 0; i < json_array_length(hosts) && count < HOST_CONTROLLERS_MAX; i++)
-        if (json_as_number(json_get(&hosts->items[i], "controller")) != 0)
+        if (json_get_number(&hosts->items[i], "controller") != 0)
             voters[count++] = report_text(report, json_get(&hosts->items[i], "name"));
     if (count == 0) return report_has_one_controller(report) ? TOOL_CONTROLLER_NOTE : "";
     if (json_array_length(hosts) == 1) return TOOL_CONTROLLER_NOTE;

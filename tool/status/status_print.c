@@ -9,7 +9,7 @@
 #include "tool/tool.h"
 
 static bool is_primary_of(const struct json *shard, uint16_t node) {
-    return json_as_number(json_get(shard, "primary")) == node;
+    return json_get_number(shard, "primary") == node;
 }
 
 static bool is_replica_of(const struct json *shard, uint16_t node) {
@@ -32,7 +32,7 @@ static const char *shards_text(struct status_report *report, uint16_t node) {
         const struct json *shard = &report->shards->items[i];
         if (!is_replica_of(shard, node)) continue;
         buffer_printf(&text, "%s%lu%s", text.size == 0 ? "" : " ",
-                      (unsigned long)json_as_number(json_get(shard, "shard")),
+                      (unsigned long)json_get_number(shard, "shard"),
                       is_primary_of(shard, node) ? "*" : "");
     }
     return text.size == 0 ? "-" : arena_text(&report->arena, buffer_slice(&text));
@@ -52,8 +52,8 @@ static const char *replicas_text(struct status_report *report, uint16_t node) {
 /* Prints the in-doubt transactions of a shard. Their rows stay locked until another node group
  * reports whether they committed. */
 static void in_doubt_print(const struct json *shard) {
-    unsigned long id = (unsigned long)json_as_number(json_get(shard, "id"));
-    unsigned long count = (unsigned long)json_as_number(json_get(shard, "in_doubt"));
+    unsigned long id = (unsigned long)json_get_number(shard, "id");
+    unsigned long count = (unsigned long)json_get_number(shard, "in_doubt");
     const struct json *waits_for = json_get(shard, "waits_for");
     if (json_is_text(json_get(shard, "role"), "restoring"))
         printf("\nnote: shard %lu is freeing memory to restore its in-doubt transactions\n", id);
@@ -171,11 +171,10 @@ bool node_lag(const struct status_report *report, const struct node_state *node,
         const struct json *shard = &report->shards->items[i];
         if (!list_has(json_get(shard, "nodes"), storing_node(report, &node->node))) continue;
         const struct json *primary =
-            node_replica(report_find(report, json_as_number(json_get(shard, "primary"))), shard);
+            node_replica(report_find(report, json_get_number(shard, "primary")), shard);
         if (primary == NULL) return false;
-        uint64_t newest = json_as_number(json_get(primary, "appended"));
-        *lag_out +=
-            newest - MIN(newest, json_as_number(json_get(node_replica(node, shard), "appended")));
+        uint64_t newest = json_get_number(primary, "appended");
+        *lag_out += newest - MIN(newest, json_get_number(node_replica(node, shard), "appended"));
     }
     return true;
 }
@@ -279,10 +278,10 @@ static void spread_print(struct status_report *report) {
         const struct json *table = &skewed.items[i];
         printf("\nnote: the table %s has %lu%% of its rows in shard %lu: %lu instead of about %lu.",
                report_text(report, json_get(table, "table")),
-               (unsigned long)json_as_number(json_get(table, "percent")),
-               (unsigned long)json_as_number(json_get(table, "shard")),
-               (unsigned long)json_as_number(json_get(table, "rows")),
-               (unsigned long)json_as_number(json_get(table, "even_rows")));
+               (unsigned long)json_get_number(table, "percent"),
+               (unsigned long)json_get_number(table, "shard"),
+               (unsigned long)json_get_number(table, "rows"),
+               (unsigned long)json_get_number(table, "even_rows"));
     }
     if (json_array_length(&skewed) > 0)
         printf(
@@ -343,7 +342,7 @@ static void node_describe(const struct status_report *report, const struct node_
     for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
         const struct json *shard = &report->shards->items[i];
         if (is_replica_of(shard, number))
-            json_add_number(&shards, NULL, json_as_number(json_get(shard, "shard")));
+            json_add_number(&shards, NULL, json_get_number(shard, "shard"));
     }
     for (uint32_t i = 0; i < report->count; i++) {
         const struct deployment_node *other = &report->nodes[i].node;

@@ -29,14 +29,14 @@ struct spreads {
 static void spreads_add_shard(struct spreads *spreads, const struct json *replica,
                               struct arena *arena) {
     const struct json *tables = json_get(replica, "tables"), *largest = json_get(tables, "largest");
-    const uint64_t buckets = json_as_number(json_get(tables, "buckets"));
-    const uint64_t bound = json_as_number(json_get(tables, "other_rows_max"));
+    const uint64_t buckets = json_get_number(tables, "buckets");
+    const uint64_t bound = json_get_number(tables, "other_rows_max");
     spreads->buckets += buckets;
     spreads->bounds += bound;
     for (uint32_t i = 0; i < json_array_length(largest) && buckets > 0; i++) {
         const struct json *table = &largest->items[i];
-        const uint64_t id = json_as_number(json_get(table, "id"));
-        const uint64_t rows = json_as_number(json_get(table, "rows"));
+        const uint64_t id = json_get_number(table, "id");
+        const uint64_t rows = json_get_number(table, "rows");
         struct table_spread *spread = map_find(&spreads->by_table, id);
         if (spread == NULL)
             map_put(&spreads->by_table, id, spread = arena_new(arena, struct table_spread));
@@ -44,7 +44,7 @@ static void spreads_add_shard(struct spreads *spreads, const struct json *replic
         spread->listed_bounds += bound;
         if (rows * spread->buckets < spread->rows * buckets) continue;
         spread->table = table;
-        spread->shard = json_as_number(json_get(replica, "id"));
+        spread->shard = json_get_number(replica, "id");
         spread->rows = rows;
         spread->buckets = buckets;
     }
@@ -73,8 +73,7 @@ struct json report_skewed_tables(struct status_report *report) {
     map_open(&spreads.by_table, &report->heap.source);
     for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
         const struct json *shard = &report->shards->items[i];
-        const struct node_state *primary =
-            report_find(report, json_as_number(json_get(shard, "primary")));
+        const struct node_state *primary = report_find(report, json_get_number(shard, "primary"));
         spreads_add_shard(&spreads, node_replica(primary, shard), &report->arena);
     }
     /* Some buckets are missing if a primary has not replied, or takes part in a move. */

@@ -59,32 +59,32 @@ const struct node_state *report_controller(const struct status_report *report) {
 }
 
 uint64_t node_number(const struct node_state *node, const char *key) {
-    return json_as_number(json_get(node->reply, key));
+    return json_get_number(node->reply, key);
 }
 
 uint64_t node_store_number(const struct node_state *node, const char *key) {
-    return json_as_number(json_get(json_get(node->reply, "store"), key));
+    return json_get_number(json_get(node->reply, "store"), key);
 }
 
 uint64_t node_row_count(const struct node_state *node) {
     const struct json *replicas = json_get(json_get(node->reply, "store"), "shards");
     uint64_t count = 0;
     for (uint32_t i = 0; i < json_array_length(replicas); i++)
-        count += json_as_number(json_get(&replicas->items[i], "rows"));
+        count += json_get_number(&replicas->items[i], "rows");
     return count;
 }
 
 /* Returns the object in `list` whose member `key` is `number`, or NULL. */
 static const struct json *list_find(const struct json *list, const char *key, uint64_t number) {
     for (uint32_t i = 0; i < json_array_length(list); i++)
-        if (json_as_number(json_get(&list->items[i], key)) == number) return &list->items[i];
+        if (json_get_number(&list->items[i], key) == number) return &list->items[i];
     return NULL;
 }
 
 const struct json *node_replica(const struct node_state *node, const struct json *shard) {
     if (node == NULL) return NULL;
     return list_find(json_get(json_get(node->reply, "store"), "shards"), "id",
-                     json_as_number(json_get(shard, "shard")));
+                     json_get_number(shard, "shard"));
 }
 
 /* ---- asking the daemons ---- */
@@ -113,9 +113,8 @@ static const char *mismatch_of(const struct inquiry *inquiry) {
 }
 
 static void report_adopt_configuration(struct status_report *report, const struct json *reply) {
-    uint64_t newest = json_as_number(json_get(report->newest, "revision"));
-    if (json_get(reply, "shards") == NULL || json_as_number(json_get(reply, "revision")) < newest)
-        return;
+    uint64_t newest = json_get_number(report->newest, "revision");
+    if (json_get(reply, "shards") == NULL || json_get_number(reply, "revision") < newest) return;
     report->newest = reply;
     report->shards = json_get(reply, "shards");
 }
@@ -197,11 +196,11 @@ static void remote_node_add(struct status_report *report, const struct json *lis
                             const char *controller_address) {
     struct node_state *node = report_add(report);
     const struct json *members = json_get(json_get(report->newest, "meta"), "nodes");
-    uint64_t number = json_as_number(json_get(listed, "node"));
+    uint64_t number = json_get_number(listed, "node");
     const struct json *member = list_find(members, "node", number);
     node->is_remote = true;
     node->node.node = (uint16_t)number;
-    node->node.role = (uint8_t)json_as_number(json_get(listed, "role"));
+    node->node.role = (uint8_t)json_get_number(listed, "role");
     node->name = report_text(report, json_get(listed, "name"));
     if (node->name[0] == '\0') node->name = arena_printf(&report->arena, "node%u", node->node.node);
     node->host = report_text(report, json_get(member, "host"));

@@ -12,12 +12,11 @@ static bool node_runs_elsewhere(const struct node_state *node) {
     if (node->is_remote || program == NULL || program->kind != JSON_STRING) return false;
     program_path("tessera-", directory);
     struct slice start = slice_of_text(directory);
-    return !slice_equal(slice_part(program->text, 0, start.size), start);
+    return !slice_has_prefix(program->text, start);
 }
 
 static bool node_is_replaced(const struct node_state *node) {
-    const struct json *is_replaced = json_get(node->reply, "program_is_replaced");
-    return is_replaced != NULL && is_replaced->kind == JSON_TRUE;
+    return json_get_flag(node->reply, "program_is_replaced");
 }
 
 bool node_needs_upgrade(const struct node_state *node) {
@@ -40,7 +39,7 @@ const char *report_names(struct status_report *report,
 }
 
 uint64_t report_format_level(const struct status_report *report) {
-    return json_as_number(json_get(report->newest, "format_level"));
+    return json_get_number(report->newest, "format_level");
 }
 
 const char *report_upgrade_note(struct status_report *report) {

@@ -96,7 +96,7 @@ static bool node_is_told_to_exit(const struct status_report *report,
 }
 
 static uint64_t node_sql_number(const struct node_state *node, const char *key) {
-    return json_as_number(json_get(json_get(node->reply, "sql"), key));
+    return json_get_number(json_get(node->reply, "sql"), key);
 }
 
 /* max_connections applies to all SQL daemons of a host together. */
@@ -213,7 +213,7 @@ static bool report_has_controller(const struct status_report *report) {
 /* STATUS-VERDICT-1 */
 uint32_t shard_copy_count(const struct status_report *report, const struct json *shard) {
     const struct json *in_sync = json_get(shard, "in_sync");
-    uint64_t primary = json_as_number(json_get(shard, "primary"));
+    uint64_t primary = json_get_number(shard, "primary");
     uint32_t count = 1;
     if (!replica_is(report_find(report, primary), shard, "primary")) return 0;
     for (uint32_t i = 0; i < json_array_length(in_sync); i++) {
@@ -234,11 +234,11 @@ static bool report_has_sql(const struct status_report *report) {
 static struct verdict verdict_of_rows(struct status_report *report) {
     struct arena *arena = &report->arena;
     uint32_t shard_count = json_array_length(report->shards), lost_count = 0, copies = UINT32_MAX;
-    unsigned long wanted = json_as_number(json_get(report->newest, "replicas")), lost_shard = 0;
+    unsigned long wanted = json_get_number(report->newest, "replicas"), lost_shard = 0;
     for (uint32_t i = 0; i < shard_count; i++) {
         uint32_t count = shard_copy_count(report, &report->shards->items[i]);
         copies = MIN(copies, count);
-        if (count == 0) lost_shard = json_as_number(json_get(&report->shards->items[i], "shard"));
+        if (count == 0) lost_shard = json_get_number(&report->shards->items[i], "shard");
         lost_count += count == 0;
     }
     struct verdict verdict = {.health = HEALTH_UNAVAILABLE};

@@ -31,7 +31,7 @@ static enum status host_emit(struct info_row *row, const struct survey *survey,
         const struct json *space = json_get(survey->replies[i], "disk_free_bytes");
         node_count++;
         live_count += survey->replies[i] != NULL;
-        resident_bytes += json_as_number(json_get(process_of(survey, i), "resident_bytes"));
+        resident_bytes += json_get_number(process_of(survey, i), "resident_bytes");
         if (space != NULL && (disk == NULL || json_as_number(space) < json_as_number(disk)))
             disk = space;
     }
@@ -131,8 +131,7 @@ static const struct json *replicas_of(const struct json *reply) {
 static const struct json *replica_of(const struct survey *survey, uint16_t node, uint16_t shard) {
     const struct json *replicas = replicas_of(survey_reply(survey, node));
     for (uint32_t i = 0; i < json_array_length(replicas); i++)
-        if (json_as_number(json_get(&replicas->items[i], "id")) == shard)
-            return &replicas->items[i];
+        if (json_get_number(&replicas->items[i], "id") == shard) return &replicas->items[i];
     return NULL;
 }
 
@@ -179,7 +178,7 @@ static enum status replica_emit(struct info_row *row, const struct survey *surve
                                 const struct configuration_node *node) {
     const struct json *replica = replica_of(survey, node->node, shard->shard);
     const struct json *primary = replica_of(survey, shard->primary, shard->shard);
-    const uint64_t newest = json_as_number(json_get(primary, "appended"));
+    const uint64_t newest = json_get_number(primary, "appended");
     info_uint(row, shard->shard);
     info_text(row, node->name);
     info_json(row, json_get(replica, "role"));
@@ -189,7 +188,7 @@ static enum status replica_emit(struct info_row *row, const struct survey *surve
     if (replica == NULL || primary == NULL)
         info_null(row);
     else
-        info_uint(row, newest - MIN(newest, json_as_number(json_get(replica, "appended"))));
+        info_uint(row, newest - MIN(newest, json_get_number(replica, "appended")));
     info_json(row, json_get(replica, "rows"));
     return info_emit(row);
 }
@@ -222,7 +221,7 @@ static enum status memory_emit(struct info_row *row, const struct survey *survey
     const struct json *store = json_get(reply, "store"), *replicas = replicas_of(reply);
     struct json garbage = {.kind = JSON_UINT};
     for (uint32_t i = 0; i < json_array_length(replicas); i++)
-        garbage.u += json_as_number(json_get(&replicas->items[i], "garbage_bytes"));
+        garbage.u += json_get_number(&replicas->items[i], "garbage_bytes");
     const struct memory_area areas[] = {
         {"process", json_get(process, "resident_bytes"), NULL},
         {"rows", json_get(store, "memory_used"), json_get(store, "memory_bytes")},
@@ -260,8 +259,7 @@ struct event_source {
 
 static uint64_t next_wall_us(const struct event_source *source) {
     if (source->next == json_array_length(source->events)) return UINT64_MAX;
-    return json_as_number(json_get(&source->events->items[source->next], "at_us")) +
-           source->clock_offset_us;
+    return json_get_number(&source->events->items[source->next], "at_us") + source->clock_offset_us;
 }
 
 /* Merges the events of all controllers by their time. */
@@ -273,7 +271,7 @@ enum status info_tessera_events(struct info_row *row) {
     for (uint16_t node = 0; node < NODE_STORAGE_FIRST; node++) {
         const struct json *meta = json_get(survey_reply(&survey, node), "meta");
         sources[node] = (struct event_source){json_get(meta, "events"), 0,
-                                              json_as_number(json_get(meta, "clock_offset_us"))};
+                                              json_get_number(meta, "clock_offset_us")};
     }
     while (status == STATUS_OK) {
         uint16_t oldest = 0;

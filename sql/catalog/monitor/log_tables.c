@@ -76,7 +76,7 @@ static enum status rows_emit(struct info_row *row, const struct table_definition
     struct reader reader = reader_of(rows);
     enum status status = STATUS_OK;
     while (reader_left(&reader) > 0 && status == STATUS_OK) {
-        struct reader values = reader_of(reader_take(&reader, reader_u32(&reader)));
+        struct reader values = reader_of(reader_slice32(&reader));
         if (reader.failed) return STATUS_CORRUPT;
         for (uint32_t i = 0; i < definition->column_count; i++)
             column_add(row, &definition->columns[i].type, value_decode(&values, row->arena));

@@ -98,9 +98,7 @@ enum session_value {
     SESSION_VALUES
 };
 
-static struct value text_value(const char *text) {
-    return value_of_string(slice_of_text(text), COLLATION_BINARY);
-}
+static struct value text_value(const char *text) { return value_of_binary(slice_of_text(text)); }
 
 /* Returns the table for whose metadata lock an ALTER waits before its first stage, or NULL. */
 static const struct table_access *awaited_table(const struct session *session) {
@@ -216,10 +214,6 @@ static struct slice json_text_of(const struct json *value) {
     return value != NULL && value->kind == JSON_STRING ? value->text : SLICE_EMPTY;
 }
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
 /* Returns the command that keeps a leaving host, which ends the changes of members for it. */
 static struct slice leave_cancel(const struct json *moves, struct arena *arena) {
     const struct json *leaving = json_get(moves, "leaving");
@@ -233,26 +227,26 @@ static struct operation step_describe(const struct json *meta, const struct json
     const struct json *name = json_get(step, "step"), *moving = json_get(meta, "rebalancing");
     struct operation operation = {.stage = json_text_of(json_get(step, "text")),
                                   .unit = SLICE_LITERAL("bytes"),
-                                  .node = number_of(step, "node")};
+                                  .node = json_get_number(step, "node")};
     if (json_is_text(name, "rebalance")) {
         operation.kind = SLICE_LITERAL("bucket move");
         operation.cancel = SLICE_LITERAL("tessera scale --pause");
-        operation.elapsed_us = number_of(moving, "elapsed_us");
-        operation.done = number_of(moving, "bytes_done");
-        operation.total = operation.done + number_of(moving, "bytes_left");
-        operation.per_second = (double)number_of(moving, "bytes_per_second");
+        operation.elapsed_us = json_get_number(moving, "elapsed_us");
+        operation.done = json_get_number(moving, "bytes_done");
+        operation.total = operation.done + json_get_number(moving, "bytes_left");
+        operation.per_second = (double)json_get_number(moving, "bytes_per_second");
         return operation;
     }
     operation.kind =
         slice_of_text(json_is_text(name, "copy") ? "replica copy" : "membership change");
-    if (number_of(step, "group") != 0)
-        operation.target =
-            slice_of_text(arena_printf(arena, "group %u", (unsigned)number_of(step, "group")));
+    if (json_get_number(step, "group") != 0)
+        operation.target = slice_of_text(
+            arena_printf(arena, "group %u", (unsigned)json_get_number(step, "group")));
     operation.cancel = leave_cancel(json_get(meta, "moves"), arena);
-    operation.elapsed_us = number_of(step, "elapsed_us");
-    operation.done = number_of(step, "copied_bytes");
-    operation.total = number_of(step, "total_bytes");
-    operation.per_second = (double)number_of(step, "bytes_per_second");
+    operation.elapsed_us = json_get_number(step, "elapsed_us");
+    operation.done = json_get_number(step, "copied_bytes");
+    operation.total = json_get_number(step, "total_bytes");
+    operation.per_second = (double)json_get_number(step, "bytes_per_second");
     return operation;
 }
 

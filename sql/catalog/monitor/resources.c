@@ -14,10 +14,6 @@
 /* Some drivers list all variables at each login, so innodb_buffer_pool_size may be this old. */
 #define LIMIT_KEEP_US 10000000
 
-static uint64_t number_of(const struct json *object, const char *key) {
-    return json_as_number(json_get(object, key));
-}
-
 /* Returns a member of the reply of a node in this role, or NULL. The nodes of an embedded server
  * all reply with the whole process, which must count only once. */
 static const struct json *part_of(const struct survey *survey, uint32_t index, enum node_role role,
@@ -35,12 +31,12 @@ static enum status survey_for(struct info_row *row, const char *table, uint32_t 
 /* ---- timers ---- */
 
 static void total_merge(struct wait_total *total, const struct json *more) {
-    if (number_of(more, "count") == 0) return;
-    if (total->count == 0 || number_of(more, "min_us") < total->min_us)
-        total->min_us = number_of(more, "min_us");
-    total->max_us = MAX(total->max_us, number_of(more, "max_us"));
-    total->count += number_of(more, "count");
-    total->sum_us += number_of(more, "sum_us");
+    if (json_get_number(more, "count") == 0) return;
+    if (total->count == 0 || json_get_number(more, "min_us") < total->min_us)
+        total->min_us = json_get_number(more, "min_us");
+    total->max_us = MAX(total->max_us, json_get_number(more, "max_us"));
+    total->count += json_get_number(more, "count");
+    total->sum_us += json_get_number(more, "sum_us");
 }
 
 /* Adds the count, and the sum, minimum, average and maximum in picoseconds. */
@@ -88,8 +84,8 @@ static void file_totals_merge(struct file_totals *totals, const struct json *mor
     total_merge(&totals->reads, read);
     total_merge(&totals->writes, write);
     total_merge(&totals->others, json_get(more, "other"));
-    totals->read_bytes += number_of(read, "bytes");
-    totals->written_bytes += number_of(write, "bytes");
+    totals->read_bytes += json_get_number(read, "bytes");
+    totals->written_bytes += json_get_number(write, "bytes");
 }
 
 static enum status file_totals_emit(struct info_row *row, const struct file_totals *totals) {
@@ -125,18 +121,14 @@ enum status info_file_summary_by_kind(struct info_row *row) {
     return status;
 }
 
-static const char *text_of(const struct json *object, const char *key, struct arena *arena) {
-    const struct json *value = json_get(object, key);
-    return value != NULL && value->kind == JSON_STRING ? arena_text(arena, value->text) : "";
-}
-
 static enum status file_emit(struct info_row *row, struct slice node, const struct json *file) {
     struct arena *arena = row->arena;
     struct file_totals totals = {0};
     file_totals_merge(&totals, file);
-    info_literal(
-        row, arena_printf(arena, "%s/%s", arena_text(arena, node), text_of(file, "name", arena)));
-    info_literal(row, arena_printf(arena, FILE_EVENT_PREFIX "%s", text_of(file, "kind", arena)));
+    info_literal(row, arena_printf(arena, "%s/%s", arena_text(arena, node),
+                                   json_get_text(file, "name", arena)));
+    info_literal(row,
+                 arena_printf(arena, FILE_EVENT_PREFIX "%s", json_get_text(file, "kind", arena)));
     info_null(row); /* OBJECT_INSTANCE_BEGIN is an address in MySQL's memory. */
     return file_totals_emit(row, &totals);
 }
@@ -180,10 +172,10 @@ static enum status memory_area_emit(struct info_row *row, const struct survey *s
     uint64_t used_count = 0, used_bytes = 0, freed_count = 0, freed_bytes = 0;
     for (uint32_t i = 0; i < survey->configuration->node_count; i++) {
         const struct json *allocations = allocations_of(survey, i, area);
-        used_count += number_of(allocations, "used_count");
-        used_bytes += number_of(allocations, "used_bytes");
-        freed_count += number_of(allocations, "freed_count");
-        freed_bytes += number_of(allocations, "freed_bytes");
+        used_count += json_get_number(allocations, "used_count");
+        used_bytes += json_get_number(allocations, "used_bytes");
+        freed_count += json_get_number(allocations, "freed_count");
+        freed_bytes += json_get_number(allocations, "freed_bytes");
     }
     info_literal(row, area->name);
     info_uint(row, used_count + freed_count);
@@ -233,8 +225,8 @@ static bool row_memory_add(struct row_memory *sum, struct slice report, struct a
     struct json_reading reading = {0};
     struct json reply;
     if (json_read(report, arena, &reading, &reply) != STATUS_OK) return false;
-    sum->used_bytes += number_of(json_get(&reply, "store"), "memory_used");
-    sum->limit_bytes += number_of(json_get(&reply, "store"), "memory_bytes");
+    sum->used_bytes += json_get_number(json_get(&reply, "store"), "memory_used");
+    sum->limit_bytes += json_get_number(json_get(&reply, "store"), "memory_bytes");
     return true;
 }
 

@@ -15,7 +15,7 @@
 #define HEAD_BYTES     5
 
 struct value session_row_text(struct slice text) {
-    return text.size == 0 ? value_null() : value_of_string(text, COLLATION_UTF8MB3_GENERAL_CI);
+    return text.size == 0 ? value_null() : value_of_system_text(text);
 }
 
 /* ---- the list of this daemon ---- */

@@ -306,7 +306,7 @@ static enum status emit_period(struct info_row *row, const char *name, enum dige
                   wish_for(row, AT_QUANTILES, ARRAY_COUNT(quantiles), DIGEST_WITH_HISTOGRAM) |
                   wish_for(row, AT_SAMPLE_TEXT, 1, DIGEST_WITH_SAMPLE)};
     struct merge merge;
-    row->values[0] = value_of_string(slice_of_text(name), COLLATION_UTF8MB3_GENERAL_CI);
+    row->values[0] = value_of_system_text(slice_of_text(name));
     if (row->wants != NULL && !row->wants(row->to, row->values, 1)) return STATUS_OK;
     enum status status = merge_reports(row, request, &merge);
     for (uint32_t i = 0; i < merge.count && status == STATUS_OK; i++) {

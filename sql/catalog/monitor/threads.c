@@ -182,8 +182,7 @@ static void add_attributes(struct session_list *list, const struct session *sess
     for (int64_t position = 0; reader_left(&reader) > 0; position++) {
         const struct slice name = attribute_text(&reader, ATTRIBUTE_NAME_BYTES_MAX);
         const struct slice text = attribute_text(&reader, ATTRIBUTE_VALUE_BYTES_MAX);
-        const struct value values[] = {value_of_uint(session->id),
-                                       value_of_string(name, COLLATION_UTF8MB3_GENERAL_CI),
+        const struct value values[] = {value_of_uint(session->id), value_of_system_text(name),
                                        session_row_text(text), value_of_int(position)};
         if (!reader.failed) session_row_encode(values, ARRAY_COUNT(values), list->out);
     }
@@ -209,9 +208,8 @@ static void add_variables(struct session_list *list, const struct session *sessi
         if (!session_list_has_room(list)) return;
         uint8_t memory[VALUE_TEXT_BYTES_MAX];
         const struct slice text = slice_part(value_text(&value, memory), 0, VARIABLE_BYTES_MAX);
-        const struct value values[] = {
-            value_of_uint(session->id), value_of_string(name, COLLATION_UTF8MB3_GENERAL_CI),
-            value_is_null(&value) ? value : value_of_string(text, COLLATION_BINARY)};
+        const struct value values[] = {value_of_uint(session->id), value_of_system_text(name),
+                                       value_is_null(&value) ? value : value_of_binary(text)};
         session_row_encode(values, ARRAY_COUNT(values), list->out);
     }
 }

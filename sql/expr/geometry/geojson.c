@@ -141,7 +141,7 @@ static enum status refuse_type(const struct geojson_reader *reader, const char *
 
 static const struct json *find_member(const struct json *object, const char *name) {
     for (uint32_t i = 0; i < object->count; i++)
-        if (slice_equal_nocase(object->items[i].key, slice_of_text(name))) return &object->items[i];
+        if (slice_is_word(object->items[i].key, name)) return &object->items[i];
     return NULL;
 }
 

@@ -43,6 +43,6 @@ double srs_unit_metres(struct slice name) {
         {"US survey mile", 1609.3472186944375},
     };
     for (size_t i = 0; i < ARRAY_COUNT(units); i++)
-        if (slice_equal_nocase(name, slice_of_text(units[i].name))) return units[i].metres;
+        if (slice_is_word(name, units[i].name)) return units[i].metres;
     return 0;
 }

@@ -25,11 +25,9 @@ static uint8_t current(const struct wkt_reader *reader) {
     return reader->at < reader->text.size ? reader->text.data[reader->at] : 0;
 }
 
-static bool is_space(uint8_t byte) { return byte == ' ' || (byte >= '\t' && byte <= '\r'); }
-
 /* Skips white space and returns the next byte. */
 static uint8_t peek(struct wkt_reader *reader) {
-    while (is_space(current(reader)) && geometry_step(reader->work)) reader->at++;
+    while (ascii_is_space(current(reader)) && geometry_step(reader->work)) reader->at++;
     return current(reader);
 }
 
@@ -117,7 +115,7 @@ static bool read_geometry(struct wkt_reader *reader, struct geometry *out) {
     uint8_t type = GEOMETRY_POINT;
     while (type <= GEOMETRY_COLLECTION && !take_keyword(reader, keyword_of(type))) type++;
     if (type > GEOMETRY_COLLECTION ||
-        (peek(reader) != '(' && !is_space(reader->text.data[reader->at - 1])))
+        (peek(reader) != '(' && !ascii_is_space(reader->text.data[reader->at - 1])))
         return false;
     reader->depth++;
     bool is_read = read_body(reader, type, out);
@@ -152,7 +150,7 @@ static void write_body(struct geometry_work *work, const struct geometry *geomet
             continue;
         }
         if (geometry->type == GEOMETRY_COLLECTION)
-            buffer_append(out, slice_of_text(keyword_of(geometry->parts[i].type)));
+            buffer_append_text(out, keyword_of(geometry->parts[i].type));
         write_body(work, &geometry->parts[i], out);
     }
     buffer_append_byte(out, ')');
@@ -160,7 +158,7 @@ static void write_body(struct geometry_work *work, const struct geometry *geomet
 
 struct slice geometry_write_wkt(struct geometry_work *work, const struct geometry *geometry) {
     struct buffer text = buffer_of(work->arena);
-    buffer_append(&text, slice_of_text(keyword_of(geometry->type)));
+    buffer_append_text(&text, keyword_of(geometry->type));
     write_body(work, geometry, &text);
     return buffer_slice(&text);
 }

@@ -87,7 +87,7 @@ static enum status key_add(struct key_set *set, const struct json *element) {
     set->key.size = 0;
     enum status status = key_append_value(&set->index->type, &value, 0, &set->key);
     if (status != STATUS_OK) return diagnostics_status(diagnostics, status);
-    const struct value key = value_of_string(buffer_slice(&set->key), COLLATION_BINARY);
+    const struct value key = value_of_binary(buffer_slice(&set->key));
     uint64_t hash = value_table_hash(&set->keys, &key);
     if (value_table_find(&set->keys, hash, &key) != ROW_NONE) return STATUS_OK;
     value_table_add(&set->keys, hash, &key, 1);
@@ -158,8 +158,7 @@ static enum status eval_cast(const struct expr *expr, struct eval_context *conte
     if (status != STATUS_OK || is_null) return status;
     value_table_open(&set.keys, context->arena, &collation, 1, 0);
     status = keys_add(&set, &document);
-    if (status == STATUS_OK)
-        *out = value_of_string(list_of(&set.keys, context->arena), COLLATION_BINARY);
+    if (status == STATUS_OK) *out = value_of_binary(list_of(&set.keys, context->arena));
     return status;
 }
 

@@ -12,7 +12,7 @@
 
 static bool is_word(const struct token *token, const char *word) {
     return (token->flags & TOKEN_FLAG_QUOTED) == 0 &&
-           slice_equal_nocase(slice_of(token->data, token->size), slice_of_text(word));
+           slice_is_word(slice_of(token->data, token->size), word);
 }
 
 static bool is_one_of(const struct token *token, const char *const *words) {
@@ -86,7 +86,7 @@ static bool needs_select(const struct ast_expr *expr) {
 
 struct slice steps_edited(const struct parser *part, const uint8_t *from, const char *prefix) {
     struct buffer text = buffer_of(part->arena);
-    buffer_append(&text, slice_of_text(prefix));
+    buffer_append_text(&text, prefix);
     for (uint32_t i = 0; i < part->edits.count; i++) {
         const struct text_edit *edit = &part->edits.items[i];
         CHECK(edit->from >= from);

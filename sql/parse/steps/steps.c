@@ -26,7 +26,7 @@ void steps_next(struct steps_parser *r) {
 bool steps_is(const struct steps_parser *r, const char *word) {
     const struct token *token = &r->token;
     return (token->flags & TOKEN_FLAG_QUOTED) == 0 &&
-           slice_equal_nocase(slice_of(token->data, token->size), slice_of_text(word));
+           slice_is_word(slice_of(token->data, token->size), word);
 }
 
 bool steps_take(struct steps_parser *r, const char *word) {
@@ -339,7 +339,7 @@ static bool is_candidate(const struct token *first) {
     struct slice word = slice_of(first->data, first->size);
     static const char *const words[] = {"CREATE", "ALTER", "DROP", "SIGNAL", "RESIGNAL", "GET"};
     for (size_t i = 0; i < ARRAY_COUNT(words); i++)
-        if (slice_equal_nocase(word, slice_of_text(words[i]))) return true;
+        if (slice_is_word(word, words[i])) return true;
     return false;
 }
 

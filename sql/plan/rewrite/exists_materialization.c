@@ -31,12 +31,6 @@ struct materialization {
     struct conditions *on;
 };
 
-static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
-    uint64_t *read = slots_new(planner);
-    expr_slots(expr, read);
-    return slots_intersect(planner, read, slots);
-}
-
 /* Flattens a nested EXISTS. Returns a copy of `select` in which the EXISTS at where[place] is
  * replaced by a join with that subquery's tables and conditions. */
 static const struct bound_select *block_joined(struct planner *planner,
@@ -120,7 +114,7 @@ static bool conditions_divide(struct planner *planner, const uint64_t *known,
     for (uint32_t i = 0; i < select->where_count; i++) {
         struct expr *condition = select->where[i];
         if ((condition->flags & EXPR_NOT_DETERMINISTIC) != 0) return false;
-        if (!reads(planner, condition, outer))
+        if (!slots_are_read_by(planner, condition, outer))
             block->where[block->where_count++] = condition;
         else if ((condition->flags & EXPR_HAS_SUBQUERY) == 0)
             own->correlated[own->correlated_count++] = condition;
@@ -164,8 +158,9 @@ static struct expr *key_of(struct planner *planner, const struct expr *condition
         /* Two moments can have the same local time, unless the zone has a fixed offset. */
         bool is_ambiguous =
             key->type.kind == COLUMN_TIMESTAMP && !rule_is_on(planner, RULE_TIMESTAMP_KEYS);
-        bool is_key = key->kind == EXPR_COLUMN && !is_ambiguous && reads(planner, key, inner) &&
-                      !reads(planner, other, inner) && join_equals_one(condition, key, other);
+        bool is_key =
+            key->kind == EXPR_COLUMN && !is_ambiguous && slots_are_read_by(planner, key, inner) &&
+            !slots_are_read_by(planner, other, inner) && join_equals_one(condition, key, other);
         if (is_key) return key;
     }
     return NULL;

@@ -37,12 +37,6 @@ static struct candidate candidate_of(const struct condition_pending *condition) 
     return candidate;
 }
 
-static bool reads(struct planner *planner, const struct expr *expr, const uint64_t *slots) {
-    uint64_t *read = slots_new(planner);
-    expr_slots(expr, read);
-    return slots_intersect(planner, read, slots);
-}
-
 /* Returns whether the table's rows are the same for every outer row. */
 static bool is_own_table(const struct bound_table *table) {
     switch (table->kind) {
@@ -58,7 +52,7 @@ static bool is_own_table(const struct bound_table *table) {
 
 bool join_on_reads(struct planner *planner, const struct bound_from *from, const uint64_t *slots) {
     for (uint32_t i = 0; from->kind == FROM_JOIN && i < from->condition_count; i++)
-        if (reads(planner, from->conditions[i], slots)) return true;
+        if (slots_are_read_by(planner, from->conditions[i], slots)) return true;
     return from->kind == FROM_JOIN && (join_on_reads(planner, from->left, slots) ||
                                        join_on_reads(planner, from->right, slots));
 }

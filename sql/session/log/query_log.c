@@ -56,8 +56,7 @@ enum status query_log_check_name(struct session *session, enum variable variable
     const enum variable other = variable == VARIABLE_general_log_file ? VARIABLE_slow_query_log_file
                                                                       : VARIABLE_general_log_file;
     struct slice name = given;
-    if (slice_equal(slice_part(given, 0, directory.size), directory))
-        name = slice_part(given, directory.size, given.size);
+    if (slice_has_prefix(given, directory)) name = slice_part(given, directory.size, given.size);
     if (name_is_legal(name) && !slice_equal(name, global_text(session->server, other, arena))) {
         *value = value_of_string(name, value->collation);
         return STATUS_OK;

@@ -149,7 +149,7 @@ static enum status end_transaction(struct applier *applier) {
 /* Returns whether the text begins with the words, and puts the rest into *rest_out. */
 static bool begins_with(struct slice text, const char *words, struct slice *rest_out) {
     const struct slice prefix = slice_of_text(words);
-    if (!slice_equal(slice_part(text, 0, prefix.size), prefix)) return false;
+    if (!slice_has_prefix(text, prefix)) return false;
     *rest_out = slice_part(text, prefix.size, text.size);
     return true;
 }

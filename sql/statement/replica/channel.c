@@ -74,7 +74,7 @@ bool channel_next(const struct schema *schema, struct schema_cursor *cursor, str
     struct slice name, bytes;
     if (!cursor->is_begun) *cursor = schema_seek_object(schema, SYSTEM_DATABASE, prefix);
     while (schema_next_object(schema, SYSTEM_DATABASE, cursor, &name, &bytes) &&
-           slice_equal(slice_part(name, 0, prefix.size), prefix)) {
+           slice_has_prefix(name, prefix)) {
         name = slice_part(name, prefix.size, name.size);
         if (!slice_equal(name, CHANNEL_DEFAULTS) && decode(name, bytes, arena, channel_out))
             return true;

@@ -212,8 +212,7 @@ static bool put_option(const struct source_option *known, const struct ast_repli
             return false;
         channel->numbers[known->place] = (uint64_t)(seconds * 1000);
         return true;
-    case OPTION_FIXED:
-        return option->items.count == 0 && slice_equal_nocase(text, slice_of_text(known->fixed));
+    case OPTION_FIXED: return option->items.count == 0 && slice_is_word(text, known->fixed);
     }
     UNREACHABLE();
 }

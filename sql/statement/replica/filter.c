@@ -228,7 +228,7 @@ static struct slice name_of(const struct token_window *window, const struct toke
 static bool follows(const struct token_window *window, const char *const *words) {
     const struct slice before = slice_of(window->before.data, window->before.size);
     for (; *words != NULL; words++)
-        if (slice_equal_nocase(before, slice_of_text(*words))) return true;
+        if (slice_is_word(before, *words)) return true;
     return false;
 }
 

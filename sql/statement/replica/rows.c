@@ -103,10 +103,6 @@ enum status rows_apply(struct applier *applier) {
 
 /* ---- grouping ---- */
 
-static bool is_action(uint8_t action) {
-    return action == FOREIGN_KEY_CASCADE || action == FOREIGN_KEY_SET_NULL;
-}
-
 static bool may_cause_action(const struct schema *schema, const struct table *table,
                              const struct binlog_rows *rows) {
     if (rows->type == BINLOG_WRITE_ROWS || (rows->flags & BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS) != 0)
@@ -116,7 +112,8 @@ static bool may_cause_action(const struct schema *schema, const struct table *ta
         if (child == NULL) continue;
         const struct foreign_key_definition *key =
             &child->definition->foreign_keys[table->child_keys[i].foreign_key];
-        if (is_action(rows->type == BINLOG_DELETE_ROWS ? key->on_delete : key->on_update))
+        if (foreign_key_action_writes(rows->type == BINLOG_DELETE_ROWS ? key->on_delete
+                                                                       : key->on_update))
             return true;
     }
     return false;

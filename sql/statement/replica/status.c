@@ -29,26 +29,23 @@ struct status_cell {
     struct value value;
 };
 
-static struct value bytes(struct slice slice) {
-    return value_of_string(slice, COLLATION_UTF8MB3_GENERAL_CI);
-}
-static struct value text(const char *words) { return bytes(slice_of_text(words)); }
+static struct value text(const char *words) { return value_of_system_text(slice_of_text(words)); }
 static struct value yes_or_no(uint64_t flag) { return text(flag != 0 ? "Yes" : "No"); }
 
 static struct value option(const struct shown_channel *shown, enum channel_text which) {
-    return bytes(shown->channel.texts[which]);
+    return value_of_system_text(shown->channel.texts[which]);
 }
 
 static struct value rule(const struct shown_channel *shown, enum filter_rule which) {
     struct buffer out = buffer_of(shown->session->frame->arena);
     filter_print(&shown->channel.filter, which, &out);
-    return bytes(buffer_slice(&out));
+    return value_of_system_text(buffer_slice(&out));
 }
 
 static struct value gtids(const struct shown_channel *shown, const struct gtid_set *set) {
     struct buffer out = buffer_of(shown->session->frame->arena);
     gtid_set_print(set, &out);
-    return bytes(buffer_slice(&out));
+    return value_of_system_text(buffer_slice(&out));
 }
 
 /* Formats the time as MySQL does, YYMMDD hh:mm:ss, but in UTC. */
@@ -144,7 +141,7 @@ static void fill_cells(const struct shown_channel *shown, struct status_cell *ce
         {"Executed_Gtid_Set", shown->executed},
         {"Auto_Position", value_of_uint(1)},
         {"Replicate_Rewrite_DB", rule(shown, FILTER_REWRITE_DB)},
-        {"Channel_Name", bytes(shown->channel.name)},
+        {"Channel_Name", value_of_system_text(shown->channel.name)},
         {"Source_TLS_Version", text("")},
         {"Source_public_key_path", option(shown, CHANNEL_PUBLIC_KEY_PATH)},
         {"Get_Source_public_key", value_of_uint(numbers[CHANNEL_GETS_PUBLIC_KEY])},

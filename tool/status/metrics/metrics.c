@@ -54,8 +54,8 @@ static void findings_add_shards(const struct json *reply, struct json_builder *f
     struct json_builder list = json_build_array(findings->arena);
     for (uint32_t i = 0; i < json_array_length(shards); i++) {
         struct json_builder shard = json_build_object(findings->arena);
-        const uint64_t primary = json_as_number(json_get(&shards->items[i], "primary"));
-        json_add_number(&shard, "shard", json_as_number(json_get(&shards->items[i], "shard")));
+        const uint64_t primary = json_get_number(&shards->items[i], "primary");
+        json_add_number(&shard, "shard", json_get_number(&shards->items[i], "shard"));
         json_add_bool(&shard, "is_primary_live", list_has(json_get(reply, "live"), primary));
         json_add(&list, NULL, &shard.value);
     }
@@ -71,8 +71,7 @@ static struct json findings_of(const struct node_state *node, struct arena *aren
     if (meta == NULL) return findings.value;
     const bool is_leading = !json_is_text(json_get(meta, "state"), "standby");
     json_add_bool(&findings, "is_leading", is_leading);
-    json_add_bool(&findings, "has_leader",
-                  is_leading || json_as_number(json_get(meta, "leader")) != 0);
+    json_add_bool(&findings, "has_leader", is_leading || json_get_number(meta, "leader") != 0);
     if (is_leading) findings_add_shards(node->reply, &findings);
     if (json_get(node->reply, "etcd") != NULL)
         json_add_number(&findings, "failing_etcd_members", etcd_note_failing_count(node->reply));

@@ -10,7 +10,7 @@ struct metrics_sample metrics_sample_of(const struct node_state *node) {
     const struct json *sql = json_get(node->reply, "sql");
     const struct json *times = json_get(sql, "statement_times"), *errors = json_get(sql, "errors");
     struct metrics_sample sample = {
-        .connection_count = json_as_number(json_get(sql, "connections")),
+        .connection_count = json_get_number(sql, "connections"),
         .memory_used_bytes = node_store_number(node, "memory_used"),
         .memory_limit_bytes = node_store_number(node, "memory_bytes"),
         .cpu_us = node_number(node, "cpu_us"),
