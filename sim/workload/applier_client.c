@@ -5,6 +5,8 @@
 
 #define PAUSE_US_MAX 20000
 #define POLL_US      20000
+/* Executed_Gtid_Set fails after waiting this long for a stream node (docs/reference/binlog.md). */
+#define STREAM_WAIT_US 10000000
 
 /* ---- the runs ---- */
 
@@ -82,7 +84,12 @@ static void show_status(struct sql_client *reader) {
     struct sql_client_answer answer = sql_answer_new(reader);
     answer.sink.columns = ignore_columns;
     answer.sink.row = check_status;
-    (void)sql_run(&answer, "SHOW REPLICA STATUS");
+    answer.judged_error = ER_UNKNOWN_ERROR;
+    const uint64_t give_up_us = reader->waiter.now_us + STREAM_WAIT_US;
+    if (sql_run(&answer, "SHOW REPLICA STATUS") || answer.refusal == NULL) return;
+    if (reader->waiter.now_us < give_up_us || strstr(answer.refusal, "no stream node") == NULL)
+        history_violation(reader->options.common.history, FOUND_REFUSAL, "applier: %s",
+                          answer.refusal);
 }
 
 /* Returns the number of entries that the journal has after a transaction. The entry that a DDL
