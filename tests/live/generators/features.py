@@ -12,6 +12,7 @@ After each step the tables must have equal rows.
 """
 import concurrent.futures
 import itertools
+import re
 import random
 
 import variants
@@ -108,6 +109,10 @@ class Case:
 
     def add_variant(self, cursor):
         for statement in variants.statements_of(self.unused_variants.pop(), "@", "id", "a"):
+            # With this setting, MySQL too refuses to leave a table without a primary key.
+            cursor.execute("SELECT @@sql_generate_invisible_primary_key")
+            if int(cursor.fetchone()[0]) and re.findall(r"(\w+) PRIMARY KEY", statement) == ["DROP"]:
+                return
             self.succeed(cursor, statement, refusals=variants.REFUSALS)
 
     def column_names(self):
