@@ -227,8 +227,8 @@ struct table_definition alter_commit(const struct table_definition *now,
  */
 bool alter_clean_up(const struct table_definition *now, uint32_t first_gone_id, struct arena *arena,
                     struct table_definition *next_out);
-/* Who backfills a new index: each shard for its own rows, or the SQL daemon that runs the ALTER for
- * the internal table of a UNIQUE or GLOBAL index. */
+/* A new index is backfilled by each shard for its own rows, or by the SQL daemon that runs the
+ * ALTER for the internal table of a UNIQUE or GLOBAL index. */
 enum index_filler { FILLER_SHARDS, FILLER_REQUESTER };
 /* Returns whether `now` has a new index that is write-only and still needs a backfill by `filler`.
  */

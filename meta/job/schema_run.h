@@ -24,7 +24,7 @@ struct run_shard {
     bool was_loading;    /* At the last send, the shard was new and still lacked some tables. */
 };
 
-/* Who gets the schema changes: all shards, the system shard, or new shards that lack tables. */
+/* The schema changes go to all shards, the system shard, or new shards that lack tables. */
 enum run_scope { RUN_TO_ALL, RUN_TO_SYSTEM, RUN_TO_LOADING };
 
 /* A list of schema changes that the controller sends to a set of shards. Each shard must process
