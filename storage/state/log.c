@@ -182,6 +182,7 @@ void shard_wait_for_log(struct shard *shard, struct log_waiter *waiter, enum log
     waiter->position = shard->log.appended;
     waiter->kept_us = 0;
     waiter->kind = kind;
+    waiter->had_backups = shard->configured.replica_count > 1;
     CHECK(waiter->position > shard->log.confirmed || shard->log.confirmed == 0);
     list_push_last(&shard->log.waiters, &waiter->link);
 }

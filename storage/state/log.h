@@ -42,6 +42,7 @@ struct log_waiter {
     uint64_t position;
     uint64_t kept_us; /* when the local disk stored the record, or 0 until then */
     enum log_waiter_kind kind;
+    bool had_backups; /* the shard had a backup in sync when the wait began */
 };
 
 /* An entry of the term history, which records where each term begins in the log (R4). */

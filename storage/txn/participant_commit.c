@@ -627,9 +627,11 @@ static void on_complete_confirmed(struct shard *shard, struct shard_txn *txn, st
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out) {
     struct shard_txn *txn = CONTAINER_OF(waiter, struct shard_txn, waiter);
     CHECK(!list_holds(&waiter->link));
-    if (waiter->kept_us != 0) /* count the time since the local write as a wait for the backups */
-        wait_clock_switch(&txn->waits,
-                          replica_is_alone(shard) ? LISTED_WAIT_NONE : LISTED_WAIT_BACKUP,
+    /* The time since the local write was a wait for the backups, also if it has ended because the
+     * last of them was removed. */
+    const bool has_waited = waiter->had_backups || !replica_is_alone(shard);
+    if (waiter->kept_us != 0)
+        wait_clock_switch(&txn->waits, has_waited ? LISTED_WAIT_BACKUP : LISTED_WAIT_NONE,
                           waiter->kept_us);
     switch (waiter->kind) {
     case WAITER_COMMIT: on_commit_confirmed(shard, txn, out); return;

@@ -196,6 +196,15 @@ def test_a_backup_does_not_confirm(one_shard):
     watch.finish("Backup_confirmation_wait")
 
 
+def test_a_backup_dies_before_it_confirms(one_shard):
+    watch = one_shard
+    backup = other_store(primary_of(watch.cluster, 1))
+    with stopped(watch.cluster, "meta1", backup):
+        watch.start("UPDATE t SET v = 2 WHERE id = 1", "Waiting for backup replica confirmation")
+        os.kill(watch.cluster.pid(backup), signal.SIGKILL)
+    watch.finish("Backup_confirmation_wait")
+
+
 def test_a_primary_fails(one_shard):
     watch = one_shard
     primary = primary_of(watch.cluster, 1)
