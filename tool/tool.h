@@ -75,7 +75,7 @@ void tool_data_option(const char *given, char option_out[TOOL_DATA_OPTION_BYTES_
 
 /* ---- commands for an existing cluster: "tessera COMMAND [NODE] [--data DIR]" ---- */
 
-enum { CALL_OWN_MAX = 9 };
+enum { CALL_OWN_MAX = 11 };
 struct node_call {
     const char *name, *usage;
     enum { CALL_WITHOUT_NODE, CALL_WITH_ANY_NODE, CALL_WITH_NODE } takes;

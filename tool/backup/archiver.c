@@ -3,7 +3,7 @@
  * The archiver is an ordinary client of this host's SQL daemons, so nothing in the cluster ever
  * waits for it or for the backup store. Each of its rounds does this:
  *
- *     take the lock -> upload the binlog -> list the backups -> expire -> begin a backup -> report
+ *     lock -> upload the binlog -> list the backups -> expire -> back up -> rehearse -> report
  *
  *   (ARCHIVER-1) The archivers of one location share a named lock of the cluster. Its holder is
  *       active, and the others stand by and only report. The lock ends with its holder's session.
@@ -12,7 +12,8 @@
  *       end the process at any moment, and another host can continue.
  *   (ARCHIVER-3) If the cluster has purged transactions that were not uploaded, or has a new
  *       stream, the upload begins again at the binlog's end, and a backup follows at once.
- *   (ARCHIVER-4) A backup runs in a child process, so the upload goes on meanwhile.
+ *   (ARCHIVER-4) A backup and a rehearsal each run in a child process, so the upload goes on
+ *       meanwhile. Nothing expires during a rehearsal, which reads the store.
  *   (ARCHIVER-5) The archiver does not create a store's directory that has vanished. It would
  *       otherwise fill the local disk below a mount point, and report no problem.
  */
@@ -64,7 +65,8 @@ struct archiver {
     uint32_t backups_place;
     struct known_backups backups;
     uint64_t list_at_us; /* When to list them again, by the monotonic clock. */
-    int backup_pid;
+    int backup_pid, rehearsal_pid;
+    struct rehearsal_record rehearsals;
     /* The pause after a backup doubles until one has succeeded and joins the uploaded binlog. */
     uint64_t retry_at_us, retry_s;
     bool has_backup_failed;
@@ -270,6 +272,9 @@ static bool backups_list(struct archiver *archiver) {
         return false;
     archiver->backups = listed;
     archiver->backups_place ^= 1;
+    if (archiver->schedule.rehearse_s != 0)
+        rehearsal_record_update(archiver->archive, archiver->server_uuid, &archiver->round_arena,
+                                &archiver->rehearsals);
     return true;
 }
 
@@ -324,49 +329,111 @@ static bool expire(struct archiver *archiver) {
     return store_ok(archiver, status);
 }
 
-static char **option_add(char **at, const char *name, const char *value, struct arena *arena) {
-    if (value != NULL) *at++ = arena_printf(arena, "--%s=%s", name, value);
-    return at;
+/* ---- child processes (ARCHIVER-4) ---- */
+
+struct command_line {
+    struct arena *arena;
+    char *words[12];
+    uint32_t count;
+};
+
+/* Adds the concatenation of both texts as one word, unless `value` is NULL. */
+static void word_add(struct command_line *line, const char *prefix, const char *value) {
+    CHECK(line->count + 1 < ARRAY_COUNT(line->words));
+    if (value != NULL)
+        line->words[line->count++] = arena_printf(line->arena, "%s%s", prefix, value);
 }
 
-/* ARCHIVER-4 */
-static void backup_begin(struct archiver *archiver) {
-    const struct backup_schedule *schedule = &archiver->schedule;
-    struct arena *arena = &archiver->round_arena;
-    char program[PATH_MAX], word[] = "backup", scheduled[] = "--scheduled", quiet[] = "--quiet";
-    char *arguments[11] = {program, word, arena_printf(arena, "%s", schedule->location), scheduled,
-                           quiet};
+/* Returns `tessera backup` with the schedule's store. `subcommand` may be NULL. */
+static struct command_line command_line_of(struct archiver *archiver, const char *subcommand) {
+    struct command_line line = {.arena = &archiver->round_arena};
+    char program[PATH_MAX];
     program_path("tessera", program);
-    char **at = option_add(arguments + 5, "data", archiver->deployment->directory, arena);
-    at = option_add(at, "key-file", schedule->key_file, arena);
-    at = option_add(at, "credentials-file", schedule->credentials_file, arena);
-    at = option_add(at, "user", schedule->user, arena);
-    (void)option_add(at, "password-file", schedule->password_file, arena);
-    log_info("begins a backup");
-    int parent = getpid();
-    archiver->backup_pid = fork();
-    if (archiver->backup_pid < 0) die_errno("cannot start a backup");
-    if (archiver->backup_pid > 0) return;
-    if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent) execv(program, arguments);
+    const char *words[] = {program, "backup", subcommand, archiver->schedule.location, "--quiet"};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) word_add(&line, "", words[i]);
+    word_add(&line, "--key-file=", archiver->schedule.key_file);
+    word_add(&line, "--credentials-file=", archiver->schedule.credentials_file);
+    return line;
+}
+
+static int child_start(const struct command_line *line) {
+    const int parent = getpid(), pid = fork();
+    if (pid < 0) die_errno("cannot start a process");
+    if (pid > 0) return pid;
+    if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
+        execv(line->words[0], line->words);
     _exit(1);
 }
 
-static void backup_review(struct archiver *archiver) {
+enum child_news { CHILD_NO_NEWS, CHILD_SUCCEEDED, CHILD_FAILED, CHILD_DISMISSED };
+
+/* Reaps a child that has exited, and ends one whose work another archiver has taken over. */
+static enum child_news child_review(const struct archiver *archiver, int *pid_io) {
+    const int pid = *pid_io;
     int exit_status = 1;
-    if (archiver->backup_pid == 0) return;
-    if (archiver->role == ARCHIVER_STANDBY) { /* Another archiver has taken over. */
-        if (!process_end(archiver->backup_pid, SIGTERM, CHILD_END_MS))
-            (void)process_end(archiver->backup_pid, SIGKILL, CHILD_END_MS);
-    } else if (waitpid(archiver->backup_pid, &exit_status, WNOHANG) == 0) {
-        return;
-    }
-    if (exit_status == 0) log_info("has finished the backup");
-    archiver->backup_pid = 0;
+    if (pid == 0 ||
+        (archiver->role != ARCHIVER_STANDBY && waitpid(pid, &exit_status, WNOHANG) == 0))
+        return CHILD_NO_NEWS;
+    *pid_io = 0;
+    if (archiver->role != ARCHIVER_STANDBY)
+        return exit_status == 0 ? CHILD_SUCCEEDED : CHILD_FAILED;
+    if (!process_end(pid, SIGTERM, CHILD_END_MS)) (void)process_end(pid, SIGKILL, CHILD_END_MS);
+    return CHILD_DISMISSED;
+}
+
+static void backup_begin(struct archiver *archiver) {
+    struct command_line line = command_line_of(archiver, NULL);
+    word_add(&line, "", "--scheduled");
+    word_add(&line, "--data=", archiver->deployment->directory);
+    word_add(&line, "--user=", archiver->schedule.user);
+    word_add(&line, "--password-file=", archiver->schedule.password_file);
+    log_info("begins a backup");
+    archiver->backup_pid = child_start(&line);
+}
+
+static void backup_review(struct archiver *archiver) {
+    const enum child_news news = child_review(archiver, &archiver->backup_pid);
+    if (news == CHILD_NO_NEWS) return;
+    if (news == CHILD_SUCCEEDED) log_info("has finished the backup");
     archiver->list_at_us = 0;
-    archiver->retry_s = exit_status == 0 || archiver->role == ARCHIVER_STANDBY
-                            ? 0
-                            : backoff_next(archiver->retry_s, RETRY_S_FIRST, RETRY_S_MAX);
+    archiver->has_backup_failed = news == CHILD_FAILED;
+    archiver->retry_s =
+        news == CHILD_FAILED ? backoff_next(archiver->retry_s, RETRY_S_FIRST, RETRY_S_MAX) : 0;
     archiver->retry_at_us = clock_monotonic_us() + archiver->retry_s * SECOND_US;
+}
+
+static void rehearsal_begin(struct archiver *archiver, const char *id) {
+    const uint64_t memory_bytes = archiver->schedule.rehearsal_memory_bytes;
+    struct command_line line = command_line_of(archiver, "verify");
+    word_add(&line, "", "--restore");
+    word_add(&line, "--backup=", id);
+    if (memory_bytes != 0)
+        word_add(&line, "--memory=", arena_printf(line.arena, "%" PRIu64, memory_bytes));
+    log_info("rehearses the restore of backup %s", id);
+    archiver->rehearsal_pid = child_start(&line);
+}
+
+static void rehearsal_review(struct archiver *archiver) {
+    const enum child_news news = child_review(archiver, &archiver->rehearsal_pid);
+    if (news != CHILD_SUCCEEDED && news != CHILD_FAILED) return;
+    log_info("the rehearsal has %s", news == CHILD_SUCCEEDED ? "succeeded" : "failed");
+    archiver->list_at_us = 0;
+    archiver->rehearsals.ended_us = archiver->seen_us;
+    if (news == CHILD_SUCCEEDED) archiver->rehearsals.succeeded_us = archiver->seen_us;
+    (void)store_ok(archiver, rehearsal_record_put(archiver->archive, archiver->server_uuid,
+                                                  &archiver->rehearsals));
+}
+
+/* A rehearsal that is rarer than the backups waits until the next backup is running, because the
+ * previous one then has the most binlog to apply. A failed one is repeated with each new backup. */
+static bool rehearsal_is_due(const struct archiver *archiver, const struct restorable_span *span) {
+    const struct backup_schedule *schedule = &archiver->schedule;
+    const struct rehearsal_record *record = &archiver->rehearsals;
+    if (schedule->rehearse_s == 0 || span->scheduled_name == NULL) return false;
+    const bool is_late = record->ended_us + schedule->rehearse_s * SECOND_US <= archiver->seen_us;
+    if (record->succeeded_us == 0 || record->succeeded_us < record->ended_us)
+        return is_late || record->ended_us < span->scheduled_us;
+    return is_late && (schedule->rehearse_s <= schedule->every_s || archiver->backup_pid != 0);
 }
 
 static bool backups_follow(struct archiver *archiver) {
@@ -376,7 +443,7 @@ static bool backups_follow(struct archiver *archiver) {
     if (now_us >= archiver->list_at_us) {
         if (!backups_list(archiver)) return false;
         /* A store that refuses removals must not keep new backups from being taken. */
-        if (is_active) has_expired = expire(archiver);
+        if (is_active && archiver->rehearsal_pid == 0) has_expired = expire(archiver);
         archiver->list_at_us = now_us + MIN((uint64_t)LIST_EVERY_S, schedule->every_s) * SECOND_US;
         if (!is_active && span_of(archiver).earliest_us == 0) archiver->list_at_us = 0;
     }
@@ -387,6 +454,8 @@ static bool backups_follow(struct archiver *archiver) {
     archiver->has_backup_failed = archiver->has_backup_failed && is_due;
     if (is_active && is_due && archiver->backup_pid == 0 && now_us >= archiver->retry_at_us)
         backup_begin(archiver);
+    if (is_active && archiver->rehearsal_pid == 0 && rehearsal_is_due(archiver, &span))
+        rehearsal_begin(archiver, span.scheduled_name);
     if (is_active && archiver->has_backup_failed)
         return archiver_fail(archiver,
                              "the last backup has failed. `tessera logs archiver` shows why.");
@@ -406,6 +475,8 @@ static void report_write(struct archiver *archiver) {
     json_add_number(&json, "earliest_us", span.earliest_us);
     json_add_number(&json, "latest_us", span.latest_us);
     json_add_number(&json, "backup_us", span.scheduled_us);
+    json_add_number(&json, "rehearsal_ended_us", archiver->rehearsals.ended_us);
+    json_add_number(&json, "rehearsal_succeeded_us", archiver->rehearsals.succeeded_us);
     json_add_text(&json, "problem", archiver->problem);
     deployment_path(archiver->deployment, &node, SCHEDULE_REPORT_FILE, path);
     enum status status = file_write(path, json_build_text(&json));
@@ -425,6 +496,7 @@ static bool round_run(struct archiver *archiver) {
     bool is_known = lock_take(archiver) && position_read(archiver) &&
                     store_ok(archiver, archive_check_exists(archiver->archive)); /* ARCHIVER-5 */
     backup_review(archiver);
+    if (is_known) rehearsal_review(archiver);
     bool is_uploaded = is_known && binlog_follow(archiver);
     /* Backups are all the more needed while the binlog cannot be uploaded. */
     if (is_known) (void)backups_follow(archiver);
@@ -448,6 +520,8 @@ static void archiver_open(struct archiver *archiver) {
     (void)unsetenv("AWS_ENDPOINT_URL_S3");
     (void)unsetenv("AWS_CA_BUNDLE");
     if (schedule->ca_bundle != NULL) (void)setenv("AWS_CA_BUNDLE", schedule->ca_bundle, 1);
+    if (schedule->temporary_directory != NULL)
+        (void)setenv("TMPDIR", schedule->temporary_directory, 1);
     const struct archive_options options = {schedule->location, schedule->key_file,
                                             schedule->credentials_file, STORE_RETRY_S, NULL};
     if (archive_open(&options, &archiver->archive) != STATUS_OK)

@@ -64,9 +64,36 @@ struct archive *backup_open_store(const struct archive_options *options);
 
 /* ---- verify.c ---- */
 
+struct verify_options {
+    char *id; /* NULL means the newest backup. */
+    bool rehearses;
+    uint64_t memory_bytes; /* As in struct rehearsal. */
+};
 /* Reads every object of a backup, and compares it with the manifest. It then reads the uploaded
- * binlog that follows the backup. `id` may be NULL. */
-bool backup_verify(const struct backup_access *access, const char *id);
+ * binlog that follows the backup, and may rehearse the restore of both. */
+bool backup_verify(const struct backup_access *access, const struct verify_options *options);
+
+/* ---- rehearsal.c ---- */
+
+#define REHEARSAL_MEMORY_BYTES_MIN (64 * MIB)
+struct rehearsal {
+    const struct stored_backup *backup;
+    const char *until;     /* The target for restore_until, or NULL to apply no binlog. */
+    uint64_t memory_bytes; /* For the rows. 0 means a quarter of the machine's memory. */
+};
+/* Restores the whole backup into a temporary server, and removes that server. */
+bool rehearsal_run(const struct backup_access *access, const struct rehearsal *rehearsal);
+
+/* When the last scheduled rehearsal of a cluster has ended, and the last successful one, or 0. The
+ * store has the record as rehearsals/SERVER_UUID, so that the archivers of all hosts know it. */
+struct rehearsal_record {
+    uint64_t ended_us, succeeded_us;
+};
+/* Replaces *record_io if the store has a readable one that is newer. */
+void rehearsal_record_update(struct archive *archive, const char *server_uuid, struct arena *arena,
+                             struct rehearsal_record *record_io);
+MUST_USE enum status rehearsal_record_put(struct archive *archive, const char *server_uuid,
+                                          const struct rehearsal_record *record);
 
 /* ---- restore.c ---- */
 

@@ -14,7 +14,7 @@
 static const char take_usage[] =
     "tessera backup STORE [options]\n"
     "       tessera backup list STORE\n"
-    "       tessera backup verify STORE [--backup ID]\n"
+    "       tessera backup verify STORE [--backup ID] [--restore]\n"
     "       tessera backup schedule STORE [options]\n\n"
     "Writes a consistent backup of the whole cluster, while writes and schema changes go on.\n"
     "STORE is a directory or s3://BUCKET/PREFIX. After an interruption, the same command\n"
@@ -142,12 +142,32 @@ static int run_list(int argument_count, char **arguments) {
 
 /* ---- the other commands ---- */
 
+struct setting rehearsal_memory_setting(const char *name, uint64_t *value) {
+    return (struct setting){.name = name,
+                            .kind = SETTING_SIZE,
+                            .value = value,
+                            .least = REHEARSAL_MEMORY_BYTES_MIN,
+                            .greatest = 1024 * GIB,
+                            .what = "SIZE",
+                            .help = "The memory for a rehearsal. Default: 1/4 of the machine's."};
+}
+
 static int run_verify(int argument_count, char **arguments) {
-    char *id = NULL;
+    struct verify_options options = {0};
     struct backup_call call = {
-        .name = "tessera backup verify", .usage = verify_usage, .own = {id_setting(&id)}};
+        .name = "tessera backup verify",
+        .usage = verify_usage,
+        .own = {
+            id_setting(&options.id),
+            tool_flag_setting("restore", &options.rehearses,
+                              "Also rehearse the restore, in a temporary server below $TMPDIR."),
+            rehearsal_memory_setting("memory", &options.memory_bytes)}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
-    return backup_verify(&call.access, id) ? 0 : 1;
+    if (options.memory_bytes != 0 && !options.rehearses) {
+        log_error("--memory needs --restore.");
+        return 1;
+    }
+    return backup_verify(&call.access, &options) ? 0 : 1;
 }
 
 static int run_take(int argument_count, char **arguments) {

@@ -21,5 +21,7 @@ struct backup_call {
 /* Returns false after printing help or an error, and the command must then return
  * call->exit_status. */
 bool backup_call_read(struct backup_call *call, int argument_count, char **arguments);
+/* Returns the option that sets rehearsal.memory_bytes. */
+struct setting rehearsal_memory_setting(const char *name, uint64_t *value);
 
 #endif

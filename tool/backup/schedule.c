@@ -12,8 +12,10 @@
 
 #include "io/entropy.h"
 #include "io/memory.h"
+#include "tool/backup/command.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
+#include "tool/host/temporary_server.h"
 #include "tool/link/sql_link.h"
 #include "tool/tool.h"
 
@@ -31,7 +33,7 @@ static const char usage[] =
 
 struct schedule_call {
     struct node_call call;
-    char *every, *keep, *upload;
+    char *every, *keep, *upload, *rehearse;
     bool is_off;
     struct backup_schedule schedule; /* Its files are the user's until they are copied. */
     struct arena arena;
@@ -81,6 +83,9 @@ bool schedule_read(const struct deployment *deployment, struct arena *arena,
         .every_s = json_get_number(document, "every_seconds"),
         .keep_s = json_get_number(document, "keep_seconds"),
         .upload_s = json_get_number(document, "upload_seconds"),
+        .rehearse_s = json_get_number(document, "rehearse_seconds"),
+        .rehearsal_memory_bytes = json_get_number(document, "rehearsal_memory_bytes"),
+        .temporary_directory = member_text(document, "temporary_directory", arena),
         .key_file = secret_find(deployment, document, "key", arena),
         .credentials_file = secret_find(deployment, document, "credentials", arena),
         .password_file = secret_find(deployment, document, "password", arena),
@@ -164,6 +169,9 @@ static bool schedule_write(struct schedule_call *own, const struct archive_acces
     json_add_number(&json, "every_seconds", schedule->every_s);
     json_add_number(&json, "keep_seconds", schedule->keep_s);
     json_add_number(&json, "upload_seconds", schedule->upload_s);
+    json_add_number(&json, "rehearse_seconds", schedule->rehearse_s);
+    json_add_number(&json, "rehearsal_memory_bytes", schedule->rehearsal_memory_bytes);
+    json_add_text(&json, "temporary_directory", temporary_server_parent());
     json_add_bool(&json, "key", schedule->key_file != NULL);
     json_add_bool(&json, "credentials", access->credentials != NULL);
     json_add_bool(&json, "password", schedule->password_file != NULL);
@@ -201,6 +209,8 @@ static int schedule_set(struct schedule_call *own) {
     const struct start *failed;
     if (!duration_option("every", own->every, EVERY_S_DEFAULT, &schedule->every_s) ||
         !duration_option("keep", own->keep, KEEP_S_DEFAULT, &schedule->keep_s) ||
+        (own->rehearse != NULL &&
+         !duration_option("rehearse-every", own->rehearse, 0, &schedule->rehearse_s)) ||
         !duration_option("upload-every", own->upload, UPLOAD_S_DEFAULT, &schedule->upload_s))
         return 1;
     if (schedule->upload_s > UPLOAD_S_MAX) {
@@ -238,10 +248,15 @@ static int schedule_remove(const struct deployment *deployment) {
 
 static int schedule_run(struct schedule_call *own) {
     const struct backup_schedule *schedule = &own->schedule;
-    bool has_options = own->every || own->keep || own->upload || schedule->key_file ||
-                       schedule->credentials_file || schedule->user || schedule->password_file;
+    bool has_options = own->every || own->keep || own->upload || own->rehearse ||
+                       schedule->key_file || schedule->credentials_file || schedule->user ||
+                       schedule->password_file;
     if (schedule->location == NULL ? has_options : own->is_off) {
         log_error("give STORE and its options, or --off. See `tessera backup schedule --help`.");
+        return 1;
+    }
+    if (schedule->rehearsal_memory_bytes != 0 && own->rehearse == NULL) {
+        log_error("--rehearsal-memory needs --rehearse-every.");
         return 1;
     }
     if (schedule->location != NULL) return schedule_set(own);
@@ -267,6 +282,9 @@ int schedule_command(int argument_count, char **arguments) {
                                   "How far back a restore can go. Default: 7d."),
                 tool_text_setting("upload-every", &own.upload, "TIME",
                                   "How often the binlog is uploaded. Default: 5s."),
+                tool_text_setting("rehearse-every", &own.rehearse, "TIME",
+                                  "How often to run `backup verify --restore`. Default: never."),
+                rehearsal_memory_setting("rehearsal-memory", &schedule->rehearsal_memory_bytes),
                 tool_text_setting("key-file", &schedule->key_file, "FILE",
                                   "Encrypt with the key in this file."),
                 tool_text_setting("credentials-file", &schedule->credentials_file, "FILE",

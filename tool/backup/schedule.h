@@ -18,8 +18,10 @@
 struct backup_schedule {
     const char *location;
     uint64_t every_s, keep_s, upload_s;
+    uint64_t rehearse_s;             /* The time between two rehearsals, or 0 for none. */
+    uint64_t rehearsal_memory_bytes; /* 0 means the default. */
     /* Each of these may be NULL. The first three are the paths of the copies. */
-    char *key_file, *credentials_file, *password_file, *user, *ca_bundle;
+    char *key_file, *credentials_file, *password_file, *user, *ca_bundle, *temporary_directory;
 };
 
 /* ---- schedule.c ---- */

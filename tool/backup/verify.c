@@ -132,8 +132,10 @@ static enum status segment_verify(struct archive *archive, const struct segment 
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Stops at the first fault, because no restore gets past it. */
-static bool binlog_verify(struct job *job, const struct stored_backup *backup) {
+/* Stops at the first fault, because no restore gets past it. Sets *until_out if the binlog leads
+ * from the backup to the newest upload. */
+static bool binlog_verify(struct job *job, const struct stored_backup *backup,
+                          const char **until_out) {
     struct stream_head head = {0};
     struct segment_list segments = {0};
     uint64_t count;
@@ -157,23 +159,27 @@ static bool binlog_verify(struct job *job, const struct stored_backup *backup) {
                   stream, last);
         return false;
     }
+    if (segments.count > 0 && last >= head.last) *until_out = "latest";
     if (segments.count > 0)
         job_print(job->access, "The binlog after it is intact up to %s:%" PRIu64 ".\n", stream,
                   last);
     return true;
 }
 
-bool backup_verify(const struct backup_access *access, const char *id) {
+bool backup_verify(const struct backup_access *access, const struct verify_options *options) {
     struct verification verification = {.access = access};
+    struct rehearsal rehearsal = {&verification.backup, NULL, options->memory_bytes};
     struct job job;
     backup_job_open(&job, access, 0, 0);
     bool is_sound = job_open_existing_store(&job) &&
-                    backup_read(job.archive, id, &job.arena, &verification.backup);
+                    backup_read(job.archive, options->id, &job.arena, &verification.backup);
     if (is_sound) {
         parallel_run(&(struct parallel_work){job_count_of(access), verification_run,
                                              verification_tick, JOB_TICK_MS, &verification});
-        is_sound = verification_report(&verification) && binlog_verify(&job, &verification.backup);
+        is_sound = verification_report(&verification) &&
+                   binlog_verify(&job, &verification.backup, &rehearsal.until);
     }
+    if (is_sound && options->rehearses) is_sound = rehearsal_run(access, &rehearsal);
     job_close(&job);
     return is_sound;
 }

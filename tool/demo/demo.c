@@ -1,32 +1,25 @@
 /* demo.c: `tessera demo`, which shows that a failover loses no acknowledged commit.
  *
  *     start a cluster -> load -> kill a storage daemon -> load -> audit -> remove the cluster
- *
- * The cluster belongs to a child process, which runs `tessera up` in the foreground. The kernel
- * sends it SIGTERM if this process dies, so no daemon outlives the demonstration.
  */
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "tool/demo/demo_ledger.h"
 #include "tool/host/foreground.h"
+#include "tool/host/temporary_server.h"
 #include "tool/status/status_report.h"
 #include "tool/tool.h"
 
-enum { TRANSFERS_MAX = 100000, LOOK_NS = 5000000, END_TIMEOUT_MS = 60000 };
+enum { TRANSFERS_MAX = 100000, LOOK_NS = 5000000 };
 /* The clients go on while a step is in progress, so they may attempt more than they must. */
 enum { SPARE_ATTEMPTS = 200000 };
 #define STALL_US 60000000
 
 struct demo {
-    char directory[DEPLOYMENT_PATH_BYTES_MAX], socket_path[DEPLOYMENT_PATH_BYTES_MAX];
-    int up_pid; /* 0 once the process is reaped. */
+    struct temporary_server server;
+    char socket_path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment deployment;
     struct ledger *ledger;
     uint64_t transfer_count;
@@ -41,34 +34,18 @@ static bool demo_pause(const struct demo *demo) {
     return false;
 }
 
-static _Noreturn void demo_run_up(struct demo *demo) {
-    char words[][20] = {"up",      "--port=0",      "--storage=2",  "--replicas=2", "--shards=2",
-                        "--sql=1", "--memory=512M", "--no-console", "--data"};
-    char *arguments[ARRAY_COUNT(words) + 1];
-    int nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    if (nothing < 0 || dup2(nothing, STDOUT_FILENO) < 0) die_errno("cannot open /dev/null");
-    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-    (void)setpgid(0, 0); /* Ctrl-C goes to the parent alone, which stops the clients first. */
-    for (size_t i = 0; i < ARRAY_COUNT(words); i++) arguments[i] = words[i];
-    arguments[ARRAY_COUNT(words)] = demo->directory;
-    _exit(tool_up((int)ARRAY_COUNT(arguments), arguments));
-}
-
 static bool demo_start_cluster(struct demo *demo) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX + 16];
+    static const struct temporary_options options = {
+        .purpose = "demo",
+        .arguments = {"tessera", "up", "--port=0", "--storage=2", "--replicas=2", "--shards=2",
+                      "--sql=1", "--memory=512M", "--no-console"},
+        .lock_file = FOREGROUND_LOCK_FILE,
+        .ready_status = ""};
     struct deployment_node sql;
-    printf("1. Starting a temporary cluster with two copies of each row in %s\n", demo->directory);
-    fflush(stdout);
-    demo->up_pid = fork();
-    if (demo->up_pid < 0) die_errno("cannot start a process");
-    if (demo->up_pid == 0) demo_run_up(demo);
-    snprintf(path, sizeof path, "%s/" FOREGROUND_LOCK_FILE, demo->directory);
-    /* `tessera up` takes this lock when all daemons serve, and it has its own timeout. */
-    while (file_lock_holder(path) == 0) {
-        if (waitpid(demo->up_pid, NULL, WNOHANG) != 0) demo->up_pid = 0;
-        if (demo->up_pid == 0 || !demo_pause(demo)) return false;
-    }
-    if (deployment_read(demo->directory, &demo->deployment) != STATUS_OK ||
+    printf("1. Starting a temporary cluster with two copies of each row in %s\n",
+           temporary_server_parent());
+    if (!temporary_server_start(&demo->server, &options)) return false;
+    if (deployment_read(demo->server.directory, &demo->deployment) != STATUS_OK ||
         !deployment_find(&demo->deployment, "sql1", &sql))
         return false;
     deployment_client_socket(&demo->deployment, &sql, demo->socket_path);
@@ -152,13 +129,6 @@ static bool demo_run(struct demo *demo) {
            demo_await_transfers(demo) && demo_audit(demo, &victim);
 }
 
-static void demo_clean_up(struct demo *demo) {
-    if (demo->ledger != NULL) ledger_close(demo->ledger);
-    if (demo->up_pid != 0) (void)process_end(demo->up_pid, SIGTERM, END_TIMEOUT_MS);
-    if (!directory_remove(demo->directory))
-        log_warning("cannot remove %s. Remove it yourself.", demo->directory);
-}
-
 int tool_demo(int argument_count, char **arguments) {
     struct demo demo = {.transfer_count = 2000};
     const struct setting setting = {
@@ -186,12 +156,9 @@ int tool_demo(int argument_count, char **arguments) {
     sigaddset(&demo.stop_signals, SIGTERM);
     sigprocmask(SIG_BLOCK, &demo.stop_signals, NULL);
     signal(SIGPIPE, SIG_IGN);
-    const char *parent = getenv("TMPDIR");
-    snprintf(demo.directory, sizeof demo.directory, "%.400s/tessera-demo-XXXXXX",
-             parent != NULL && parent[0] != '\0' ? parent : "/tmp");
-    if (mkdtemp(demo.directory) == NULL) die_errno("cannot create %s", demo.directory);
     bool has_succeeded = demo_run(&demo);
     fflush(stdout);
-    demo_clean_up(&demo);
+    if (demo.ledger != NULL) ledger_close(demo.ledger);
+    temporary_server_stop(&demo.server);
     return has_succeeded ? 0 : 1;
 }

@@ -45,13 +45,25 @@ static struct json warnings_of(const struct deployment *deployment,
         json_add_text(&list, NULL,
                       arena_printf(arena, "the last scheduled backup is %s old.",
                                    duration_text(arena, age_s(backup_us))));
+    const uint64_t rehearsed_us = json_get_number(report, "rehearsal_succeeded_us");
+    if (rehearsed_us < json_get_number(report, "rehearsal_ended_us"))
+        json_add_text(&list, NULL,
+                      "the last rehearsal of a restore has failed. `tessera logs archiver` on the "
+                      "host of the active archiver shows why.");
+    else if (rehearsed_us != 0 && age_s(rehearsed_us) > 3 * schedule->rehearse_s + LAG_S_MAX)
+        json_add_text(&list, NULL,
+                      arena_printf(arena, "no restore has been rehearsed for %s.",
+                                   duration_text(arena, age_s(rehearsed_us))));
     const char *problem = text_of(json_get(report, "problem"), arena);
     if (problem[0] != '\0') json_add_text(&list, NULL, problem);
     return list.value;
 }
 
+/* Adds a time as text under `key`, and as a number under KEY_us. */
 static void moment_add(struct json_builder *json, const char *key, uint64_t wall_us) {
-    if (wall_us != 0) json_add_text(json, key, moment_text(wall_us, json->arena));
+    if (wall_us == 0) return;
+    json_add_text(json, key, moment_text(wall_us, json->arena));
+    json_add_number(json, arena_printf(json->arena, "%s_us", key), wall_us);
 }
 
 const struct json *backups_describe(const struct deployment *deployment, struct arena *arena) {
@@ -68,10 +80,7 @@ const struct json *backups_describe(const struct deployment *deployment, struct 
                   report == NULL ? "starting" : text_of(json_get(report, "role"), arena));
     json_add_text(json, "binlog", text_of(json_get(report, "stream"), arena));
     moment_add(json, "last_backup", json_get_number(report, "backup_us"));
-    if (json_get_number(report, "backup_us") != 0)
-        json_add_number(json, "last_backup_us", json_get_number(report, "backup_us"));
-    if (json_get_number(report, "latest_us") != 0)
-        json_add_number(json, "latest_us", json_get_number(report, "latest_us"));
+    moment_add(json, "last_rehearsal", json_get_number(report, "rehearsal_succeeded_us"));
     moment_add(json, "earliest", json_get_number(report, "earliest_us"));
     moment_add(json, "latest", json_get_number(report, "latest_us"));
     json_add(json, "warnings", &warnings);
@@ -96,6 +105,9 @@ const char *backups_text(const struct json *backups, struct arena *arena) {
     else
         buffer_printf(&out, "  restorable: only the backups themselves, the last from %s%s\n", last,
                       json_is_text(json_get(backups, "binlog"), "") ? ". The binlog is off." : "");
+    if (json_get(backups, "last_rehearsal") != NULL)
+        buffer_printf(&out, "  rehearsed: the last successful restore ended at %s\n",
+                      text_of(json_get(backups, "last_rehearsal"), arena));
     for (uint32_t i = 0; i < json_array_length(warnings); i++)
         buffer_printf(&out, "  warning: %s\n", text_of(&warnings->items[i], arena));
     return arena_text(arena, buffer_slice(&out));

@@ -27,8 +27,8 @@ def restore(cluster, store, *options):
     return cluster.tool("restore", store, "--until", *options, check=False)
 
 
-def verify(store):
-    return subprocess.run([os.path.join(BUILD, "bin", "tessera"), "backup", "verify", store], stdout=subprocess.PIPE,
+def verify(store, *options):
+    return subprocess.run([os.path.join(BUILD, "bin", "tessera"), "backup", "verify", store, *options], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=120, check=False).stdout
 
 
@@ -108,6 +108,40 @@ def test_a_vanished_store_and_a_damaged_or_absent_binlog_are_reported():
         assert "is damaged" in verify(moved)
         os.remove(segment)
         assert "binlog is missing" in verify(moved)
+
+
+def test_a_rehearsal_finds_what_checksums_cannot(monkeypatch):
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        monkeypatch.setenv("TMPDIR", cluster.directory)
+        store, connection = scheduled(cluster, "--rehearse-every", "1s")
+        assert wait_until(lambda: "rehearsed: the last successful" in cluster.tool("status"), 90), cluster.tool("logs", "archiver")
+        assert "rehearsal has succeeded" in verify(store, "--restore")
+        for sql in ("SET sql_log_bin = 0", "INSERT INTO d.t VALUES (2, 2)", "SET sql_log_bin = 1", "DELETE FROM d.t"):
+            run(connection, sql)
+        assert wait_until(lambda: "rehearsal of a restore has failed" in cluster.tool("status"), 90)
+        cluster.tool("backup", "schedule", "--off")
+        output = verify(store, "--restore")
+        assert "binlog after it is intact" in output and "has failed" in output
+        assert wait_until(lambda: not glob.glob(f"{cluster.directory}/tessera-rehearsal-*"))
+
+
+def test_a_killed_rehearsal_leaves_no_files(monkeypatch):
+    with Cluster(*EMBEDDED) as cluster:
+        monkeypatch.setenv("TMPDIR", cluster.directory)
+        cluster.mysql("CREATE DATABASE d;" + "".join(f"CREATE TABLE d.t{i} (a INT);" for i in range(30)))
+        cluster.tool("backup", store := f"{cluster.directory}/store")
+        with subprocess.Popen([os.path.join(BUILD, "bin", "tessera"), "backup", "verify", store, "--restore"],
+                              stdout=subprocess.PIPE, text=True) as command:
+            assert any("begins" in line for line in command.stdout)
+            command.kill()
+        assert wait_until(lambda: not glob.glob(f"{cluster.directory}/tessera-rehearsal-*"))
+
+
+def test_a_failing_backup_is_reported():
+    with Cluster(*EMBEDDED) as cluster:
+        cluster.mysql("CREATE USER weak@localhost")
+        cluster.tool("backup", "schedule", f"{cluster.directory}/store", "--user", "weak", "--upload-every", "1s")
+        assert wait_until(lambda: "the last backup has failed" in cluster.tool("status"))
 
 
 def test_an_interrupted_replay_continues():

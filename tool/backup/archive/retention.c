@@ -43,7 +43,10 @@ struct restorable_span retention_span(const struct known_backups *backups, const
     struct restorable_span span = {.needs_backup = head != NULL};
     for (uint32_t i = 0; i < backups->count; i++) {
         const struct known_backup *backup = &backups->items[i];
-        if (is_own(backup)) span.scheduled_us = MAX(span.scheduled_us, backup->wall_us);
+        if (is_own(backup) && backup->wall_us > span.scheduled_us) {
+            span.scheduled_us = backup->wall_us;
+            span.scheduled_name = backup->name;
+        }
         if (head == NULL || !backup->is_complete || strcmp(backup->stream, stream) != 0 ||
             backup->count + 1 < head->first)
             continue;

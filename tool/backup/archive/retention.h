@@ -38,6 +38,7 @@ const struct known_backup *retention_base(const struct known_backups *backups, c
 struct restorable_span {
     uint64_t earliest_us, latest_us; /* Both are 0 if no backup joins the uploaded binlog. */
     uint64_t scheduled_us;           /* The time of the newest scheduled backup, or 0. */
+    const char *scheduled_name;      /* The name of that backup, or NULL. */
     bool needs_backup;               /* No scheduled backup joins the uploaded binlog. */
 };
 /* `head` is NULL if the binlog is off or none of it has been uploaded. */
