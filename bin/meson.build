@@ -17,7 +17,8 @@ endforeach
 # ./quickstart and the Debian package build only this target.
 alias_target('product', installed_executables, client_static, client_shared)
 
-sim_executable = executable('tessera-sim', '../sim/main.c', link_whole: planted_lib, dependencies: sim_dep)
+sim_executable = executable('tessera-sim', '../sim/main.c', link_whole: planted_lib,
+    dependencies: [sim_dep, archive_dep])
 
 # bench/sysbench and bench/scaling start these two.
 bench_canned = executable('bench_canned', '../bench/micro/bench_canned.c', dependencies: io_dep)

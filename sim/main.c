@@ -159,6 +159,7 @@ struct totals {
     T(binlogs.wipes, "stream nodes with a new disk")                                               \
     T(binlogs.pulses, "commits timed to the binlog")                                               \
     T(binlogs.hosts_lost, "hosts lost meanwhile")                                                  \
+    T(binlogs.archived, "changes of the backup store by archivers")                                \
     T(events, "events")
 #define TOTAL_ADD(member, words)   sum->member += result->member;
 #define TOTAL_PRINT(member, words) printf("%llu %s, ", (unsigned long long)sum->member, words);

@@ -16,6 +16,7 @@ sim_sources = files(
     'cluster/sim_inspect.c',
     'cluster/sim_nodes.c',
     'cluster/sim_sql_node.c',
+    'core/backup_store.c',
     'core/config_store.c',
     'core/disk.c',
     'core/feature.c',
@@ -42,6 +43,7 @@ sim_sources = files(
     'operator/zones.c',
     'workload/applier_client.c',
     'workload/atomicity_client.c',
+    'workload/archivers.c',
     'workload/backup_client.c',
     'workload/binlog_model.c',
     'workload/bucket_client.c',
@@ -86,7 +88,7 @@ foreach line : fs.read('core/planted_faults.def').split('\n')
     endif
 endforeach
 planted_sources = files('core/planted_fault.c')
-foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'sim']
+foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'tool', 'sim']
     planted_sources += files(run_command('sh', '-c', 'cd "$0" && grep -rlw --include="*.c" PLANTED "$1" | sort',
         meson.current_source_dir(), '..' / dir, check: true).stdout().split())
 endforeach

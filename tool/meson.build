@@ -1,3 +1,16 @@
+# The backup store is a library of its own, because the simulator runs it too.
+archive_sources = files(
+    'backup/archive/archive.c',
+    'backup/archive/directory_store.c',
+    'backup/archive/retention.c',
+    'backup/archive/s3_client.c',
+    'backup/archive/s3_settings.c',
+    'backup/archive/s3_store.c',
+    'backup/archive/sealed_object.c',
+    'backup/archive/segments.c',
+    'backup/archive/uploader.c',
+)
+
 tool_sources = files(
     'options.c',
     'sql.c',
@@ -17,14 +30,6 @@ tool_sources = files(
     'backup/take_rows.c',
     'backup/until.c',
     'backup/verify.c',
-    'backup/archive/archive.c',
-    'backup/archive/directory_store.c',
-    'backup/archive/retention.c',
-    'backup/archive/s3_client.c',
-    'backup/archive/s3_settings.c',
-    'backup/archive/s3_store.c',
-    'backup/archive/sealed_object.c',
-    'backup/archive/segments.c',
     'console/console.c',
     'console/exchange.c',
     'console/health_api.c',
@@ -125,9 +130,12 @@ tool_sources += custom_target('embedded_files',
     command: [find_program('python3'), files('console/embed.py'), '@OUTPUT@', '@INPUT@'])
 
 # libcurl is loaded only when a backup goes to S3 (backup/archive/s3_client.c), so no program links it.
-tool_below = [
-    server_dep, protocol_dep, binlog_format_dep, dependency('libmariadb', include_type: 'system'),
-    dependency('libcurl').partial_dependency(compile_args: true, includes: true),
+archive_below = [
+    io_dep, binlog_format_dep, dependency('libcurl').partial_dependency(compile_args: true, includes: true),
 ]
+archive_lib = static_library('tessera_archive', archive_sources, c_args: frame_args + cold_args, dependencies: archive_below)
+archive_dep = declare_dependency(link_with: archive_lib, dependencies: archive_below)
+
+tool_below = [archive_dep, server_dep, protocol_dep, dependency('libmariadb', include_type: 'system')]
 tool_lib = static_library('tessera_tool', tool_sources, c_args: frame_args + cold_args, dependencies: tool_below)
 tool_dep = declare_dependency(link_with: tool_lib, dependencies: tool_below)

@@ -86,6 +86,7 @@ enum history_outcome {
     F(LEVEL, "format level")      /* a format level was used or raised too early */                \
     F(APPLIER, "applier")         /* a replica is not a prefix of its source */                    \
     F(BINLOG, "binlog")           /* the binlog is wrong, differs or has ended */                  \
+    F(ARCHIVE, "archive")         /* the uploaded binlog lacks what it promises */                 \
     F(REPORT, "report")           /* a monitoring table has shown something false */               \
     F(PROGRESS, "progress")       /* the cluster is stuck although faults ended */                 \
     F(CHECK, "broken CHECK")      /* an assertion failed, or the run crashed */

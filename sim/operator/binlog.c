@@ -6,8 +6,10 @@
 #include "sim/operator/binlog.h"
 
 #include "base/yielding_sort.h"
+#include "binlog/format/gtid.h"
 #include "binlog/stream/stream_node.h"
 #include "sim/fault/outage.h"
+#include "sim/workload/archivers.h"
 #include "wire/admin_command.h"
 
 #define READER_NODE     (NODE_SQL_FIRST + SQL_NODES_MAX - 1)
@@ -88,6 +90,11 @@ static void stream_check(struct binlogs *binlogs) {
     binlogs->counts.compared += model.compared_count;
     binlogs->counts.whole += model.whole_count;
     binlog_model_close(&model);
+    struct random random =
+        seed_stream(sim_cluster_options(binlogs->sim_cluster)->seed, "archivers");
+    binlogs->counts.archived += archivers_run(
+        &(struct archivers_options){binlogs->files, binlogs->file_count, binlogs->uuid,
+                                    history_of(binlogs), &random, &binlogs->source});
 }
 
 /* Checks the stream that has ended, and prepares to read the next one, if there is any. */
@@ -95,6 +102,9 @@ static void stream_switch(struct binlogs *binlogs, uint32_t generation) {
     struct binlog_history *history = sim_cluster_binlog_history(binlogs->sim_cluster);
     if (binlogs->generation != 0) stream_check(binlogs);
     arena_reset(&binlogs->stream_arena);
+    struct buffer uuid = buffer_of(&binlogs->stream_arena);
+    gtid_uuid_print(state_of(binlogs)->uuid, &uuid);
+    binlogs->uuid = arena_text(uuid.arena, buffer_slice(&uuid));
     binlogs->generation = generation;
     binlogs->counts.streams += generation != 0;
     binlogs->files = arena_array(&binlogs->stream_arena, struct buffer, BINLOG_FILES_MAX);

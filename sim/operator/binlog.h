@@ -5,7 +5,7 @@
  * process. An operator turns the binlog on under load, and in some seeds turns it off and on again,
  * or replaces the disk of a stream node. A reader follows each stream node through wire/binlog.h,
  * and asks where each sampled snapshot lies. At the end, the model applies the bytes
- * (sim/workload/binlog_model.h).
+ * (sim/workload/binlog_model.h), and archivers upload them (sim/workload/archivers.h).
  *
  *   (BINLOG-1) A position has the same byte on every stream node and at all times. A snapshot has
  *       the same number of transactions before it.
@@ -28,6 +28,7 @@ struct binlog_counts {
     uint64_t transactions, rows, statements;
     uint64_t compared, whole; /* Samples that the model has checked, and those of whole tables. */
     uint64_t pulses, hosts_lost;
+    uint64_t archived; /* The changes of the backup store. */
 };
 
 /* A requester that keeps one read and one search for a snapshot under way at one stream node. */
@@ -46,6 +47,7 @@ struct binlogs {
     struct chunk_source source;
     struct arena stream_arena;
     uint32_t generation; /* The stream that is being read, or 0. */
+    const char *uuid;
     struct buffer *files;
     uint32_t file_count;
     /* For each sample, 0 if it has no place in this stream, or 1 + the transactions before it. */

@@ -7,7 +7,7 @@ sim_tests = [
 foreach name : sim_tests
     test(name,
         executable('test_' + fs.name(name), fs.parent(name) / 'test_' + fs.name(name) + '.c',
-            dependencies: [sim_dep, criterion_dep]),
+            dependencies: [sim_dep, archive_dep, criterion_dep]),
         suite: ['unit', 'sim'], timeout: 120)
 endforeach
 

@@ -34,14 +34,13 @@
 #include "io/log_file.h"
 #include "server/process/daemon.h"
 #include "server/process/program.h"
+#include "tool/backup/archive/uploader.h"
 #include "tool/backup/backup.h"
 #include "tool/backup/schedule.h"
 #include "tool/link/sql_link.h"
 #include "tool/tool.h"
 
 #define SECOND_US ((uint64_t)1000000)
-/* A round uploads about this much at most, so that it keeps its lock and its report fresh. */
-#define ROUND_BYTES (256 * MIB)
 enum { STORE_RETRY_S = 5, SQL_TIMEOUT_S = 30, LOCK_IDLE_S = 120, LIST_EVERY_S = 60 };
 enum { RETRY_S_FIRST = 1, RETRY_S_MAX = 900, CHILD_END_MS = 5000, PROBLEM_BYTES_MAX = 1200 };
 
@@ -174,16 +173,6 @@ static bool position_read(struct archiver *archiver) {
 
 /* ---- the binlog ---- */
 
-/* ARCHIVER-3 */
-static bool head_restart(struct archiver *archiver) {
-    const struct stream_head head = {archiver->count + 1, archiver->count, archiver->seen_us};
-    if (!store_ok(archiver, stream_head_put(archiver->archive, archiver->stream, &head)))
-        return false;
-    log_info("uploads the binlog from %s:%" PRIu64 " on", archiver->stream, head.first);
-    archiver->head = head;
-    return true;
-}
-
 static enum status dump_begin(struct archiver *archiver, struct sql_link *link) {
     struct gtid_set uploaded = gtid_set_empty(&archiver->round_arena);
     struct gtid_range range = {.first = 1, .last = archiver->head.last};
@@ -194,31 +183,6 @@ static enum status dump_begin(struct archiver *archiver, struct sql_link *link) 
     if (status == STATUS_OK)
         status = sql_link_open(link, &archiver->servers, archiver->server_index, SQL_TIMEOUT_S);
     return status == STATUS_OK ? sql_link_dump(link, buffer_slice(&bytes)) : status;
-}
-
-/* Uploads the transactions that follow the head. What has been read is kept even if the dump
- * fails. */
-static bool segments_upload(struct archiver *archiver) {
-    struct segment_writer *writer =
-        segment_writer_open(archiver->archive, archiver->stream, &archiver->head);
-    struct sql_link link = {0};
-    enum status dumped = dump_begin(archiver, &link), stored = STATUS_OK;
-    uint64_t size = 0;
-    while (dumped == STATUS_OK && stored == STATUS_OK) {
-        struct slice event;
-        dumped = sql_link_dump_next(&link, &event);
-        if (dumped != STATUS_OK) break;
-        bool is_gtid = event.size > 4 && event.data[4] == BINLOG_GTID;
-        if (is_gtid && size >= ROUND_BYTES) break;
-        size += event.size;
-        stored = segment_writer_add(writer, event);
-    }
-    sql_link_close(&link);
-    if (stored == STATUS_OK) stored = segment_writer_flush(writer);
-    segment_writer_close(writer);
-    if (!store_ok(archiver, stored)) return false;
-    if (dumped == STATUS_OK || dumped == STATUS_END) return true;
-    return archiver_fail(archiver, "the archiver cannot read the binlog: %s", link.error);
 }
 
 /* Returns false if the answer is unknown. */
@@ -232,33 +196,48 @@ static bool position_is_purged(struct archiver *archiver, bool *is_purged_out) {
     return true;
 }
 
+struct dump {
+    struct binlog_feed feed;
+    struct archiver *archiver;
+    struct sql_link link;
+};
+
+static enum status dump_open(struct binlog_feed *feed, const struct stream_head *head) {
+    struct dump *dump = CONTAINER_OF(feed, struct dump, feed);
+    bool is_purged;
+    (void)head;
+    if (!position_is_purged(dump->archiver, &is_purged)) return STATUS_UNAVAILABLE;
+    return is_purged ? STATUS_NOT_FOUND : dump_begin(dump->archiver, &dump->link);
+}
+
+static enum status dump_next(struct binlog_feed *feed, struct slice *event_out) {
+    return sql_link_dump_next(&CONTAINER_OF(feed, struct dump, feed)->link, event_out);
+}
+
 static bool binlog_follow(struct archiver *archiver) {
     struct stream_head *head = &archiver->head;
-    bool is_purged = false;
     if (archiver->stream[0] == '\0') return true;
-    enum status status = stream_head_get(archiver->archive, archiver->stream, head);
-    bool is_missing = status == STATUS_NOT_FOUND || status == STATUS_CORRUPT;
-    if (is_missing) head->first = 0;
-    if (!is_missing && !store_ok(archiver, status)) return false;
+    if (!store_ok(archiver, uploader_read_head(archiver->archive, archiver->stream, head)))
+        return false;
     if (archiver->role != ARCHIVER_ACTIVE) return true;
-    if (is_missing) return head_restart(archiver);
-    if (head->last < archiver->count && !position_is_purged(archiver, &is_purged)) return false;
-    if (is_purged) {
-        log_warning("the cluster has purged transactions after %s:%" PRIu64 " that were not "
-                    "uploaded. No moment between then and the next backup can be restored.",
-                    archiver->stream, head->last);
-        return head_restart(archiver);
+    struct dump dump = {.feed = {dump_open, dump_next}, .archiver = archiver};
+    const struct stream_end end = {archiver->stream, archiver->count, archiver->seen_us};
+    const uint64_t uploaded_us = head->until_us;
+    const enum upload_outcome outcome = uploader_advance(archiver->archive, &dump.feed, &end, head);
+    sql_link_close(&dump.link);
+    switch (outcome) {
+    case UPLOAD_CONTINUED: return true;
+    case UPLOAD_BEGUN: log_info("uploads the binlog %s from now on", end.stream); return true;
+    case UPLOAD_RESTARTED: /* ARCHIVER-3 */
+        log_warning("the cluster has purged transactions after %s that were not uploaded. No "
+                    "moment between then and the next backup can be restored.",
+                    moment_text(uploaded_us, &archiver->round_arena));
+        return true;
+    case UPLOAD_FEED_FAILED:
+        return archiver_fail(archiver, "the archiver cannot read the binlog: %s", dump.link.error);
+    case UPLOAD_STORE_FAILED: return store_ok(archiver, STATUS_UNAVAILABLE);
     }
-    const struct stream_head before = *head;
-    bool is_uploaded = head->last >= archiver->count || segments_upload(archiver);
-    /* The count is 0 if the stream has ended while the position was read. */
-    if (before.last <= archiver->count && archiver->count <= head->last)
-        head->until_us = MAX(head->until_us, archiver->seen_us);
-    if (!is_uploaded && head->last == before.last) return false;
-    if (store_ok(archiver, stream_head_put(archiver->archive, archiver->stream, head)))
-        return is_uploaded;
-    *head = before;
-    return false;
+    UNREACHABLE();
 }
 
 /* ---- backups ---- */
@@ -291,21 +270,16 @@ static enum status stream_expire(struct archiver *archiver, const char *stream,
     if (strncmp(stream, archiver->server_uuid, GTID_UUID_TEXT_BYTES / 2) != 0) return STATUS_OK;
     const struct known_backup *base = retention_base(&archiver->backups, stream, horizon_us);
     bool is_current = strcmp(stream, archiver->stream) == 0;
-    enum status status = stream_head_get(archive, stream, &head);
-    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) return STATUS_OK;
-    if (status != STATUS_OK) return status;
+    enum status status = uploader_read_head(archive, stream, &head);
+    if (status != STATUS_OK || head.first == 0) return status;
     if (base == NULL && !is_current && head.until_us < horizon_us) {
         status = segments_remove_through(archive, stream, UINT64_MAX);
         const char *folder = arena_printf(&archiver->round_arena, SEGMENTS_FOLDER "/%s", stream);
         return status == STATUS_OK ? archive_remove_folder(archive, folder) : status;
     }
-    if (base == NULL || base->count > head.last) return STATUS_OK;
-    if (head.first <= base->count) {
-        head.first = base->count + 1;
-        status = stream_head_put(archive, stream, &head);
-        if (status == STATUS_OK && is_current) archiver->head = head;
-    }
-    return status == STATUS_OK ? segments_remove_through(archive, stream, base->count) : status;
+    if (base != NULL) status = uploader_trim(archive, base, &head);
+    if (status == STATUS_OK && is_current) archiver->head = head;
+    return status;
 }
 
 static bool expire(struct archiver *archiver) {

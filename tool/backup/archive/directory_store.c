@@ -18,7 +18,7 @@
 
 #include "io/entropy.h"
 #include "io/file.h"
-#include "tool/backup/archive/private.h"
+#include "tool/backup/archive/store.h"
 
 #define UPLOAD_PREFIX ".upload-"
 

@@ -2,7 +2,7 @@
 #ifndef TOOL_BACKUP_ARCHIVE_S3_CLIENT_H
 #define TOOL_BACKUP_ARCHIVE_S3_CLIENT_H
 
-#include "tool/backup/archive/private.h"
+#include "tool/backup/archive/store.h"
 
 enum { S3_ETAG_BYTES_MAX = 128, S3_SECRET_BYTES_MAX = 256 };
 

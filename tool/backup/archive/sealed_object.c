@@ -24,7 +24,7 @@
 #include "base/format_level.h"
 #include "io/entropy.h"
 #include "io/log.h"
-#include "tool/backup/archive/private.h"
+#include "tool/backup/archive/store.h"
 
 #define MAGIC SLICE_LITERAL("TSRA")
 enum { ZSTD_LEVEL = 1 };

@@ -7,8 +7,9 @@
 #include <time.h>
 
 #include "base/grow.h"
+#include "base/planted.h"
 #include "base/text.h"
-#include "tool/backup/archive/private.h"
+#include "tool/backup/archive/store.h"
 
 /* The name of a segment has its last transaction, so a segment is collected in memory first. A
  * larger transaction is streamed into a segment of its own. */
@@ -112,7 +113,8 @@ static enum status day_remove_through(struct archive *archive, const char *folde
     struct segment_list list = {0};
     enum status status = day_list(archive, folder, arena, &list);
     for (uint32_t i = 0; i < list.count && status == STATUS_OK; i++) {
-        if (list.items[i].last > count || ++*removed_count_io > REMOVED_MAX) return STATUS_END;
+        const uint64_t last = PLANTED(TRIM_BY_FIRST) ? list.items[i].first : list.items[i].last;
+        if (last > count || ++*removed_count_io > REMOVED_MAX) return STATUS_END;
         status = archive_remove(archive, list.items[i].name);
     }
     return status;
@@ -170,12 +172,16 @@ void segment_writer_close(struct segment_writer *writer) {
     free(writer);
 }
 
+bool segment_writer_is_whole(const struct segment_writer *writer) {
+    return writer->open_bytes == 0;
+}
+
 static enum status segment_begin(struct segment_writer *writer, uint64_t last,
                                  struct archive_writer **object_out) {
     char day[16], name[ARCHIVE_NAME_BYTES_MAX];
     struct tm parts;
-    time_t now = time(NULL);
-    strftime(day, sizeof day, "%Y%m%d", gmtime_r(&now, &parts));
+    const time_t seconds = (time_t)(writer->open_commit_us / 1000000);
+    strftime(day, sizeof day, "%Y%m%d", gmtime_r(&seconds, &parts));
     snprintf(name, sizeof name, SEGMENTS_FOLDER "/%s/%s/%0*" PRIu64 "-%0*" PRIu64, writer->stream,
              day, NUMBER_DIGITS, writer->head->last + 1, NUMBER_DIGITS, last);
     enum status status = archive_writer_open(writer->archive, name, object_out);
@@ -184,7 +190,7 @@ static enum status segment_begin(struct segment_writer *writer, uint64_t last,
 
 static enum status segment_end(struct segment_writer *writer, struct archive_writer *object) {
     enum status status = archive_writer_commit(object, NULL);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK && !PLANTED(COUNT_LOST_SEGMENT)) return status;
     writer->head->last = writer->number;
     /* The next transaction may have the same time as this one. */
     writer->head->until_us = MAX(writer->head->until_us + 1, writer->commit_us) - 1;

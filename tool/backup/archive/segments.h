@@ -1,7 +1,7 @@
 /* segments.h: the copy of a cluster's binlog in the backup store (B3).
  *
  *     binlog/UUID/head                    how far the stream has been uploaded
- *     binlog/UUID/20261228/FIRST-LAST     a segment, in the folder of the day of its upload
+ *     binlog/UUID/20261228/FIRST-LAST     a segment, in the folder of the day on which it ends
  *
  * A segment is a binlog file with the whole transactions FIRST to LAST of the stream UUID.
  *
@@ -55,6 +55,8 @@ struct segment_writer *segment_writer_open(struct archive *archive, const char *
 /* Takes the next event, which must have a checksum. Returns CORRUPT if it is damaged or is not the
  * next of the stream, and otherwise the statuses of the store. */
 MUST_USE enum status segment_writer_add(struct segment_writer *writer, struct slice event);
+/* Returns whether the writer is between two transactions. */
+bool segment_writer_is_whole(const struct segment_writer *writer);
 /* Uploads the whole transactions that are still in memory. */
 MUST_USE enum status segment_writer_flush(struct segment_writer *writer);
 void segment_writer_close(struct segment_writer *writer);

@@ -1,7 +1,7 @@
-/* private.h: what the files of the backup store share. Two kinds of store keep the bytes that
- * sealed_object.c produces: directory_store.c and s3_store.c. */
-#ifndef TOOL_BACKUP_ARCHIVE_PRIVATE_H
-#define TOOL_BACKUP_ARCHIVE_PRIVATE_H
+/* store.h: the interface of a kind of store, which keeps the bytes that sealed_object.c produces.
+ * The kinds are directory_store.c, s3_store.c and the simulator's sim/core/backup_store.c. */
+#ifndef TOOL_BACKUP_ARCHIVE_STORE_H
+#define TOOL_BACKUP_ARCHIVE_STORE_H
 
 #include "base/codec/digest.h"
 #include "io/memory.h"
@@ -47,6 +47,7 @@ struct archive {
     const struct store_methods *methods;
     const char *location; /* The directory, or s3://BUCKET/PREFIX, without a final '/'. */
     struct s3_client *s3;
+    void *context; /* The state of a kind of store outside this folder. */
     struct compressor *compressor;
     uint32_t retry_s;
     const volatile sig_atomic_t *is_cancelled;
