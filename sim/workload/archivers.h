@@ -3,8 +3,8 @@
  * An archiver only reads the cluster, so this runs after a stream has ended, and reveals its
  * transactions step by step. The archivers run the tool's own code for uploads, segments and
  * retention, and hold no lock. Either may pause for long or crash at any request, the store loses
- * requests and replies, dumps break inside transactions, and the cluster purges its binlog. A backup
- * is only a place in the stream here, because sim/workload/backup_client.h covers its rows.
+ * requests and replies, dumps break inside transactions, and the cluster purges its binlog. A
+ * backup is only a place in the stream here, because sim/workload/backup_client.h covers its rows.
  *
  *   (ARCHIVERS-1) From each backup that the head calls restorable, segments lead to the head
  *       without a gap, and have exactly the bytes of the stream.

@@ -42,9 +42,10 @@ static bool demo_start_cluster(struct demo *demo) {
         .lock_file = FOREGROUND_LOCK_FILE,
         .ready_status = ""};
     struct deployment_node sql;
-    printf("1. Starting a temporary cluster with two copies of each row in %s\n",
-           temporary_server_parent());
     if (!temporary_server_start(&demo->server, &options)) return false;
+    printf("1. Starting a temporary cluster with two copies of each row in %s\n",
+           demo->server.directory);
+    fflush(stdout);
     if (deployment_read(demo->server.directory, &demo->deployment) != STATUS_OK ||
         !deployment_find(&demo->deployment, "sql1", &sql))
         return false;
