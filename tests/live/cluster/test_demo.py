@@ -59,4 +59,4 @@ def test_no_daemon_outlives_an_interrupted_demo(home, number):
         demo.send_signal(number)
         assert demo.wait(120) != 0
     assert wait_until(lambda: not has_processes(home), 60)
-    assert number == signal.SIGKILL or not os.listdir(home)
+    assert wait_until(lambda: not os.listdir(home))
