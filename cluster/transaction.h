@@ -5,6 +5,7 @@
 #ifndef CLUSTER_TRANSACTION_H
 #define CLUSTER_TRANSACTION_H
 
+#include "base/bytes.h"
 #include "base/status.h"
 #include "base/wait.h"
 
@@ -17,11 +18,13 @@ struct txn_options;
 struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
                      const struct txn_options *options);
 bool txn_is_autocommit(const struct txn *txn);
-/* Records in the transaction's commit the server id of the source from which it was replicated
- * (A2), or TXN_ORIGIN_UNLOGGED to keep it out of the binlog. The default, 0, stands for this
- * cluster. The caller must set it before the transaction's last write. */
+/* These set the parts of the transaction's annotation (wire/annotation.h), and copy the bytes. In
+ * an autocommit transaction they must be called before the last write. */
 #define TXN_ORIGIN_UNLOGGED UINT32_MAX
-void txn_set_origin(struct txn *txn, uint32_t server_id);
+void txn_set_unlogged(struct txn *txn);
+void txn_set_session_state(struct txn *txn, struct slice state);
+void txn_set_journal(struct txn *txn, struct slice journal);
+struct slice txn_session_state(const struct txn *txn);
 /* Takes the snapshot now (START TRANSACTION WITH CONSISTENT SNAPSHOT). */
 MUST_USE enum status txn_take_snapshot(struct txn *txn);
 /* Opens a read-only transaction at the snapshot of `from`, which must have one. It keeps that

@@ -35,17 +35,14 @@
 /* COMMIT commits a transaction that involves only this shard. ops holds op_count encoded row
  * changes (struct record_op). schema_version is the version with which the rows were written (V3).
  * matched and changed are the row counts in the reply to the last request. They are logged so that
- * a SQL daemon that lost the reply can get them with the outcome. `origin` is the server id of
- * the source from which an applier has the transaction, or 0 (A2). */
+ * a SQL daemon that lost the reply can get them with the outcome. */
 #define RECORD_COMMIT_FIELDS(F)                                                                    \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u64, timestamp)                                                                              \
     F(u32, matched)                                                                                \
     F(u32, changed)                                                                                \
-    F(u32, schema_version) F(u32, op_count) F(bytes, ops) F(u32, origin)
-/* A transaction with this origin is left out of the binlog (sql_log_bin = 0). */
-#define ORIGIN_UNLOGGED UINT32_MAX
+    F(u32, schema_version) F(u32, op_count) F(bytes, ops)
 /* The COMMIT of a change of the data dictionary has this incarnation, which no SQL daemon gets, and
  * the txn_number 0. */
 #define RECORD_DICTIONARY_INCARNATION UINT32_MAX
@@ -60,7 +57,7 @@
     F(u64, floor)                                                                                  \
     F(u16, first_shard)                                                                            \
     F(u32, schema_version)                                                                         \
-    F(bytes, participants) F(u32, op_count) F(bytes, ops) F(u32, origin)
+    F(bytes, participants) F(u32, op_count) F(bytes, ops)
 /* COMPLETE holds the outcome of a prepared transaction: its commit timestamp, or 0 if it aborted.
  */
 #define RECORD_COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
@@ -292,6 +289,9 @@ enum record_op_kind {
      * `key` is empty (S3). That operation may be the first of the next PART record. Index tables
      * and the parts of long rows have no such operations. Replicas skip them. */
     RECORD_OP_BEFORE = 8,
+    /* `row` is the next piece of the transaction's annotation (wire/annotation.h), and `key` is
+     * empty. The pieces precede all writes and locks. Replicas skip them. */
+    RECORD_OP_ANNOTATION = 9,
 };
 #define RECORD_RANGE_HEAD_BYTES 6
 #define RECORD_RANGE_SIDE_MAX   2

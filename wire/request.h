@@ -302,8 +302,9 @@ enum met_range {
 /* COMMIT: commits a single-shard transaction. For a transaction that wrote nothing, it only
  * verifies that the shard's term is unchanged and the locks are still held (X6). The shard must
  * have received exactly request_count requests of the transaction (X2). The reply is DONE, with the
- * commit timestamp. `origin` goes into the log record, here and in PREPARE (A2). */
-#define COMMIT_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(u32, origin)
+ * commit timestamp. wire/annotation.h describes the annotation, here and in PREPARE. */
+#define COMMIT_FIELDS(F)                                                                           \
+    F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(bytes, annotation)
 
 /* PREPARE: the first phase of a commit across shards (X3). Only the message to first_shard fills
  * `participants`, which lists all shards of the transaction as ascending little-endian u16. The
@@ -320,7 +321,7 @@ enum met_range {
     F(u32, request_count)                                                                          \
     F(u16, first_shard)                                                                            \
     F(bytes, participants)                                                                         \
-    F(bytes, branch) F(bytes, branch_owner) F(u32, origin)
+    F(bytes, branch) F(bytes, branch_owner) F(bytes, annotation)
 /* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
  * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
 #define PREPARED_FIELDS(F)                                                                         \

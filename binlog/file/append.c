@@ -1,7 +1,8 @@
 /* append.c: adds transactions to the binlog and to its index, and rotates the files.
  *
  *   file         | magic | Format_description | Previous_gtids | transaction .. | Rotate |
- *   index entry  | commit timestamp u64 | offset after the transaction u64 | CRC-32C u32 |
+ *   index entry  | commit timestamp u64 | offset after the transaction u64 |
+ *                | number of the GTID u64 | place of its source in the table u32 | CRC-32C u32 |
  *
  * Entry i of a file's index describes its transaction i, so the index is sorted by number, by
  * timestamp and by offset at once. The checksum starts from the transaction's number.
@@ -18,10 +19,26 @@ static uint32_t entry_checksum(const uint8_t *entry, uint64_t number) {
     return crc32c((uint32_t)number, slice_of(entry, INDEX_ENTRY_BYTES - sizeof(uint32_t)));
 }
 
-bool index_entry_read(struct slice bytes, uint64_t number, struct index_entry *entry_out) {
+bool index_entry_read(const struct file_table *table, struct slice bytes, uint64_t number,
+                      struct index_entry *entry_out) {
     if (bytes.size != INDEX_ENTRY_BYTES) return false;
-    *entry_out = (struct index_entry){load_le64(bytes.data), load_le64(bytes.data + 8)};
-    return load_le32(bytes.data + 16) == entry_checksum(bytes.data, number);
+    const uint32_t source = load_le32(bytes.data + 24);
+    if (source >= table->source_count) return false;
+    *entry_out = (struct index_entry){load_le64(bytes.data),
+                                      load_le64(bytes.data + 8),
+                                      {table->sources[source], load_le64(bytes.data + 16)}};
+    return load_le32(bytes.data + 28) == entry_checksum(bytes.data, number);
+}
+
+/* Returns the place of a source in the table, and adds it if it is new. */
+static uint32_t source_place(struct binlog_files *files, const struct gtid_source *source) {
+    struct file_table *table = &files->table;
+    for (uint32_t i = table->source_count; i-- > 0;)
+        if (memcmp(&table->sources[i], source, sizeof *source) == 0) return i;
+    table->sources = array_grow(&files->stream_arena, table->sources, table->source_count,
+                                &table->source_capacity, sizeof *source);
+    table->sources[table->source_count] = *source;
+    return table->source_count++;
 }
 
 static struct binlog_writer writer_at(const struct binlog_files *files, struct buffer *events,
@@ -37,10 +54,7 @@ static void file_begin(struct binlog_files *files, uint32_t file, uint32_t time_
     struct file_table *table = &files->table;
     struct buffer header = buffer_of(files->out->arena);
     struct binlog_writer writer = writer_at(files, &header, BINLOG_MAGIC_BYTES, time_s);
-    struct gtid_set previous = gtid_set_empty(files->out->arena);
-    if (table->txn_count > 0)
-        gtid_set_add_range(&previous,
-                           &(struct gtid_range){gtid_source_of(files->uuid), 1, table->txn_count});
+    const struct gtid_set previous = gtid_set_copy(&table->gtids, &files->stream_arena);
     buffer_append(&header, slice_of(BINLOG_MAGIC, BINLOG_MAGIC_BYTES));
     binlog_put_format(&writer);
     binlog_put_previous_gtids(&writer, &previous);
@@ -54,20 +68,29 @@ static void file_begin(struct binlog_files *files, uint32_t file, uint32_t time_
                                                        .first_offset = header.size,
                                                        .size = header.size,
                                                        .count_before = table->txn_count,
-                                                       .timestamp_before = table->last_timestamp};
+                                                       .timestamp_before = table->last_timestamp,
+                                                       .gtids_before = previous};
     files->requests.is_review_due = true;
     files->retention.look_at_us = 0;
 }
 
-void binlog_files_found(struct binlog_files *files, uint64_t timestamp, uint32_t time_s) {
+void binlog_files_found(struct binlog_files *files, uint64_t timestamp, uint32_t time_s,
+                        uint64_t lacked_count) {
     CHECK(files->machine.state == FILES_FOUNDING);
     machine_move(&files->machine, FILES_WRITING);
     files->table.last_timestamp = timestamp;
+    files->table.gtids = gtid_set_empty(&files->stream_arena);
+    gtid_set_add_range(&files->table.gtids,
+                       &(struct gtid_range){gtid_source_of(files->uuid), 1, lacked_count});
     file_begin(files, 1, time_s);
     files_log(files, LOG_LEVEL_INFO, "stream %u of the binlog begins", files->generation);
 }
 
 uint64_t binlog_files_count(const struct binlog_files *files) { return files->table.txn_count; }
+
+const struct gtid_set *binlog_files_gtids(const struct binlog_files *files) {
+    return &files->table.gtids;
+}
 
 uint64_t binlog_files_offset(const struct binlog_files *files) { return files->events.offset; }
 
@@ -92,19 +115,23 @@ void binlog_files_rotate(struct binlog_files *files, uint32_t time_s) {
     file_begin(files, newest->file + 1, time_s);
 }
 
-void binlog_files_commit(struct binlog_files *files, uint64_t timestamp, uint32_t time_s) {
+void binlog_files_commit(struct binlog_files *files, const struct gtid *gtid, uint64_t timestamp,
+                         uint32_t time_s) {
     struct file_table *table = &files->table;
     CHECK(files->machine.state == FILES_WRITING);
     CHECK(timestamp >= table->last_timestamp);
     struct binlog_file *newest = files_newest(files);
     uint8_t entry[INDEX_ENTRY_BYTES];
     table->txn_count++;
+    gtid_set_add(&table->gtids, gtid);
     table->last_timestamp = timestamp;
     newest->size = files->events.offset;
     newest->last_time_s = time_s;
     store_le64(entry, timestamp);
     store_le64(entry + 8, newest->size);
-    store_le32(entry + 16, entry_checksum(entry, table->txn_count));
+    store_le64(entry + 16, gtid->number);
+    store_le32(entry + 24, source_place(files, &gtid->source));
+    store_le32(entry + 28, entry_checksum(entry, table->txn_count));
     tail_append(&files->index, slice_of(entry, sizeof entry));
     files->requests.is_review_due = true;
     if (newest->size >= files_binlog(files)->limits.file_bytes) /* BINLOG-STATE-3 */

@@ -3,7 +3,9 @@
  *   | size u64 | format u8 | generation u32 | UUID | transactions u64 | last timestamp u64 |
  *   | file count u32 |
  *   | for each file: number u32, last time u32, first offset u64, size u64, count before u64,
- *     timestamp before u64 | the writer's state | CRC-32C of all earlier bytes |
+ *     timestamp before u64 |
+ *   | the sources of GTIDs | all GTIDs | for each file: the GTIDs before it |   with varint sizes
+ *   | the writer's state | CRC-32C of all earlier bytes |
  *
  * The file may be longer than `size`, because it overwrites one that was never published.
  *
@@ -57,11 +59,40 @@ static void file_read(struct reader *reader, struct binlog_file *file_out) {
     file_out->timestamp_before = reader_u64(reader);
 }
 
+static void set_write(const struct gtid_set *set, struct buffer *scratch, struct buffer *out) {
+    scratch->size = 0;
+    gtid_set_encode(set, scratch);
+    buffer_append_sized(out, buffer_slice(scratch));
+}
+
+static struct slice gtids_encode(const struct file_table *table, struct arena *arena) {
+    struct buffer out = buffer_of(arena), scratch = buffer_of(arena);
+    buffer_append_sized(&out,
+                        slice_of(table->sources, table->source_count * sizeof *table->sources));
+    set_write(&table->gtids, &scratch, &out);
+    for (uint32_t i = 0; i < table->count; i++)
+        set_write(&table->list[i].gtids_before, &scratch, &out);
+    return buffer_slice(&out);
+}
+
+static bool gtids_read(struct reader *reader, struct arena *arena, struct file_table *table) {
+    const struct slice sources = arena_copy(arena, reader_slice(reader));
+    table->sources = (struct gtid_source *)sources.data;
+    table->source_count = table->source_capacity =
+        (uint32_t)(sources.size / sizeof *table->sources);
+    enum status status = gtid_set_decode(reader_slice(reader), arena, &table->gtids);
+    for (uint32_t i = 0; i < table->count && status == STATUS_OK; i++)
+        status = gtid_set_decode(reader_slice(reader), arena, &table->list[i].gtids_before);
+    return status == STATUS_OK;
+}
+
 static void checkpoint_encode(struct binlog_files *files, uint32_t generation, struct slice state) {
     struct checkpoints *checkpoints = &files->checkpoints;
     const struct file_table *table = &files->table;
-    size_t size = HEAD_BYTES + (size_t)table->count * FILE_BYTES + state.size + CHECKSUM_BYTES;
     arena_reset(&checkpoints->arena);
+    const struct slice gtids = gtids_encode(table, &checkpoints->arena);
+    size_t size =
+        HEAD_BYTES + (size_t)table->count * FILE_BYTES + gtids.size + state.size + CHECKSUM_BYTES;
     uint8_t *bytes = arena_alloc(&checkpoints->arena, size);
     CHECK(bytes != NULL); /* Without this fact, gcc 14 warns of a write to address 0. */
     struct writer writer = writer_of(bytes, size);
@@ -73,6 +104,7 @@ static void checkpoint_encode(struct binlog_files *files, uint32_t generation, s
     writer_u64(&writer, table->last_timestamp);
     writer_u32(&writer, table->count);
     for (uint32_t i = 0; i < table->count; i++) file_write(&writer, &table->list[i]);
+    writer_bytes(&writer, gtids);
     writer_bytes(&writer, state);
     writer_u32(&writer, crc32c(0, writer_written(&writer)));
     CHECK(!writer.failed);
@@ -106,7 +138,8 @@ enum status checkpoint_decode(struct binlog_files *files) {
     if (table.count == 0 || table.count > reader_left(&reader) / FILE_BYTES) return STATUS_CORRUPT;
     table.list = arena_array(&files->stream_arena, struct binlog_file, table.count);
     for (uint32_t i = 0; i < table.count; i++) file_read(&reader, &table.list[i]);
-    if (!table_is_ordered(&table)) return STATUS_CORRUPT;
+    if (!table_is_ordered(&table) || !gtids_read(&reader, &files->stream_arena, &table))
+        return STATUS_CORRUPT;
     files->table = table;
     files->checkpoints.writer_state = reader_take(&reader, reader_left(&reader));
     return STATUS_OK;

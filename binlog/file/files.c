@@ -131,6 +131,7 @@ struct binlog_files *binlog_files_open(const struct binlog_files_options *option
 }
 
 void binlog_files_close(struct binlog_files *files) {
+    requests_close(files);
     attempt_close(files);
     membership_close(files);
     struct arena arena = files->node_arena;

@@ -8,6 +8,7 @@
 #ifndef BINLOG_FILE_FILES_H
 #define BINLOG_FILE_FILES_H
 
+#include "binlog/format/gtid.h"
 #include "wire/configuration.h"
 #include "wire/step.h"
 
@@ -67,8 +68,10 @@ enum binlog_files_phase {
 enum binlog_files_phase binlog_files_phase(const struct binlog_files *files);
 
 /* Begins the first file. The stream has the commits above `timestamp`. time_s is the wall clock for
- * the file's header, and may be 0. */
-void binlog_files_found(struct binlog_files *files, uint64_t timestamp, uint32_t time_s);
+ * the file's header, and may be 0. The first `lacked_count` GTIDs of the stream's UUID stand for
+ * earlier writes, and are in no file (S10). */
+void binlog_files_found(struct binlog_files *files, uint64_t timestamp, uint32_t time_s,
+                        uint64_t lacked_count);
 /* Returns the writer's part of the checkpoint, which is valid until binlog_files_resume. */
 struct slice binlog_files_recovered(const struct binlog_files *files);
 void binlog_files_resume(struct binlog_files *files);
@@ -80,12 +83,15 @@ void binlog_files_lose(struct binlog_files *files, const char *reason);
 bool binlog_files_has_room(const struct binlog_files *files);
 /* Returns the number of transactions so far. */
 uint64_t binlog_files_count(const struct binlog_files *files);
+/* Returns their GTIDs, and those that the stream has lacked from its beginning. */
+const struct gtid_set *binlog_files_gtids(const struct binlog_files *files);
 /* Returns the offset in the newest file at which the next bytes are appended. */
 uint64_t binlog_files_offset(const struct binlog_files *files);
 /* Copies the next events of a transaction. No reader sees them before binlog_files_commit. */
 void binlog_files_append(struct binlog_files *files, struct slice events);
 /* Ends the transaction, and also the file if that is large enough. Timestamps must not fall. */
-void binlog_files_commit(struct binlog_files *files, uint64_t timestamp, uint32_t time_s);
+void binlog_files_commit(struct binlog_files *files, const struct gtid *gtid, uint64_t timestamp,
+                         uint32_t time_s);
 /* Ends the newest file between two transactions, as FLUSH BINARY LOGS does. */
 void binlog_files_rotate(struct binlog_files *files, uint32_t time_s);
 

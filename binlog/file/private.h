@@ -45,6 +45,7 @@ struct binlog_file {
     uint64_t count_before; /* The transactions in all earlier files. */
     /* The timestamp of the last of those, or that of the start of the stream. */
     uint64_t timestamp_before;
+    struct gtid_set gtids_before; /* The set of its Previous_gtids event. */
 };
 
 /* The files that this node has, with consecutive numbers. The last one is open. */
@@ -52,12 +53,17 @@ struct file_table {
     struct binlog_file *list;
     uint32_t count, capacity;
     uint64_t txn_count, last_timestamp;
+    struct gtid_set gtids;
+    /* The UUIDs and tags in the order of their first use. The index names them by their places. */
+    struct gtid_source *sources;
+    uint32_t source_count, source_capacity;
 };
 
 /* The index of a file has an entry for each of its transactions (append.c). */
-enum { INDEX_ENTRY_BYTES = 20 };
+enum { INDEX_ENTRY_BYTES = 32 };
 struct index_entry {
     uint64_t timestamp, end_offset;
+    struct gtid gtid;
 };
 
 struct membership {
@@ -176,7 +182,8 @@ void membership_work(struct binlog_files *files);
 /* ---- append.c ---- */
 
 /* Decodes the entry of the transaction with this number. Returns false if it is damaged. */
-MUST_USE bool index_entry_read(struct slice bytes, uint64_t number, struct index_entry *entry_out);
+MUST_USE bool index_entry_read(const struct file_table *table, struct slice bytes, uint64_t number,
+                               struct index_entry *entry_out);
 
 /* ---- checkpoint.c ---- */
 
@@ -207,6 +214,7 @@ void copy_work(struct binlog_files *files);
 /* ---- requests.c ---- */
 
 void requests_open(struct binlog_files *files);
+void requests_close(struct binlog_files *files);
 void requests_on_message(struct binlog_files *files, const struct message *message);
 void requests_on_read(struct binlog_files *files, const struct disk_done *done);
 /* Drops the requests of a node whose connection has closed. */

@@ -27,6 +27,10 @@ struct request {
     uint64_t read_tag;              /* Not 0 while a read from the disk is in flight. */
     const struct disk_done *loaded; /* The completion of that read, during one attempt. */
     struct search search;
+    /* The GTIDs of the entries after the boundary, as far as they have been read. */
+    struct arena request_arena;
+    struct gtid_set later;
+    uint64_t later_count;
 };
 
 void requests_open(struct binlog_files *files) {
@@ -36,9 +40,16 @@ void requests_open(struct binlog_files *files) {
 }
 
 static void request_end(struct binlog_files *files, struct request *request) {
+    arena_close(&request->request_arena);
     list_remove(&request->link);
     list_push_first(&files->requests.idle, &request->link);
     files->requests.open_count--;
+}
+
+void requests_close(struct binlog_files *files) {
+    LIST_EACH(link, &files->requests.open) {
+        request_end(files, CONTAINER_OF(link, struct request, link));
+    }
 }
 
 static struct message *reply_to(struct binlog_files *files, const struct message *request,
@@ -225,7 +236,8 @@ static enum status search_step(struct binlog_files *files, struct request *reque
     struct slice bytes;
     enum status status = bytes_get(files, request, op, &bytes);
     if (status != STATUS_OK) return status;
-    if (!index_entry_read(bytes, file->count_before + middle + 1, &entry)) return STATUS_CORRUPT;
+    if (!index_entry_read(&files->table, bytes, file->count_before + middle + 1, &entry))
+        return STATUS_CORRUPT;
     const uint64_t key = locate->by == BINLOG_BY_TIMESTAMP ? entry.timestamp : entry.end_offset;
     if (locate->by != BINLOG_BY_COUNT && key > locate->value) {
         search->high = middle;
@@ -234,6 +246,49 @@ static enum status search_step(struct binlog_files *files, struct request *reque
     search->low = middle + 1;
     search->offset = entry.end_offset;
     return STATUS_OK;
+}
+
+/* Reads more entries after the boundary. Returns END when it has all up to the end of the file. */
+static enum status later_step(struct binlog_files *files, struct request *request,
+                              const struct binlog_file *file) {
+    const uint64_t size = files_size_of(files, file, DISK_BINLOG_INDEX);
+    uint64_t next = request->search.low + request->later_count;
+    struct disk_op op = {.file = {DISK_BINLOG_INDEX, files_number(files, file->file)},
+                         .offset = next * INDEX_ENTRY_BYTES};
+    if (op.offset >= size) return op.offset == size ? STATUS_END : STATUS_TIMEOUT;
+    op.size = MIN(size - op.offset, (uint64_t)files->index.piece_bytes);
+    struct slice bytes;
+    const enum status status = bytes_get(files, request, op, &bytes);
+    for (size_t at = 0; status == STATUS_OK && at < bytes.size; at += INDEX_ENTRY_BYTES) {
+        struct index_entry entry;
+        if (!index_entry_read(&files->table, slice_part(bytes, at, INDEX_ENTRY_BYTES),
+                              file->count_before + ++next, &entry))
+            return STATUS_CORRUPT;
+        gtid_set_add(&request->later, &entry.gtid);
+        request->later_count++;
+    }
+    return status;
+}
+
+/* Finds the GTIDs before the boundary. It works back from the end of the file, because most
+ * boundaries are recent. */
+static enum status gtids_find(struct binlog_files *files, struct request *request,
+                              const struct binlog_file *file, struct gtid_set *gtids_out) {
+    enum status status = STATUS_OK;
+    *gtids_out = file->gtids_before;
+    if (request->search.low == 0) return STATUS_OK;
+    while (status == STATUS_OK) status = later_step(files, request, file);
+    if (status != STATUS_END) return status;
+    *gtids_out =
+        gtid_set_subtract(file == files_newest(files) ? &files->table.gtids : &file[1].gtids_before,
+                          &request->later, files->out->arena);
+    return STATUS_OK;
+}
+
+static struct slice set_bytes(const struct binlog_files *files, const struct gtid_set *set) {
+    struct buffer bytes = buffer_of(files->out->arena);
+    gtid_set_encode(set, &bytes);
+    return buffer_slice(&bytes);
 }
 
 static enum status locate_attempt(struct binlog_files *files, struct request *request) {
@@ -245,12 +300,16 @@ static enum status locate_attempt(struct binlog_files *files, struct request *re
     if (status == STATUS_OK) status = file_get(files, files_binlog(files)->first_file, &first);
     while (status == STATUS_OK && search->low < search->high)
         status = search_step(files, request, file);
+    struct gtid_set gtids;
+    if (status == STATUS_OK) status = gtids_find(files, request, file, &gtids);
     if (status != STATUS_OK) return status;
     reply_to(files, &request->message, MESSAGE_BINLOG_LOCATED)->binlog_located =
         (struct binlog_located){.count = file->count_before + search->low,
                                 .file = file->file,
                                 .offset = search->offset,
-                                .purged_count = first->count_before};
+                                .purged_count = first->count_before,
+                                .gtids = set_bytes(files, &gtids),
+                                .purged_gtids = set_bytes(files, &first->gtids_before)};
     return STATUS_OK;
 }
 
@@ -350,6 +409,8 @@ void requests_on_message(struct binlog_files *files, const struct message *messa
                                            : CONTAINER_OF(link, struct request, link);
     const uint64_t wait_us = 1000 * (uint64_t)MIN(wait_ms_of(message), BINLOG_WAIT_MS_MAX);
     *request = (struct request){.message = *message, .until_us = files->now_us + wait_us};
+    arena_open(&request->request_arena, files->options.source, 0);
+    request->later = gtid_set_empty(&request->request_arena);
     list_push_last(&requests->open, &request->link);
     requests->open_count++;
     request_advance(files, request);

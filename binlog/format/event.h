@@ -225,8 +225,8 @@ struct binlog_writer {
 /* Appends the Format_description with which each file begins, after BINLOG_MAGIC. */
 void binlog_put_format(struct binlog_writer *writer);
 void binlog_put_previous_gtids(struct binlog_writer *writer, const struct gtid_set *set);
-/* Appends a Gtid event, which must have no tag. It ignores gtid->transaction_bytes and derives the
- * field from `rest_bytes`, the size of the transaction's other events. */
+/* Appends a Gtid event of the type that suits it. It ignores gtid->transaction_bytes and derives
+ * the field from `rest_bytes`, the size of the transaction's other events. */
 void binlog_put_gtid(struct binlog_writer *writer, const struct binlog_gtid *gtid,
                      uint64_t rest_bytes);
 void binlog_put_query(struct binlog_writer *writer, const struct binlog_query *query);

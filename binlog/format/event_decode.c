@@ -84,18 +84,6 @@ static void decode_gtid(struct reader *reader, struct binlog_gtid *gtid) {
     if (reader_left(reader) > 0) gtid->transaction_bytes = read_packed(reader);
 }
 
-enum tagged_field {
-    TAGGED_FLAGS,
-    TAGGED_UUID,
-    TAGGED_NUMBER,
-    TAGGED_TAG,
-    TAGGED_LAST_COMMITTED,
-    TAGGED_SEQUENCE_NUMBER,
-    TAGGED_COMMIT_TIME,
-    TAGGED_ORIGINAL_COMMIT_TIME,
-    TAGGED_TRANSACTION_BYTES,
-};
-
 /* Reads a signed field, whose lowest bit is its sign. None of them may be negative. */
 static uint64_t read_signed_varlen(struct reader *reader) {
     const uint64_t bits = read_varlen(reader);
@@ -122,6 +110,7 @@ static void decode_tagged_field(struct reader *reader, enum tagged_field field,
         return;
     case TAGGED_ORIGINAL_COMMIT_TIME: gtid->original_commit_us = read_varlen(reader); return;
     case TAGGED_TRANSACTION_BYTES: gtid->transaction_bytes = read_varlen(reader); return;
+    case TAGGED_SERVER_VERSION: break;
     }
     UNREACHABLE();
 }

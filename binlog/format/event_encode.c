@@ -87,9 +87,56 @@ void binlog_put_previous_gtids(struct binlog_writer *writer, const struct gtid_s
     binlog_event_end(writer, start);
 }
 
+static void put_field(struct buffer *out, enum tagged_field field, uint64_t number) {
+    put_varlen(out, field);
+    put_varlen(out, number);
+}
+
+/* The three fields that are doubled have their sign in the lowest bit. */
+static void put_tagged_fields(struct buffer *out, const struct binlog_gtid *gtid,
+                              uint64_t transaction_bytes) {
+    const struct slice tag = gtid_tag(&gtid->gtid.source);
+    put_field(out, TAGGED_FLAGS, gtid->may_have_statements);
+    put_varlen(out, TAGGED_UUID);
+    for (size_t i = 0; i < GTID_UUID_BYTES; i++) put_varlen(out, gtid->gtid.source.uuid[i]);
+    put_field(out, TAGGED_NUMBER, 2 * gtid->gtid.number);
+    put_field(out, TAGGED_TAG, tag.size);
+    buffer_append(out, tag);
+    put_field(out, TAGGED_LAST_COMMITTED, 2 * gtid->last_committed);
+    put_field(out, TAGGED_SEQUENCE_NUMBER, 2 * gtid->sequence_number);
+    put_field(out, TAGGED_COMMIT_TIME, gtid->commit_us);
+    if (gtid->original_commit_us != gtid->commit_us)
+        put_field(out, TAGGED_ORIGINAL_COMMIT_TIME, gtid->original_commit_us);
+    put_field(out, TAGGED_TRANSACTION_BYTES, transaction_bytes);
+    put_field(out, TAGGED_SERVER_VERSION, BINLOG_SERVER_VERSION);
+}
+
+/* Two fields include the size of the body, which they affect. So the body is written until it has
+ * stopped growing. */
+static void put_tagged_gtid(struct binlog_writer *writer, const struct binlog_gtid *gtid,
+                            uint64_t rest_bytes) {
+    enum { SERIALIZATION_VERSION = 1, LAST_REQUIRED_FIELD = 0 };
+    struct buffer *out = writer->out;
+    const size_t start = binlog_event_begin(writer, BINLOG_TAGGED_GTID, 0), body = out->size;
+    size_t size;
+    do {
+        size = out->size - body;
+        out->size = body;
+        put_varlen(out, SERIALIZATION_VERSION);
+        put_varlen(out, size);
+        put_varlen(out, LAST_REQUIRED_FIELD);
+        put_tagged_fields(out, gtid,
+                          BINLOG_HEADER_BYTES + size + checksum_bytes(writer) + rest_bytes);
+    } while (out->size - body != size);
+    binlog_event_end(writer, start);
+}
+
 void binlog_put_gtid(struct binlog_writer *writer, const struct binlog_gtid *gtid,
                      uint64_t rest_bytes) {
-    CHECK(gtid_tag(&gtid->gtid.source).size == 0);
+    if (gtid_tag(&gtid->gtid.source).size > 0) {
+        put_tagged_gtid(writer, gtid, rest_bytes);
+        return;
+    }
     struct buffer *out = writer->out;
     const bool is_anonymous = gtid->gtid.number == 0;
     const size_t start =

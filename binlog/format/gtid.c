@@ -167,6 +167,13 @@ bool gtid_set_intersects(const struct gtid_set *a, const struct gtid_set *b) {
     return false;
 }
 
+uint64_t gtid_set_size(const struct gtid_set *set) {
+    uint64_t size = 0;
+    for (uint32_t i = 0; i < set->count; i++)
+        size += set->ranges[i].last - set->ranges[i].first + 1;
+    return size;
+}
+
 uint64_t gtid_set_next_missing(const struct gtid_set *set, const struct gtid_source *source,
                                uint64_t from) {
     const struct gtid_range *range = set_find(set, source, from);

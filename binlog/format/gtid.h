@@ -51,6 +51,9 @@ static inline struct gtid_source gtid_source_of(const uint8_t uuid[GTID_UUID_BYT
     memcpy(source.uuid, uuid, GTID_UUID_BYTES);
     return source;
 }
+static inline bool gtid_equal(const struct gtid *a, const struct gtid *b) {
+    return a->number == b->number && memcmp(&a->source, &b->source, sizeof a->source) == 0;
+}
 static inline struct slice gtid_tag(const struct gtid_source *source) {
     return slice_of(source->tag, strnlen(source->tag, GTID_TAG_BYTES_MAX));
 }
@@ -82,6 +85,8 @@ struct gtid_set gtid_set_subtract(const struct gtid_set *a, const struct gtid_se
 bool gtid_set_contains(const struct gtid_set *set, const struct gtid *gtid);
 bool gtid_set_is_subset(const struct gtid_set *part, const struct gtid_set *whole);
 bool gtid_set_intersects(const struct gtid_set *a, const struct gtid_set *b);
+/* Returns the number of GTIDs in the set, modulo 2^64. */
+uint64_t gtid_set_size(const struct gtid_set *set);
 /* Returns the smallest number of the source, from `from` on, that the set lacks. */
 uint64_t gtid_set_next_missing(const struct gtid_set *set, const struct gtid_source *source,
                                uint64_t from);

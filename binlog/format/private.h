@@ -64,6 +64,27 @@ static inline uint64_t read_varlen(struct reader *reader) {
     return more == 8 ? rest : (rest << 8 | first) >> (more + 1);
 }
 
+static inline void put_varlen(struct buffer *out, uint64_t number) {
+    uint32_t more = 0;
+    while (more < 8 && number >> 7 * (more + 1) != 0) more++;
+    if (more == 8) put_le(out, 0xff, 1);
+    put_le(out, more == 8 ? number : number << (more + 1) | ((1u << more) - 1), MIN(more + 1, 8u));
+}
+
+/* The numbers of the fields of a tagged Gtid event. */
+enum tagged_field {
+    TAGGED_FLAGS,
+    TAGGED_UUID,
+    TAGGED_NUMBER,
+    TAGGED_TAG,
+    TAGGED_LAST_COMMITTED,
+    TAGGED_SEQUENCE_NUMBER,
+    TAGGED_COMMIT_TIME,
+    TAGGED_ORIGINAL_COMMIT_TIME,
+    TAGGED_TRANSACTION_BYTES,
+    TAGGED_SERVER_VERSION,
+};
+
 /* The bitmaps of events begin at the lowest bit of their first byte. */
 static inline size_t bitmap_bytes(size_t bit_count) { return (bit_count + 7) / 8; }
 static inline bool bitmap_has(struct slice bitmap, size_t bit) {

@@ -23,7 +23,7 @@
  * into max_allowed_packet. */
 #define STATEMENT_BYTES (256 * KIB)
 /* The room in front of the other events, into which the Gtid is copied. */
-#define GTID_ROOM_BYTES 128
+#define GTID_ROOM_BYTES 192
 /* The work of a change, besides its bytes. */
 #define CHANGE_WORK_BYTES 64
 
@@ -73,7 +73,7 @@ void renderer_close(struct renderer *renderer) {
 }
 
 void render_begin(struct renderer *renderer, const struct render_txn *txn, uint64_t position) {
-    CHECK(txn->statement == NULL || txn->change_count == 0);
+    CHECK(txn->statement == NULL || txn->change_count == 0 || txn->origin.precedes_rows);
     arena_reset(&renderer->txn_arena);
     map_close(&renderer->unique_updates);
     if (renderer->events.capacity > HELD_BYTES) {
@@ -87,10 +87,11 @@ void render_begin(struct renderer *renderer, const struct render_txn *txn, uint6
     renderer->next = 0;
     renderer->measured_bytes = 0;
     renderer->position = position;
-    renderer->writer = (struct binlog_writer){.out = &renderer->events,
-                                              .server_id = txn->server_id,
-                                              .time_s = (uint32_t)(txn->commit_us / US_PER_SECOND),
-                                              .defers_checksums = true};
+    renderer->writer =
+        (struct binlog_writer){.out = &renderer->events,
+                               .server_id = txn->origin.server_id,
+                               .time_s = (uint32_t)(txn->origin.commit_us / US_PER_SECOND),
+                               .defers_checksums = true};
 }
 
 /* ---- classifying ---- */
@@ -115,14 +116,27 @@ static enum status classify_some(struct renderer *renderer) {
         arena_reset(&renderer->row_arena);
         if (status != STATUS_OK) return status;
         renderer->kinds[renderer->next] = (uint8_t)kind;
-        if (kind == CHANGE_UNIQUE_UPDATE) note_unique_update(renderer, renderer->next);
+        if (kind == CHANGE_UNIQUE_UPDATE && !renderer->txn.keeps_order)
+            note_unique_update(renderer, renderer->next);
         renderer->is_visible = renderer->is_visible || kind != CHANGE_NONE;
         work += CHANGE_WORK_BYTES + change->before.size + change->after.size;
     }
-    return renderer->is_visible ? STATUS_OK : STATUS_END;
+    return renderer->is_visible || renderer->txn.may_be_empty ? STATUS_OK : STATUS_END;
 }
 
 /* ---- writing ---- */
+
+/* Without reordering, the pass only tells the kind of the next change. */
+static const struct render_change *peek_in_order(struct renderer *renderer) {
+    for (; renderer->next < renderer->txn.change_count; renderer->next++) {
+        const uint8_t kind = renderer->kinds[renderer->next];
+        renderer->pass = kind == CHANGE_DELETE   ? PASS_DELETES
+                         : kind == CHANGE_INSERT ? PASS_INSERTS
+                                                 : PASS_UPDATES;
+        if (kind != CHANGE_NONE) return &renderer->txn.changes[renderer->next];
+    }
+    return NULL;
+}
 
 /* Returns the next change to write, without consuming it, or NULL after the last pass. */
 static const struct render_change *peek_change(struct renderer *renderer) {
@@ -131,6 +145,7 @@ static const struct render_change *peek_change(struct renderer *renderer) {
         [PASS_UPDATES] = 1u << CHANGE_UPDATE | 1u << CHANGE_UNIQUE_UPDATE,
         [PASS_INSERTS] = 1u << CHANGE_INSERT | 1u << CHANGE_REPLACE,
     };
+    if (renderer->txn.keeps_order) return peek_in_order(renderer);
     for (; renderer->pass < PASS_END; renderer->pass++, renderer->next = 0) {
         for (; renderer->next < renderer->txn.change_count; renderer->next++) {
             if (kinds_of_pass[renderer->pass] >> renderer->kinds[renderer->next] & 1)
@@ -240,17 +255,37 @@ static void clear_events(struct renderer *renderer) {
     renderer->events.size = GTID_ROOM_BYTES;
 }
 
+static bool is_lone_statement(const struct render_txn *txn) {
+    return txn->statement != NULL && !txn->origin.precedes_rows;
+}
+
+/* Writes a BEGIN or a COMMIT. */
+static void write_word(struct renderer *renderer, struct slice word) {
+    const struct binlog_query query = {.text = word,
+                                       .client_collation = COLLATION_DEFAULT,
+                                       .connection_collation = COLLATION_DEFAULT,
+                                       .server_collation = COLLATION_DEFAULT,
+                                       .suppresses_use = true};
+    binlog_put_query(&renderer->writer, &query);
+}
+
+static void write_ddl(struct renderer *renderer) {
+    struct binlog_query query = *renderer->txn.statement;
+    struct buffer text = buffer_of(&renderer->txn_arena);
+    if (renderer->txn.origin.precedes_rows) {
+        buffer_append(&text, query.text);
+        buffer_append(&text, SLICE_LITERAL(" START TRANSACTION"));
+        query.text = buffer_slice(&text);
+    }
+    binlog_put_query(&renderer->writer, &query);
+}
+
 static void start_writing(struct renderer *renderer) {
-    static const struct binlog_query begin = {.text = {(const uint8_t *)"BEGIN", 5},
-                                              .client_collation = COLLATION_DEFAULT,
-                                              .connection_collation = COLLATION_DEFAULT,
-                                              .server_collation = COLLATION_DEFAULT,
-                                              .suppresses_use = true};
-    const struct binlog_query *statement = renderer->txn.statement;
     clear_events(renderer);
     renderer->pass = PASS_DELETES;
     renderer->next = 0;
-    binlog_put_query(&renderer->writer, statement != NULL ? statement : &begin);
+    if (!is_lone_statement(&renderer->txn)) write_word(renderer, SLICE_LITERAL("BEGIN"));
+    if (renderer->txn.statement != NULL) write_ddl(renderer);
 }
 
 /* Writes the statements of one step. Returns BUSY if more remain. */
@@ -261,8 +296,10 @@ static enum status write_some(struct renderer *renderer) {
         const enum status status = write_statement(renderer, change->table);
         if (status != STATUS_OK) return status;
     }
-    if (renderer->txn.statement == NULL)
-        binlog_put_xid(&renderer->writer, renderer->txn.gtid.number);
+    if (!renderer->is_visible)
+        write_word(renderer, SLICE_LITERAL("COMMIT"));
+    else if (!is_lone_statement(&renderer->txn))
+        binlog_put_xid(&renderer->writer, renderer->txn.number);
     return STATUS_OK;
 }
 
@@ -272,12 +309,12 @@ static enum status write_some(struct renderer *renderer) {
 static size_t prepend_gtid(struct renderer *renderer, uint64_t rest_bytes) {
     const struct render_txn *txn = &renderer->txn;
     /* Each transaction depends on the one before, so a parallel replica keeps the order. */
-    const struct binlog_gtid gtid = {.gtid = txn->gtid,
+    const struct binlog_gtid gtid = {.gtid = txn->origin.gtid,
                                      .may_have_statements = txn->statement != NULL,
-                                     .last_committed = txn->gtid.number - 1,
-                                     .sequence_number = txn->gtid.number,
+                                     .last_committed = txn->number - 1,
+                                     .sequence_number = txn->number,
                                      .commit_us = txn->commit_us,
-                                     .original_commit_us = txn->commit_us};
+                                     .original_commit_us = txn->origin.commit_us};
     struct buffer event = buffer_of(&renderer->txn_arena);
     struct binlog_writer writer = renderer->writer;
     writer.out = &event;

@@ -1,6 +1,7 @@
 /* render.h: the binlog events of one committed transaction (S4).
  *
  *   rows  | Gtid | BEGIN | deletes | updates | inserts | Xid |        DDL  | Gtid | Query |
+ *   empty | Gtid | BEGIN | COMMIT |        CREATE .. SELECT  | Gtid | BEGIN | Query | rows | Xid |
  *
  * The input is the net change of each row. The rows are written in groups, each of which a consumer
  * sees as one statement: a Table_map, and then rows events of that table.
@@ -16,6 +17,7 @@
 #define BINLOG_RENDER_RENDER_H
 
 #include "binlog/format/event.h"
+#include "binlog/format/journal.h"
 #include "row/format/row.h"
 
 /* One version of a table's definition, prepared for rendering. It also serves the partitions. */
@@ -35,10 +37,15 @@ struct render_change {
 };
 
 struct render_txn {
-    struct gtid gtid;
-    uint64_t commit_us; /* the wall clock, in microseconds since 1970 */
-    uint32_t server_id; /* of the server on which the transaction first committed (A2) */
-    const struct binlog_query *statement; /* a DDL statement, or NULL; it excludes changes */
+    struct binlog_origin origin; /* none of its numbers is 0 */
+    uint64_t number;             /* its place in the stream, from 1 */
+    uint64_t commit_us;          /* the wall clock of this cluster, in microseconds since 1970 */
+    struct slice session_state;
+    /* A DDL statement, or NULL. It excludes changes, unless origin.precedes_rows is set. */
+    const struct binlog_query *statement;
+    bool may_be_empty; /* It is written even if no row changes, because its GTID is used up. */
+    /* The changes are a valid sequence of writes instead of net changes, and are not reordered. */
+    bool keeps_order;
     /* In any order that all stream nodes share. The events are smallest if the changes of a table
      * are adjacent. */
     const struct render_change *changes;

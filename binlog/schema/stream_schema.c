@@ -34,6 +34,8 @@ struct stream_schema {
     struct arena schema_arena, change_arena;
     uint64_t stream_id;
     bool is_complete;
+    bool only_follows; /* The dictionary has DICTIONARY_KEY_ONLY_FOLLOWS. */
+    uint32_t added_id; /* The last table that the current change has defined, or 0. */
     const struct row_layout *pair_layout;
     struct map by_id;        /* Maps the id of a definition to its struct schema_entry. */
     struct map by_stored_id; /* The same for the ids of its partitions, or else its own. */
@@ -70,6 +72,10 @@ void stream_schema_close(struct stream_schema *schema) {
 
 bool stream_schema_is_complete(const struct stream_schema *schema) { return schema->is_complete; }
 
+bool stream_schema_has_history(const struct stream_schema *schema) {
+    return !schema->only_follows && (schema->by_id.count > 0 || schema->stream_id > 1);
+}
+
 /* ---- tables ---- */
 
 static void table_remove(struct stream_schema *schema, uint32_t id) {
@@ -92,6 +98,7 @@ static void table_add(struct stream_schema *schema, uint32_t id, struct slice by
         slice_of(memcpy(entry->ids + count, bytes.data, bytes.size), bytes.size);
     arena_open(&entry->definition_arena, schema->source, 0);
     (void)map_put(&schema->by_id, id, entry);
+    schema->added_id = id;
     for (uint32_t i = 0; i < count; i++) {
         entry->ids[i] = partitioning == NULL ? id : (uint32_t)partitioning->items[i].table_id;
         (void)map_put(&schema->by_stored_id, entry->ids[i], entry);
@@ -118,8 +125,7 @@ static enum status tables_put(struct stream_schema *schema, struct reader *table
     return tables->failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
-struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t table_id) {
-    struct schema_entry *entry = map_find(&schema->by_stored_id, table_id);
+static struct stream_table *entry_table(struct schema_entry *entry) {
     if (entry == NULL) return NULL;
     if (entry->table.definition != NULL) return &entry->table;
     struct arena *arena = &entry->definition_arena;
@@ -129,6 +135,14 @@ struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t t
     entry->table =
         (struct stream_table){definition, row_layout_of_table(definition, arena), arena, NULL};
     return &entry->table;
+}
+
+struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t table_id) {
+    return entry_table(map_find(&schema->by_stored_id, table_id));
+}
+
+struct stream_table *stream_schema_find_defined(struct stream_schema *schema, uint32_t table_id) {
+    return entry_table(map_find(&schema->by_id, table_id));
 }
 
 /* ---- pairs ---- */
@@ -154,19 +168,25 @@ static enum status apply_repetition(struct stream_schema *schema, struct slice v
     return tables_put(schema, &reader);
 }
 
+enum status stream_statement_decode(struct slice bytes, struct stream_statement *statement_out) {
+    struct reader reader = reader_of(bytes);
+    const struct binlog_origin origin = binlog_origin_decode(&reader);
+    const struct slice events = reader_take(&reader, reader_left(&reader));
+    struct binlog_decoder decoder = {.has_checksums = true};
+    struct binlog_event event;
+    if (binlog_decode(&decoder, events, &event) != STATUS_OK || event.header.type != BINLOG_QUERY)
+        return STATUS_CORRUPT;
+    event.query.time_s = event.header.time_s;
+    *statement_out = (struct stream_statement){
+        .is_present = true, .origin = origin, .bytes = bytes, .query = event.query};
+    return STATUS_OK;
+}
+
 static enum status apply_statement(const struct stream_schema *schema, struct slice value,
                                    struct stream_statement *statement_out) {
     if (!schema->is_complete) return STATUS_OK;
     if (value.data[0] != STREAM_STATEMENT_EVENT) return STATUS_UNSUPPORTED;
-    struct binlog_decoder decoder = {.has_checksums = true};
-    struct binlog_event event;
-    if (binlog_decode(&decoder, slice_part(value, 1, value.size), &event) != STATUS_OK ||
-        event.header.type != BINLOG_QUERY)
-        return STATUS_CORRUPT;
-    event.query.time_s = event.header.time_s;
-    *statement_out =
-        (struct stream_statement){true, event.header.server_id, event.header.time_s, event.query};
-    return STATUS_OK;
+    return stream_statement_decode(slice_part(value, 1, value.size), statement_out);
 }
 
 /* An empty value deletes the pair. */
@@ -174,6 +194,7 @@ static enum status apply_pair(struct stream_schema *schema, struct slice key, st
                               struct stream_statement *statement_out) {
     if (slice_has_prefix(key, TABLE_KEY_PREFIX))
         return apply_table(schema, slice_part(key, TABLE_KEY_PREFIX.size, key.size), value);
+    if (slice_equal(key, DICTIONARY_KEY_ONLY_FOLLOWS)) schema->only_follows = value.size > 0;
     if (value.size == 0) return STATUS_OK;
     if (slice_equal(key, DICTIONARY_KEY_STREAM_TABLES)) return apply_repetition(schema, value);
     if (slice_equal(key, DICTIONARY_KEY_STREAM_STATEMENT))
@@ -210,6 +231,7 @@ enum status stream_schema_apply(struct stream_schema *schema, const struct dicti
     struct arena *arena = &schema->change_arena;
     arena_reset(arena);
     *statement_out = (struct stream_statement){0};
+    schema->added_id = 0;
     struct piece *pieces = arena_array(arena, struct piece, row_count);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < row_count && status == STATUS_OK; i++)
@@ -225,6 +247,7 @@ enum status stream_schema_apply(struct stream_schema *schema, const struct dicti
         }
         status = apply_pair(schema, key, buffer_slice(&value), statement_out);
     }
+    statement_out->table_id = schema->added_id;
     return status;
 }
 

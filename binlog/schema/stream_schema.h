@@ -20,6 +20,7 @@
 #define BINLOG_SCHEMA_STREAM_SCHEMA_H
 
 #include "binlog/format/event.h"
+#include "binlog/format/journal.h"
 #include "row/format/row.h"
 
 struct stream_schema;
@@ -37,11 +38,15 @@ struct dictionary_row {
 
 /* The statement that a change of the dictionary has made visible. */
 struct stream_statement {
-    bool is_present;           /* Most steps of a schema change job have no statement. */
-    uint32_t origin;           /* The server id of the statement's origin, or 0 for this cluster. */
-    uint32_t time_s;           /* The statement's NOW(), which its Query event must have as time. */
+    bool is_present; /* Most steps of a schema change job have no statement. */
+    struct binlog_origin origin;
+    uint32_t table_id;         /* The last table that the change has defined, or 0. */
+    struct slice bytes;        /* The encoded statement, which lives as long as `query`. */
     struct binlog_query query; /* It is valid until the next call that changes the schema. */
 };
+/* Decodes such bytes, into which the result points. Returns CORRUPT if they are malformed. */
+MUST_USE enum status stream_statement_decode(struct slice bytes,
+                                             struct stream_statement *statement_out);
 
 /* Applies one committed transaction of the dictionary, whose rows may be in any order. Call it for
  * every such transaction, also before the stream begins. After an error the stream must end:
@@ -52,6 +57,9 @@ MUST_USE enum status stream_schema_apply(struct stream_schema *schema,
                                          struct stream_statement *statement_out);
 /* Returns whether the state has all tables (STREAM-SCHEMA-2). */
 bool stream_schema_is_complete(const struct stream_schema *schema);
+/* Returns whether a stream that began now would lack writes that have begun in this cluster (S10).
+ * A schema that was loaded from a checkpoint does not know that. */
+bool stream_schema_has_history(const struct stream_schema *schema);
 
 /* A table as consumers know it. All partitions of a table share one. */
 struct stream_table {
@@ -67,6 +75,8 @@ struct stream_table {
  * next stream_schema_apply. Returns NULL if the rows are not in the stream, as for index tables,
  * the copy of an ALTER TABLE, the server's own tables and dropped tables. */
 struct stream_table *stream_schema_find(struct stream_schema *schema, uint32_t table_id);
+/* The same for the id of a definition. */
+struct stream_table *stream_schema_find_defined(struct stream_schema *schema, uint32_t table_id);
 
 /* Appends the state, for a checkpoint. Equal states give equal bytes. */
 void stream_schema_save(const struct stream_schema *schema, struct buffer *out);

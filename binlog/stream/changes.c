@@ -8,6 +8,7 @@
 
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
+#include "wire/annotation.h"
 #include "wire/pack.h"
 
 #define STEP_OPS_MAX (4 * STEP_ROWS_MAX)
@@ -112,6 +113,12 @@ void changes_open(struct changes *changes, const struct merged_txn *txn,
 
 void changes_close(struct changes *changes) { slice_map_close(&changes->parts); }
 
+struct render_table *changes_render_table(struct stream_table *table) {
+    if (table->rendered == NULL)
+        table->rendered = render_table_open(table->definition, table->arena);
+    return table->rendered;
+}
+
 static void changes_add(struct changes *changes, const struct record_op *op, struct slice before) {
     if (op->kind != RECORD_OP_PUT && before.size == 0) return;
     struct stream_table *table = stream_schema_find(changes->schema, op->table_id);
@@ -120,10 +127,8 @@ static void changes_add(struct changes *changes, const struct record_op *op, str
         changes_note_part(changes, op);
         return;
     }
-    if (table->rendered == NULL)
-        table->rendered = render_table_open(table->definition, table->arena);
     struct render_change *change = &changes->list[changes->count++];
-    *change = (struct render_change){table->rendered, before, op->row};
+    *change = (struct render_change){changes_render_table(table), before, op->row};
     if (!row_is_stub(op->row)) return;
     struct long_row *row = arena_new(changes->arena, struct long_row);
     *row = (struct long_row){changes->long_rows, change, op->table_id, op->key};
@@ -141,6 +146,44 @@ enum status changes_step(struct changes *changes) {
     if (row == NULL || changes->parts.count == 0) return STATUS_OK;
     changes->long_rows = row->next;
     return long_row_expand(changes, row) == STATUS_OK ? STATUS_BUSY : STATUS_CORRUPT;
+}
+
+/* ---- the annotation ---- */
+
+/* The XID is the first operation of a PREPARE, which is the last record of its share. */
+static struct slice branch_of(const struct merged_txn *txn) {
+    const struct merged_ops *last = txn->shares->last;
+    struct record_op op;
+    if (!txn->is_branch || last == NULL) return SLICE_EMPTY;
+    struct reader reader = reader_of(slice_of(last->bytes, last->size));
+    return record_op_next(&reader, &op) ? op.key : SLICE_EMPTY;
+}
+
+static void share_append_annotation(const struct merged_share *share, struct buffer *out) {
+    struct op_cursor cursor = op_cursor_of(share);
+    for (struct record_op op; op_next(&cursor, &op) && cursor.share == share;) {
+        if (op.kind == RECORD_OP_BRANCH) continue;
+        if (op.kind != RECORD_OP_ANNOTATION) return;
+        buffer_append(out, op.row);
+    }
+}
+
+enum status changes_read_annotation(const struct merged_txn *txn, struct arena *arena,
+                                    struct annotated *annotated_out) {
+    struct buffer bytes = buffer_of(arena);
+    struct annotation annotation;
+    struct decoded_journal journal = {.steps = arena_new(arena, struct journal_step),
+                                      .step_count = 1};
+    for (const struct merged_share *share = txn->shares; share != NULL; share = share->next)
+        share_append_annotation(share, &bytes);
+    if (!annotation_decode(buffer_slice(&bytes), &annotation) ||
+        (annotation.journal.size > 0 &&
+         journal_decode(annotation.journal, arena, &journal) != STATUS_OK))
+        return STATUS_CORRUPT;
+    if (journal.step_count == 1 && journal.steps[0].session_state.size == 0)
+        journal.steps[0].session_state = annotation.session_state;
+    *annotated_out = (struct annotated){annotation.is_unlogged, branch_of(txn), journal};
+    return STATUS_OK;
 }
 
 /* ---- the dictionary ---- */

@@ -41,6 +41,18 @@ void changes_close(struct changes *changes);
 /* Does a bounded part of the work. Returns OK at the end, BUSY if more steps must follow, or
  * CORRUPT if a long row is damaged. */
 MUST_USE enum status changes_step(struct changes *changes);
+/* Returns the table as the renderer needs it. */
+struct render_table *changes_render_table(struct stream_table *table);
+
+/* What the log says about a transaction besides its rows (wire/annotation.h). */
+struct annotated {
+    bool is_unlogged;
+    struct slice branch;            /* The XID of an XA branch. */
+    struct decoded_journal journal; /* A client's transaction has one step without an origin. */
+};
+/* The result lives in `arena`. Returns CORRUPT if the annotation is malformed. */
+MUST_USE enum status changes_read_annotation(const struct merged_txn *txn, struct arena *arena,
+                                             struct annotated *annotated_out);
 
 /* Returns whether the transaction is a change of the data dictionary (V7). */
 bool changes_are_of_dictionary(const struct merged_txn *txn);

@@ -228,7 +228,6 @@ static enum status on_commit(struct merger *merger, struct merger_shard *shard,
     (void)id_encode(commit->incarnation, commit->txn_number, txn->id);
     txn->timestamp = commit->timestamp;
     txn->is_decided = true;
-    txn->origin = commit->origin;
     txn->shares = share_of_record(merger, shard, commit->ops, commit->op_count);
     txn->shares->end = shard->position;
     merger_enter(merger, txn);
@@ -261,7 +260,6 @@ static enum status on_prepare(struct merger *merger, struct merger_shard *shard,
     share->next = *at;
     *at = share;
     txn->timestamp = MAX(txn->timestamp, prepare->timestamp);
-    txn->origin = MAX(txn->origin, prepare->origin);
     shard_note_timestamp(shard, prepare->timestamp);
     return STATUS_OK;
 }

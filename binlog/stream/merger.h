@@ -46,7 +46,6 @@ struct merged_txn {
     uint64_t timestamp;    /* The largest known proposal, until it is the commit timestamp. */
     bool is_decided, is_branch;
     bool is_prepared; /* Other shards may have shares of it too. */
-    uint32_t origin;
     /* The wall time of the commit, which merger_next sets. Before that, an entry with a wall time
      * and without shares stands for a reading of the clock (LOG-FEED-4). */
     uint64_t wall_us;

@@ -5,7 +5,7 @@
  *
  *   merger  | closed | ready timestamp | wall time | count | shard .. | count | transaction .. |
  *   shard   | id | flags | position | bound | shares: open chains | shares: the last chain |
- *   txn     | id: 12 bytes | flags | timestamp | origin | wall time | shares |
+ *   txn     | id: 12 bytes | flags | timestamp | wall time | shares |
  *   shares  | share .. | 0 |
  *   share   | shard | begin | end | (size, operations, their count) .. | 0 |
  *
@@ -37,7 +37,6 @@ static void txn_save(const struct merged_txn *txn, struct buffer *out) {
                                   (txn->is_branch ? TXN_IS_BRANCH : 0u) |
                                   (txn->is_prepared ? TXN_IS_PREPARED : 0u));
     buffer_append_varint(out, txn->timestamp);
-    buffer_append_varint(out, txn->origin);
     buffer_append_varint(out, txn->wall_us);
     shares_save(txn->shares, out);
 }
@@ -119,7 +118,6 @@ static void txn_load(struct merger *merger, struct reader *reader) {
     txn->is_branch = (flags & TXN_IS_BRANCH) != 0;
     txn->is_prepared = (flags & TXN_IS_PREPARED) != 0;
     txn->timestamp = reader_varint(reader);
-    txn->origin = (uint32_t)reader_varint(reader);
     txn->wall_us = reader_varint(reader);
     txn->shares = shares_load(merger, reader);
     merger_enter(merger, txn);

@@ -1,7 +1,7 @@
 /* stream_node.c: moves one transaction at a time through the parts of a stream node.
  *
  *     idle --rows--> collecting --> rendering --> idle
- *       '--a change of the dictionary with a statement--^
+ *       '--a statement, or a journal with rows--^       (once for each transaction of the relay)
  *
  * The state of the stream exists only while the files are EMPTY or WRITING. While they are EMPTY,
  * the node merges the logs but writes nothing, until the stream may begin (S3).
@@ -9,16 +9,18 @@
  *   (STREAM-NODE-1) The bytes depend only on the logs and on the timestamp at which the stream
  *       began. Pauses, restarts and the moments of checkpoints change none of them.
  *   (STREAM-NODE-2) A checkpoint is taken between two timestamps. Its part from this file is
- *           | u8 version | u64 begin timestamp | u64 size | schema | merger |
+ *           | u8 version | u64 begin timestamp | u64 size | schema | relay | merger |
  *   (STREAM-NODE-3) A transaction that cannot be written makes the node give up its files. It is
  *       never skipped.
+ *   (STREAM-NODE-4) No GTID is written twice. An applier records that of a DDL statement in a later
+ *       commit, which is left out if the statement has the GTID already.
  */
 #include "binlog/stream/stream_node.h"
 
 #include "base/format_level.h"
 #include "base/machine.h"
-#include "binlog/stream/changes.h"
 #include "binlog/stream/fetcher.h"
+#include "binlog/stream/relay.h"
 #include "row/json/json_build.h"
 #include "wire/pack.h"
 
@@ -53,7 +55,9 @@ struct stream {
     struct merged_txn *txn;
     struct changes changes;
     struct stream_statement statement;
-    uint32_t time_s; /* The time of the transaction's events. */
+    struct annotated annotated;
+    struct relay relay;
+    uint32_t relayed_count; /* The transactions of the relay that have been begun. */
 
     bool is_saving; /* A checkpoint is under way. */
     uint64_t saved_us, saved_count, schema_bytes;
@@ -93,15 +97,37 @@ static void txn_fail(struct stream_node *node, const char *activity, enum status
         (unsigned long long)node->stream.txn->timestamp, status_text(status));
 }
 
-/* Completes `rendered` with the transaction's identity, and gives it to the renderer. */
-static void txn_begin_rendering(struct stream_node *node, struct render_txn *rendered) {
+/* Fills in what the origin leaves to this cluster. */
+static void txn_identify(const struct stream_node *node, struct render_txn *txn) {
     const struct cluster_configuration *configuration = binlog_files_configuration(node->files);
-    rendered->gtid.source = gtid_source_of(configuration->binlog.uuid);
-    rendered->gtid.number = binlog_files_count(node->files) + 1;
-    if (rendered->server_id == 0) rendered->server_id = binlog_server_id(configuration->cluster_id);
-    node->stream.time_s = seconds_of(node->stream.txn->wall_us);
-    render_begin(node->renderer, rendered, binlog_files_offset(node->files));
+    const struct gtid_source own = gtid_source_of(configuration->binlog.uuid);
+    const struct gtid_set *written = binlog_files_gtids(node->files);
+    struct binlog_origin *origin = &txn->origin;
+    txn->number = binlog_files_count(node->files) + 1;
+    txn->commit_us = node->stream.txn->wall_us;
+    /* STREAM-NODE-4 */
+    txn->may_be_empty = origin->gtid.number != 0 && !gtid_set_contains(written, &origin->gtid);
+    if (!txn->may_be_empty) origin->gtid = (struct gtid){own, gtid_set_last(written, &own) + 1};
+    if (origin->server_id == 0) origin->server_id = binlog_server_id(configuration->cluster_id);
+    if (origin->commit_us == 0) origin->commit_us = txn->commit_us;
+}
+
+/* Gives the relay's next transaction to the renderer, or ends the commit after the last one. */
+static void txn_render_next(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    if (stream->relayed_count == stream->relay.txn_count) {
+        txn_end(node);
+        return;
+    }
+    struct render_txn *txn = &stream->relay.txns[stream->relayed_count++];
+    txn_identify(node, txn);
+    render_begin(node->renderer, txn, binlog_files_offset(node->files));
+}
+
+static void txn_begin_rendering(struct stream_node *node) {
     machine_move(&node->stream.stage, TXN_RENDERING);
+    node->stream.relayed_count = 0;
+    txn_render_next(node);
 }
 
 /* A SQL daemon logs exactly this text for every FLUSH that concerns the binlog. */
@@ -121,14 +147,27 @@ static void txn_begin_dictionary(struct stream_node *node) {
     } else if (is_writing(node) && is_rotation(statement)) {
         binlog_files_rotate(node->files, seconds_of(stream->txn->wall_us));
         txn_end(node);
-    } else if (!is_writing(node) || !statement->is_present ||
-               statement->origin == ORIGIN_UNLOGGED) {
+    } else if (!is_writing(node) || !statement->is_present) {
         txn_end(node);
     } else {
-        struct render_txn rendered = {.commit_us = stream->txn->wall_us,
-                                      .server_id = statement->origin,
-                                      .statement = &statement->query};
-        txn_begin_rendering(node, &rendered);
+        relay_statement(&stream->relay, statement);
+        txn_begin_rendering(node);
+    }
+}
+
+static void txn_begin_rows(struct stream_node *node) {
+    struct stream *stream = &node->stream;
+    enum status status = changes_read_annotation(stream->txn, &node->txn_arena, &stream->annotated);
+    if (status != STATUS_OK) {
+        txn_fail(node, "read the annotation of", status);
+    } else if (stream->annotated.is_unlogged) {
+        txn_end(node);
+    } else if (stream->annotated.journal.write_count > 0) {
+        relay_rows(&stream->relay, &stream->annotated, &stream->changes);
+        txn_begin_rendering(node);
+    } else {
+        changes_open(&stream->changes, stream->txn, stream->schema, &node->txn_arena);
+        machine_move(&stream->stage, TXN_COLLECTING);
     }
 }
 
@@ -142,11 +181,10 @@ static bool txn_begin(struct stream_node *node) {
     if (status != STATUS_OK) return false;
     if (changes_are_of_dictionary(stream->txn)) {
         txn_begin_dictionary(node);
-    } else if (!is_writing(node) || stream->txn->origin == ORIGIN_UNLOGGED) {
-        txn_end(node);
+    } else if (is_writing(node)) {
+        txn_begin_rows(node);
     } else {
-        changes_open(&stream->changes, stream->txn, stream->schema, &node->txn_arena);
-        machine_move(&stream->stage, TXN_COLLECTING);
+        txn_end(node);
     }
     return true;
 }
@@ -160,12 +198,9 @@ static size_t txn_collect(struct stream_node *node) {
         txn_fail(node, "read a long row of", status);
         return 0;
     }
-    struct render_txn rendered = {.commit_us = stream->txn->wall_us,
-                                  .server_id = stream->txn->origin,
-                                  .changes = stream->changes.list,
-                                  .change_count = stream->changes.count};
+    relay_rows(&stream->relay, &stream->annotated, &stream->changes);
     changes_close(&stream->changes);
-    txn_begin_rendering(node, &rendered);
+    txn_begin_rendering(node);
     return 0;
 }
 
@@ -180,8 +215,9 @@ static size_t txn_render(struct stream_node *node) {
     if (status != STATUS_END && events.size > 0) binlog_files_append(node->files, events);
     if (status == STATUS_BUSY) return STEP_BYTES_MAX;
     if (status == STATUS_OK)
-        binlog_files_commit(node->files, stream->txn->timestamp, stream->time_s);
-    txn_end(node);
+        binlog_files_commit(node->files, &stream->relay.txns[stream->relayed_count - 1].origin.gtid,
+                            stream->txn->timestamp, seconds_of(stream->txn->wall_us));
+    txn_render_next(node);
     return events.size;
 }
 
@@ -199,6 +235,7 @@ static void stream_save(struct stream_node *node) {
     stream_schema_save(stream->schema, &bytes);
     stream->schema_bytes = bytes.size - schema_at;
     store_le64(bytes.data + schema_at - sizeof(uint64_t), stream->schema_bytes);
+    relay_save(&stream->relay, &bytes);
     fetcher_on_saved(stream->fetcher);
     merger_save(stream->merger, &bytes);
     binlog_files_checkpoint(node->files, buffer_slice(&bytes));
@@ -214,6 +251,7 @@ static enum status stream_load(struct stream *stream, struct slice bytes) {
     stream->begin_timestamp = reader_u64(&reader);
     stream->schema_bytes = reader_u64(&reader);
     const struct slice schema = reader_take(&reader, stream->schema_bytes);
+    relay_load(&stream->relay, &reader);
     if (reader.failed || stream_schema_load(stream->schema, schema) != STATUS_OK)
         return STATUS_CORRUPT;
     if (merger_load(stream->merger, &reader) != STATUS_OK) return STATUS_CORRUPT;
@@ -245,6 +283,7 @@ static void stream_close(struct stream_node *node) {
     if (stream->merger == NULL) return;
     if (stream->txn != NULL) txn_end(node);
     fetcher_close(stream->fetcher);
+    relay_close(&stream->relay);
     stream_schema_close(stream->schema);
     merger_close(stream->merger);
     *stream = (struct stream){0};
@@ -258,6 +297,7 @@ static void stream_open(struct stream_node *node) {
                               .schema = stream_schema_open(source, generation),
                               .saved_us = node->now_us};
     machine_open(&stream->stage, txn_stages, TXN_IDLE);
+    relay_open(&stream->relay, stream->schema, &node->txn_arena);
     stream->fetcher = fetcher_open(
         &(struct fetcher_options){source, node->files, stream->merger, node->options.window_bytes});
     if (binlog_files_phase(node->files) != BINLOG_FILES_RECOVERED) return;
@@ -280,7 +320,8 @@ static void stream_pause(struct stream_node *node) {
     if (!is_writing(node) && progress.may_begin && fresh != 0 && progress.passed >= fresh &&
         stream_schema_is_complete(stream->schema)) {
         stream->begin_timestamp = progress.passed;
-        binlog_files_found(node->files, progress.passed, seconds_of(progress.wall_us));
+        binlog_files_found(node->files, progress.passed, seconds_of(progress.wall_us),
+                           stream_schema_has_history(stream->schema) ? 1 : 0);
         stream_save(node);
     }
     if (stream_save_due_us(node) <= node->now_us) stream_save(node);

@@ -20,8 +20,6 @@
 #define GRACE_MS_MAX 10000
 /* The pause before the next request, after one that failed without having waited. */
 #define RETRY_US 20000
-/* The UUIDs of all streams of a cluster begin with these bytes of its server_uuid. */
-#define UUID_PREFIX_BYTES 8
 
 const struct binlog_state *cluster_binlog(const struct cluster *cluster) {
     const struct cluster_configuration *configuration = cluster->route.configuration;
@@ -49,12 +47,6 @@ bool binlog_client_open(struct binlog_client *client, struct cluster *cluster,
                                      .grace_ms = GRACE_MS_MIN};
     memcpy(client->uuid, state->uuid, BINLOG_UUID_BYTES);
     return true;
-}
-
-bool binlog_client_is_ended_uuid(const struct binlog_client *client,
-                                 const uint8_t uuid[BINLOG_UUID_BYTES]) {
-    return memcmp(uuid, client->uuid, UUID_PREFIX_BYTES) == 0 &&
-           memcmp(uuid, client->uuid, BINLOG_UUID_BYTES) != 0;
 }
 
 struct slice binlog_client_name(const struct binlog_client *client, uint32_t file,
@@ -140,27 +132,30 @@ static enum status call_run(struct call *call, struct arena *arena) {
 /* ---- the requests ---- */
 
 static enum status client_locate(struct binlog_client *client, enum binlog_locate_by by,
-                                 uint64_t value, struct binlog_boundary *boundary_out) {
+                                 uint64_t value, struct arena *arena,
+                                 struct binlog_boundary *boundary_out) {
     struct call call = {.client = client, .kind = MESSAGE_BINLOG_LOCATE, .wait_ms = WAIT_MS};
     call.request.binlog_locate = (struct binlog_locate){
         .generation = client->generation, .by = (uint8_t)by, .value = value, .wait_ms = WAIT_MS};
-    const enum status status = call_run(&call, NULL);
+    const enum status status = call_run(&call, arena);
     if (status != STATUS_OK) return status;
     const struct binlog_located *located = &call.rpc.answer.binlog_located;
     *boundary_out = (struct binlog_boundary){.at = {located->file, located->offset},
                                              .count = located->count,
-                                             .purged_count = located->purged_count};
+                                             .purged_count = located->purged_count,
+                                             .gtids = located->gtids,
+                                             .purged_gtids = located->purged_gtids};
     return STATUS_OK;
 }
 
 enum status binlog_client_after_count(struct binlog_client *client, uint64_t count,
-                                      struct binlog_boundary *boundary_out) {
-    return client_locate(client, BINLOG_BY_COUNT, count, boundary_out);
+                                      struct arena *arena, struct binlog_boundary *boundary_out) {
+    return client_locate(client, BINLOG_BY_COUNT, count, arena, boundary_out);
 }
 
 enum status binlog_client_at_snapshot(struct binlog_client *client, uint64_t snapshot,
-                                      struct binlog_boundary *boundary_out) {
-    return client_locate(client, BINLOG_BY_TIMESTAMP, snapshot, boundary_out);
+                                      struct arena *arena, struct binlog_boundary *boundary_out) {
+    return client_locate(client, BINLOG_BY_TIMESTAMP, snapshot, arena, boundary_out);
 }
 
 enum status binlog_client_list(struct binlog_client *client, struct arena *arena,

@@ -44,9 +44,6 @@ struct binlog_client {
 /* Binds the client to the present stream. Returns false if the binlog is off. */
 MUST_USE bool binlog_client_open(struct binlog_client *client, struct cluster *cluster,
                                  struct waiter *waiter);
-/* Returns whether the UUID is that of an earlier stream of this cluster. */
-bool binlog_client_is_ended_uuid(const struct binlog_client *client,
-                                 const uint8_t uuid[BINLOG_UUID_BYTES]);
 /* Returns the name of a file of the client's stream, in `arena`. */
 struct slice binlog_client_name(const struct binlog_client *client, uint32_t file,
                                 struct arena *arena);
@@ -64,15 +61,18 @@ static inline bool binlog_offset_is_before(struct binlog_offset a, struct binlog
 /* A place between two transactions. */
 struct binlog_boundary {
     struct binlog_offset at;
-    uint64_t count;        /* The transactions before it. */
-    uint64_t purged_count; /* The transactions that are in no file any more. */
+    uint64_t count;                   /* The transactions before it. */
+    uint64_t purged_count;            /* The transactions that are in no file any more. */
+    struct slice gtids, purged_gtids; /* Their GTIDs in the binary form, in the caller's arena. */
 };
 /* Finds the boundary after the first `count` transactions. Returns NOT_FOUND if it is purged. */
 MUST_USE enum status binlog_client_after_count(struct binlog_client *client, uint64_t count,
+                                               struct arena *arena,
                                                struct binlog_boundary *boundary_out);
 /* Finds the boundary after exactly those transactions that the snapshot contains (S7). Returns
  * NOT_FOUND if the snapshot is older than the files. */
 MUST_USE enum status binlog_client_at_snapshot(struct binlog_client *client, uint64_t snapshot,
+                                               struct arena *arena,
                                                struct binlog_boundary *boundary_out);
 
 /* Lists the files in `arena`, oldest first. After OK there is at least one. */

@@ -414,7 +414,8 @@ static enum status change_in_shards(struct txn *txn, const struct change_spec *s
     change.statement = txn_next_batch(txn);
     change.cache = change_leave_cache(txn, spec);
     change.is_commit = spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       txn->origin == 0 && change.part_count == 1 && txn->shard_count == 0;
+                       annotation_is_empty(&txn->annotation) && change.part_count == 1 &&
+                       txn->shard_count == 0;
     change.lock_flags = change_lock_flags(&change);
     bool has_open_gaps = change.lock_flags == READ_RELEASE_FILTERED && !absent_is_one_key(&key);
     if (change.lock_round == 0 && has_open_gaps) change.waiting_round = txn_next_lock_round(txn);

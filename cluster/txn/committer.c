@@ -67,11 +67,11 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
     struct arena arena = committer->committer_arena;
     *committer = (struct committer){.cluster = cluster,
                                     .incarnation = txn->incarnation,
-                                    .origin = txn->origin,
                                     .shard_count = txn->shard_count,
                                     .result = result,
                                     .committer_arena = arena};
     machine_open(&committer->machine, states, (uint8_t)first);
+    committer->annotation = annotation_encode(&txn->annotation, &committer->committer_arena);
     committer->shards =
         arena_array(&committer->committer_arena, struct committer_shard, txn->shard_count);
     memset(committer->shards, 0, txn->shard_count * sizeof *committer->shards);
@@ -170,6 +170,13 @@ static struct slice committer_participants(const struct committer *committer) {
     return buffer_slice(&packed);
 }
 
+static struct slice shard_annotation(const struct committer_shard *shard) {
+    const struct committer *committer = shard->committer;
+    if (committer->annotation.size == 0 || shard->shard != committer->first_shard)
+        return SLICE_EMPTY;
+    return arena_copy(committer->cluster->out->arena, committer->annotation);
+}
+
 static void shard_send_prepare(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     struct message *message =
@@ -182,7 +189,7 @@ static void shard_send_prepare(struct committer_shard *shard) {
         .first_shard = committer->first_shard,
         .participants = is_first ? committer_participants(committer) : SLICE_EMPTY,
         .branch = arena_copy(committer->cluster->out->arena, committer->branch),
-        .origin = committer->origin,
+        .annotation = shard_annotation(shard),
     };
     if (committer->branch.size > 0)
         message->prepare.branch_owner =
@@ -214,7 +221,7 @@ static void shard_send_commit(struct committer_shard *shard) {
     struct message *message =
         rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMMIT, shard->shard);
     message->commit = (struct commit){committer->incarnation, committer->watermark_entry.number,
-                                      shard->request_count, committer->origin};
+                                      shard->request_count, shard_annotation(shard)};
 }
 
 static void shard_query_outcome(struct committer_shard *shard) {

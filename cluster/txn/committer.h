@@ -71,7 +71,7 @@ struct committer {
     struct cluster *cluster;
     struct watermark_entry watermark_entry;
     uint32_t incarnation;
-    uint32_t origin; /* See txn_set_origin. */
+    struct slice annotation; /* It is encoded, in committer_arena. */
     uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;

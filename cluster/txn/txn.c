@@ -73,7 +73,9 @@ static void txn_free(struct txn *txn, uint64_t *session_floor_out) {
     *session_floor_out = cluster->timestamp_seen;
     if (txn->has_seen_newest) txn_raise_read_floor(txn, cluster->timestamp_seen);
     list_remove(&txn->link);
-    if (txn->shards != txn->shards_inline || txn->branch.size > 0) arena_reset(&txn->txn_arena);
+    if (txn->shards != txn->shards_inline || txn->branch.size > 0 ||
+        !annotation_is_empty(&txn->annotation))
+        arena_reset(&txn->txn_arena);
     list_push_first(&cluster->free_txns, &txn->link);
 }
 
@@ -237,7 +239,20 @@ void txn_read_nearest(struct txn *txn) {
         txn->shard_count == 0 && !txn_reads_dirty(txn) && txn->cluster->route.configuration != NULL;
 }
 
-void txn_set_origin(struct txn *txn, uint32_t server_id) { txn->origin = server_id; }
+void txn_set_unlogged(struct txn *txn) { txn->annotation.is_unlogged = true; }
+
+void txn_set_session_state(struct txn *txn, struct slice state) {
+    if (!slice_equal(state, txn->annotation.session_state))
+        txn->annotation.session_state = arena_copy(&txn->txn_arena, state);
+}
+
+void txn_set_journal(struct txn *txn, struct slice journal) {
+    txn->annotation.journal = arena_copy(&txn->txn_arena, journal);
+}
+
+struct slice txn_session_state(const struct txn *txn) {
+    return txn->annotation.session_state;
+}
 
 enum status txn_take_snapshot(struct txn *txn) { return txn_need_snapshot(txn); }
 

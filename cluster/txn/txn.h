@@ -21,6 +21,7 @@
 #include "cluster/txn/work.h"
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
+#include "wire/annotation.h"
 
 struct temp_tables;
 
@@ -84,7 +85,7 @@ struct txn {
     /* The daemon's registration number when the transaction began. It changes if the daemon is
      * declared dead, and the transaction must then abort. */
     uint32_t incarnation;
-    uint32_t origin; /* See txn_set_origin. Only COMMIT and PREPARE messages can carry it. */
+    struct annotation annotation;           /* Only COMMIT and PREPARE messages can carry it. */
     struct watermark_entry watermark_entry; /* Holds the transaction's number (TXN-2). */
     uint64_t snapshot, fence;
     /* The newest dictionary version at the time when the snapshot was requested. */

@@ -768,9 +768,9 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (status != STATUS_OK) return status;
     bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       txn->origin == 0 && is_whole && !batch->checks_entries &&
-                       batch->group_count == 1 && batch->long_count == 0 &&
-                       txn_is_only_in(txn, batch->groups[0]->shard);
+                       annotation_is_empty(&txn->annotation) && is_whole &&
+                       !batch->checks_entries && batch->group_count == 1 &&
+                       batch->long_count == 0 && txn_is_only_in(txn, batch->groups[0]->shard);
     batch->is_first_request = txn->shard_count == 0;
     batch->lock_round = batch_lock_round(batch);
     const uint64_t sent_us = txn->waiter->now_us;

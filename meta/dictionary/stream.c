@@ -67,6 +67,19 @@ static uint32_t definitions_append(const struct meta_dictionary *dictionary, uin
     return after;
 }
 
+/* Writes the object again as it is, so that the stream node finds it in the log (S10). */
+static void only_follows_repeat(const struct meta_dictionary *dictionary,
+                                struct decision *decision) {
+    const struct meta_object *object =
+        slice_map_find(&dictionary->objects, object_key(decision->arena, SLICE_LITERAL("mysql"),
+                                                        SLICE_LITERAL(ONLY_FOLLOWS_NAME)));
+    if (object == NULL) return;
+    struct buffer value = buffer_of(decision->arena);
+    pack_u32(&value, object->version);
+    buffer_append(&value, object->bytes);
+    decision_put(decision, DICTIONARY_KEY_ONLY_FOLLOWS, buffer_slice(&value));
+}
+
 bool stream_decide(struct controller *controller, struct decision *decision) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     uint32_t generation = controller->state.placement.binlog.generation;
@@ -80,6 +93,7 @@ bool stream_decide(struct controller *controller, struct decision *decision) {
     pack_u32(&value, definitions_append(dictionary, after, &definitions));
     buffer_append(&value, buffer_slice(&definitions));
     decision_put(decision, DICTIONARY_KEY_STREAM_TABLES, buffer_slice(&value));
+    only_follows_repeat(dictionary, decision);
     decision->is_dictionary_changed = true;
     return true;
 }

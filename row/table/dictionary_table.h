@@ -38,13 +38,17 @@ enum {
 
 /* The controller writes these two pairs for the binlog (S5):
  *
- *     stream/statement  u8 enum stream_statement_kind, and the Query event of this very change
+ *     stream/statement  u8 enum stream_statement_kind, the origin and the events of this change
  *     stream/tables     u32 generation of a stream, u32 highest table id that has been repeated for
  *                       it, (u32 table id, definition with a varint size) ..
  */
 #define DICTIONARY_KEY_STREAM_STATEMENT SLICE_LITERAL("stream/statement")
 #define DICTIONARY_KEY_STREAM_TABLES    SLICE_LITERAL("stream/tables")
 #define STREAM_TABLES_COMPLETE          UINT32_MAX /* The highest id after the last repetition. */
+/* This object of the database `mysql` exists while all data has the GTIDs of other servers (S10).
+ * The controller repeats it together with the definitions. */
+#define ONLY_FOLLOWS_NAME           "only_follows"
+#define DICTIONARY_KEY_ONLY_FOLLOWS SLICE_LITERAL("object/mysql\0" ONLY_FOLLOWS_NAME)
 enum stream_statement_kind {
     STREAM_STATEMENT_EVENT = 1,
     STREAM_STATEMENT_LOST = 2, /* The change has no statement that a consumer could run. */

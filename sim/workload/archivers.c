@@ -66,7 +66,7 @@ static void file_split(struct archivers *all, struct slice file) {
     struct binlog_event event;
     while (binlog_decode(&decoder, bytes = event_take(&rest), &event) == STATUS_OK) {
         if (event.header.type == BINLOG_FORMAT_DESCRIPTION) all->format = bytes;
-        if (event.header.type != BINLOG_GTID) continue;
+        if (!binlog_is_gtid(event.header.type)) continue;
         if (event.gtid.transaction_bytes > bytes.size + rest.size) return;
         all->txns = array_grow(&all->run_arena, all->txns, all->txn_count, &all->txn_capacity,
                                sizeof *all->txns);

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "binlog/format/rows.h"
+#include "sim/workload/source_model.h"
 #include "sim/workload/variant_client.h"
 
 #define TABLE_MAPS_MAX 64 /* in one transaction of the workloads */
@@ -311,6 +312,9 @@ static void model_apply_rows(struct binlog_model *model, struct table_maps *maps
         if (row.after != NULL) table_insert(model, table, map, row.after, replaced);
         if (row.after != NULL && slice_equal(table->name, SLICE_LITERAL("errand")))
             errand_check(model, table, row.after);
+        if (row.after != NULL && slice_equal(table->database, SLICE_LITERAL("followed")) &&
+            slice_equal(table->name, SLICE_LITERAL("journal")))
+            model->entry_sum += row.after[0].value.u;
         model->row_count++;
     }
     if (status != STATUS_END) model_fail(model, table, "a row cannot be decoded");
@@ -339,6 +343,9 @@ static bool model_apply_event(struct binlog_model *model, struct table_maps *map
     const uint8_t type = event->header.type;
     if (type == BINLOG_QUERY) {
         if (slice_equal(event->query.text, SLICE_LITERAL("BEGIN"))) return false;
+        /* The stream may begin between a statement of the source and the commit of its GTID. */
+        if (slice_equal(event->query.text, SLICE_LITERAL("COMMIT")) && model->source_number != 0)
+            model_fail(model, NULL, "the transaction is empty");
         model_execute(model, &event->query);
     } else if (type == BINLOG_TABLE_MAP) {
         CHECK(maps->count < TABLE_MAPS_MAX);
@@ -353,6 +360,17 @@ static bool model_apply_event(struct binlog_model *model, struct table_maps *map
     return type == BINLOG_QUERY || type == BINLOG_XID;
 }
 
+/* Checks BINLOG-MODEL-5 after the transaction that has begun with this Gtid event. */
+static void identity_check(struct binlog_model *model, const struct binlog_event *event) {
+    const bool is_applied = event->header.server_id == SOURCE_MODEL_ID;
+    const uint64_t number = event->gtid.gtid.number;
+    uint64_t *last = is_applied ? &model->source_number : &model->own_number;
+    if (*last != 0 && number != *last + 1) model_fail(model, NULL, "its GTID is not the next one");
+    if (model->entry_sum != (is_applied && source_model_has_rows(number) ? number : 0))
+        model_fail(model, NULL, "it has other rows than the source's transaction with its GTID");
+    *last = number;
+}
+
 bool binlog_model_apply(struct binlog_model *model, struct slice file, size_t *offset_io) {
     struct binlog_event event;
     struct table_maps maps = {.count = 0};
@@ -362,11 +380,14 @@ bool binlog_model_apply(struct binlog_model *model, struct slice file, size_t *o
         if (!event_next(model, file, offset_io, &event)) return false;
     } while (event.header.type == BINLOG_FORMAT_DESCRIPTION ||
              event.header.type == BINLOG_PREVIOUS_GTIDS || event.header.type == BINLOG_ROTATE);
-    if (event.header.type != BINLOG_GTID || event.gtid.gtid.number != model->txn_count + 1)
+    if (event.header.type != BINLOG_GTID || event.gtid.sequence_number != model->txn_count + 1)
         model_fail(model, NULL, "the next event is not its GTID");
+    const struct binlog_event first = event;
+    model->entry_sum = 0;
     do {
         if (!event_next(model, file, offset_io, &event)) return false;
     } while (!model_apply_event(model, &maps, &event));
+    identity_check(model, &first);
     model->txn_count++;
     return !model->has_failed;
 }

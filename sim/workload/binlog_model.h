@@ -16,6 +16,8 @@
  *   (BINLOG-MODEL-3) After the last transaction at or below a snapshot, every table has the rows
  *       that the cluster has at that snapshot.
  *   (BINLOG-MODEL-4) An errand follows the one that was acknowledged before it began (S1).
+ *   (BINLOG-MODEL-5) The cluster's own GTIDs rise by one, and so do those of the modelled source.
+ *       Each transaction of that source has exactly its own journal entry or its statement (S9).
  */
 #ifndef SIM_WORKLOAD_BINLOG_MODEL_H
 #define SIM_WORKLOAD_BINLOG_MODEL_H
@@ -42,8 +44,10 @@ struct binlog_model {
     struct history *history;
     struct arena model_arena, txn_arena;
     struct slice_map tables;
-    struct map followed; /* The errands that a later one has named. */
-    uint64_t txn_count;  /* The transactions that it has applied. */
+    struct map followed;                /* The errands that a later one has named. */
+    uint64_t txn_count;                 /* The transactions that it has applied. */
+    uint64_t own_number, source_number; /* Of the last GTID of each kind, or 0. */
+    uint64_t entry_sum; /* The sum of the source's journal entries in the current transaction. */
     uint64_t row_count, statement_count;
     /* The samples that it has compared with a table, and those of them with all rows known. */
     uint64_t compared_count, whole_count;

@@ -3,7 +3,6 @@
 
 #include "binlog/format/rows.h"
 
-#define SOURCE_ID     7
 #define COUNTER_COUNT 8
 #define DDL_PERIOD    30
 #define XA_PERIOD     7
@@ -81,7 +80,7 @@ static void put_changes(struct source_model *model, struct binlog_writer *writer
 static struct slice transaction_events(struct source_model *model) {
     const uint64_t number = model->number;
     struct buffer out = buffer_of(&model->arena);
-    struct binlog_writer writer = {.out = &out, .server_id = SOURCE_ID, .time_s = 1700000000};
+    struct binlog_writer writer = {.out = &out, .server_id = SOURCE_MODEL_ID, .time_s = 1700000000};
     binlog_put_gtid(&writer, &(struct binlog_gtid){.gtid = {source_of_model(), number}}, 0);
     if (number < FILLING) {
         put_statement(&writer, first_statements[number - 1]);
@@ -154,7 +153,7 @@ void source_model_open(struct source_model *model, struct chunk_source *source, 
     *model = (struct source_model){.link = {.open = link_open,
                                             .next = link_next,
                                             .close = link_close,
-                                            .server_id = SOURCE_ID,
+                                            .server_id = SOURCE_MODEL_ID,
                                             .has_checksums = true,
                                             .error_number = 2013,
                                             .error = "Lost connection to the source"}};

@@ -12,6 +12,7 @@
 #include "binlog/format/gtid.h"
 #include "sql/sql.h"
 
+#define SOURCE_MODEL_ID   7
 #define SOURCE_MODEL_UUID "11111111-1111-1111-1111-111111111111"
 /* The journal keeps the entries of this many transactions. */
 #define SOURCE_MODEL_WINDOW 40

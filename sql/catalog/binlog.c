@@ -6,16 +6,20 @@
  * commit at or below the snapshot afterwards. START TRANSACTION itself therefore sends nothing, and
  * costs the same with and without a binlog.
  *
- * The transactions that a replication channel applies are logged under this cluster's own GTIDs.
- * Their original GTIDs, called foreign here, are in gtid_executed but in no file.
+ * mysql.replica_state has the applied GTIDs of other servers, whether or not a binlog has them. The
+ * stream node knows those of its files, and the difference counts as purged (S10).
  */
 #include "sql/catalog/binlog.h"
 
 #include "base/backoff.h"
 #include "cluster/binlog/client.h"
 #include "cluster/cluster.h"
+#include "cluster/dictionary.h"
+#include "cluster/dictionary/ddl.h"
+#include "cluster/topology.h"
 #include "cluster/transaction.h"
 #include "cluster/txn_options.h"
+#include "row/table/dictionary_table.h"
 #include "sql/catalog/replica_state.h"
 
 #define POLL_US_MIN 1000
@@ -57,43 +61,50 @@ static enum status await_stream(struct binlog_client *client) {
     }
 }
 
-enum status binlog_find_end(struct binlog_client *client, struct binlog_boundary *boundary_out) {
+enum status binlog_find_end(struct binlog_client *client, struct arena *arena,
+                            struct binlog_boundary *boundary_out) {
     enum status status = await_stream(client);
     if (status != STATUS_OK) return status;
     struct txn *txn = snapshot_open(client->cluster, client->waiter);
     status = txn_take_snapshot(txn);
     const uint64_t snapshot = txn_numbers_of(txn).snapshot;
     snapshot_close(txn);
-    return status == STATUS_OK ? binlog_client_at_snapshot(client, snapshot, boundary_out) : status;
+    return status == STATUS_OK ? binlog_client_at_snapshot(client, snapshot, arena, boundary_out)
+                               : status;
 }
 
-static void add_own(struct gtid_set *set, const struct binlog_client *client, uint64_t count) {
-    gtid_set_add_range(set, &(struct gtid_range){gtid_source_of(client->uuid), 1, count});
-}
+/* An applied DDL statement is in the binlog before it has ended, and before its GTID is recorded. A
+ * snapshot with its effect must count it. A client that waits for the GTID must not see it yet. */
+enum running_ddl { RUNNING_DDL_COUNTS, RUNNING_DDL_IS_LEFT_OUT };
 
 /* `client` is NULL without a binlog. If its stream has ended, this returns OLD_TERM and leaves the
  * report to the caller. */
 static enum status position_find(struct session *session, struct txn *txn,
-                                 struct binlog_client *client, struct binlog_status *status_out) {
+                                 struct binlog_client *client, enum running_ddl running,
+                                 struct binlog_status *status_out) {
     struct arena *arena = session->frame->arena;
     struct binlog_boundary boundary;
-    *status_out = (struct binlog_status){.purged = gtid_set_empty(arena)};
-    struct gtid_set loaded;
-    enum status status = foreign_gtids_read(session, txn, &status_out->executed, &loaded);
-    if (status != STATUS_OK) return status;
-    /* With a binlog, the foreign GTIDs do not count as purged. Consumers never receive them, and
-     * Debezium would take each new one for a transaction that it has missed. */
-    if (client == NULL) {
-        status_out->purged = gtid_set_copy(&status_out->executed, arena);
-        return STATUS_OK;
-    }
-    status = binlog_client_at_snapshot(client, txn_numbers_of(txn).snapshot, &boundary);
+    struct gtid_set applied, loaded, logged, removed;
+    enum status status = foreign_gtids_read(session, txn, &applied, &loaded);
+    *status_out =
+        (struct binlog_status){.executed = gtid_set_copy(&applied, arena), .purged = applied};
+    if (status != STATUS_OK || client == NULL) return status;
+    status = binlog_client_at_snapshot(client, txn_numbers_of(txn).snapshot, arena, &boundary);
+    if (status == STATUS_OK) status = gtid_set_decode(boundary.gtids, arena, &logged);
+    if (status == STATUS_OK) status = gtid_set_decode(boundary.purged_gtids, arena, &removed);
     if (status != STATUS_OK)
         return status == STATUS_OLD_TERM ? status : binlog_refused(session, status);
-    status_out->file = binlog_client_name(client, boundary.at.file, arena);
-    status_out->position = boundary.at.offset;
-    add_own(&status_out->executed, client, boundary.count);
-    add_own(&status_out->purged, client, boundary.purged_count);
+    const struct gtid_source own = gtid_source_of(client->uuid);
+    const struct gtid_set unlogged = gtid_set_subtract(&applied, &logged, arena);
+    gtid_set_add_range(&applied, &(struct gtid_range){own, 1, gtid_set_last(&logged, &own)});
+    *status_out = (struct binlog_status){
+        .file = binlog_client_name(client, boundary.at.file, arena),
+        .position = boundary.at.offset,
+        .count = boundary.count,
+        .purged_count = boundary.purged_count,
+        .executed =
+            running == RUNNING_DDL_COUNTS ? gtid_set_union(&applied, &logged, arena) : applied,
+        .purged = gtid_set_union(&unlogged, &removed, arena)};
     return STATUS_OK;
 }
 
@@ -101,12 +112,13 @@ enum status binlog_position_at(struct session *session, struct txn *txn,
                                struct binlog_status *status_out) {
     struct binlog_client client;
     const bool is_on = binlog_client_open(&client, session_cluster(session), session->waiter);
-    const enum status status = position_find(session, txn, is_on ? &client : NULL, status_out);
+    const enum status status =
+        position_find(session, txn, is_on ? &client : NULL, RUNNING_DDL_COUNTS, status_out);
     return status == STATUS_OLD_TERM ? binlog_refused(session, status) : status;
 }
 
 /* Starts over if the stream ends meanwhile, because the caller has asked for no particular one. */
-static enum status position_now(struct session *session, struct binlog_status *status_out) {
+enum status binlog_position_now(struct session *session, struct binlog_status *status_out) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;
     const uint64_t began_us = waiter->now_us;
@@ -116,8 +128,9 @@ static enum status position_now(struct session *session, struct binlog_status *s
         if (status != STATUS_OK) return binlog_refused(session, status);
         struct txn *txn = snapshot_open(cluster, waiter);
         status = txn_take_snapshot(txn);
-        status = status == STATUS_OK ? position_find(session, txn, &client, status_out)
-                                     : diagnostics_status(session->frame->diagnostics, status);
+        status = status == STATUS_OK
+                     ? position_find(session, txn, &client, RUNNING_DDL_IS_LEFT_OUT, status_out)
+                     : diagnostics_status(session->frame->diagnostics, status);
         snapshot_close(txn);
         if (status != STATUS_OLD_TERM) return status;
         /* A stream node may learn of the end before this daemon does. */
@@ -127,14 +140,62 @@ static enum status position_now(struct session *session, struct binlog_status *s
                 : cluster_wait_change(cluster, waiter, WAIT_BINLOG, waiter->now_us + POLL_US_MAX);
         if (status != STATUS_OK) return binlog_refused(session, status);
     }
-    return position_find(session, NULL, NULL, status_out);
+    return position_find(session, NULL, NULL, RUNNING_DDL_IS_LEFT_OUT, status_out);
 }
 
 enum status binlog_position(struct session *session, struct binlog_status *status_out) {
     struct txn *txn = session->consistent_txn;
     const bool has_position = txn != NULL && !txn_is_over(txn) && txn_numbers_of(txn).snapshot != 0;
     return has_position ? binlog_position_at(session, txn, status_out)
-                        : position_now(session, status_out);
+                        : binlog_position_now(session, status_out);
+}
+
+/* ---- a cluster that only follows ---- */
+
+static enum status only_follows_change(struct session *session, enum ddl_kind kind) {
+    const struct ddl_change change = {.kind = kind,
+                                      .database = SYSTEM_DATABASE,
+                                      .name = SLICE_LITERAL(ONLY_FOLLOWS_NAME),
+                                      .object =
+                                          kind == DDL_PUT_OBJECT ? SLICE_LITERAL("1") : SLICE_EMPTY,
+                                      .wait_s = session->settings->table_lock_wait_s};
+    const enum status status = cluster_ddl(session_cluster(session), session->waiter, &change);
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND) return STATUS_OK;
+    /* The caller has written nothing yet, and the change may be repeated. */
+    return diagnostics_status(session->frame->diagnostics,
+                              status == STATUS_UNKNOWN_OUTCOME ? STATUS_LOCK_TIMEOUT : status);
+}
+
+static bool has_published_table(const struct schema *schema) {
+    struct slice database, name;
+    for (struct schema_cursor databases = {0}; schema_next_database(schema, &databases, &database);)
+        for (struct schema_cursor tables = {0};
+             schema_next_table(schema, database, &tables, &name);)
+            if (table_name_is_published(database, name)) return true;
+    return false;
+}
+
+enum status binlog_begin_following(struct session *session, enum follower_data data) {
+    const struct cluster_configuration *configuration =
+        cluster_configuration(session_cluster(session));
+    if (configuration == NULL || session->server->only_follows) return STATUS_OK;
+    if (configuration->binlog.generation > 0 && !binlog_is_on(&configuration->binlog))
+        return STATUS_OK;
+    if (data == DATA_IS_UNKNOWN && has_published_table(session->schema)) return STATUS_OK;
+    struct binlog_status now;
+    const enum status status = binlog_position_now(session, &now);
+    const struct gtid_source own = own_gtid_source(session);
+    if (status != STATUS_OK || gtid_set_last(&now.executed, &own) > 0) return status;
+    return only_follows_change(session, DDL_PUT_OBJECT);
+}
+
+enum status binlog_end_following(struct session *session) {
+    struct slice bytes;
+    const struct schema *newest = schema_current(session_cluster(session));
+    if (newest != NULL &&
+        !schema_object(newest, SYSTEM_DATABASE, SLICE_LITERAL(ONLY_FOLLOWS_NAME), &bytes))
+        return STATUS_OK;
+    return only_follows_change(session, DDL_DROP_OBJECT);
 }
 
 /* ---- WAIT_FOR_EXECUTED_GTID_SET ---- */
@@ -171,7 +232,7 @@ static enum status wait_test(struct session *session, const struct gtid_set *wan
     struct binlog_status now;
     (void)frame_push(session);
     frame_take_arena(session);
-    const enum status status = position_now(session, &now);
+    const enum status status = binlog_position_now(session, &now);
     *is_executed_out = status == STATUS_OK && gtid_set_is_subset(wanted, &now.executed);
     frame_pop(session);
     return status;

@@ -19,18 +19,20 @@ struct binlog_client;
 struct binlog_status {
     struct slice file; /* It is empty if the binlog is off. */
     uint64_t position;
-    /* gtid_executed and gtid_purged. The first includes the GTIDs of this cluster's sources. */
-    struct gtid_set executed, purged;
+    uint64_t count, purged_count; /* The stream's transactions before it, and the purged ones. */
+    struct gtid_set executed, purged; /* gtid_executed and gtid_purged (S10) */
 };
 /* Finds the position of the transaction's snapshot, which it must already have. */
 MUST_USE enum status binlog_position_at(struct session *session, struct txn *txn,
                                         struct binlog_status *status_out);
+/* Finds a position after all acknowledged commits. */
+MUST_USE enum status binlog_position_now(struct session *session, struct binlog_status *status_out);
 /* Finds the position of the session's transaction if that began WITH CONSISTENT SNAPSHOT, and
  * otherwise a position after all acknowledged commits. */
 MUST_USE enum status binlog_position(struct session *session, struct binlog_status *status_out);
 /* Finds the boundary after all acknowledged commits. Unlike the functions above, it returns the
  * statuses of the client and leaves no error. */
-MUST_USE enum status binlog_find_end(struct binlog_client *client,
+MUST_USE enum status binlog_find_end(struct binlog_client *client, struct arena *arena,
                                      struct binlog_boundary *boundary_out);
 /* Leaves the error for a failure of the client, and returns `status`. */
 MUST_USE enum status binlog_refused(struct session *session, enum status status);
@@ -41,6 +43,19 @@ MUST_USE enum status binlog_check_parse_mode(struct session *session, enum ast_k
 /* Evaluates WAIT_FOR_EXECUTED_GTID_SET. */
 MUST_USE enum status binlog_wait_for_gtids(struct session *session, const struct waiting_call *call,
                                            struct value *out);
+
+/* Records that all data has the GTIDs of other servers (S10), unless the cluster may have written
+ * something itself. DATA_IS_LOADED says that the existing tables are a copy of the source's. */
+enum follower_data { DATA_IS_UNKNOWN, DATA_IS_LOADED };
+MUST_USE enum status binlog_begin_following(struct session *session, enum follower_data data);
+/* Removes the record before a write that has no such GTID. */
+MUST_USE enum status binlog_end_following(struct session *session);
+/* Calls that if necessary. It relies on read_only_check to have read the newest dictionary. */
+MUST_USE static inline enum status binlog_admit_write(struct session *session) {
+    const bool ends = session->server->only_follows && !session->is_applier &&
+                      session->gtid_next == NULL && session->origin_server_id == 0;
+    return ends ? binlog_end_following(session) : STATUS_OK;
+}
 
 /* ---- binlog_variable.c ---- */
 

@@ -37,18 +37,23 @@ static struct value dictated_value(const struct binlog_state *state, enum variab
 }
 
 bool binlog_variable_is_remote(enum variable variable) {
-    return variable == VARIABLE_gtid_executed || variable == VARIABLE_gtid_purged;
+    return variable == VARIABLE_gtid_executed || variable == VARIABLE_gtid_purged ||
+           variable == VARIABLE_tessera_binlog_count ||
+           variable == VARIABLE_tessera_binlog_purged_count;
 }
 
-static enum status read_gtids(struct session *session, enum variable variable,
-                              struct value *value_out) {
+static enum status read_position(struct session *session, enum variable variable,
+                                 struct value *value_out) {
     struct binlog_status position;
     const enum status status = binlog_position(session, &position);
     if (status != STATUS_OK) return status;
     struct buffer text = buffer_of(session->frame->arena);
     gtid_set_print(variable == VARIABLE_gtid_executed ? &position.executed : &position.purged,
                    &text);
-    *value_out = text_value(buffer_slice(&text));
+    *value_out = variable == VARIABLE_tessera_binlog_count ? value_of_uint(position.count)
+                 : variable == VARIABLE_tessera_binlog_purged_count
+                     ? value_of_uint(position.purged_count)
+                     : text_value(buffer_slice(&text));
     return STATUS_OK;
 }
 
@@ -68,7 +73,7 @@ static struct value identity_value(struct session *session, enum variable variab
 
 enum status binlog_variable_read(struct session *session, enum ast_scope scope,
                                  enum variable variable, struct value *value_out) {
-    if (binlog_variable_is_remote(variable)) return read_gtids(session, variable, value_out);
+    if (binlog_variable_is_remote(variable)) return read_position(session, variable, value_out);
     const struct binlog_state *state = cluster_binlog(session_cluster(session));
     *value_out = value_null();
     if (variable == VARIABLE_server_id || variable == VARIABLE_server_uuid)

@@ -18,6 +18,7 @@
 
 #include "base/format_level.h"
 #include "cluster/dictionary/ddl.h"
+#include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
@@ -145,6 +146,9 @@ void persisted_renew_slow(struct sql_server *server, const struct schema *schema
     enum variable variable;
     bool is_start = list->version == 0;
     list->version = schema_version(schema);
+    struct slice bytes;
+    server->only_follows =
+        schema_object(schema, SYSTEM_DATABASE, SLICE_LITERAL(ONLY_FOLLOWS_NAME), &bytes);
     while ((variable = next(schema, &cursor, &persisted)) != VARIABLE_COUNT) {
         /* The stamp identifies one SET PERSIST. Each is applied only once, so that an unrelated
          * dictionary change does not undo a later SET GLOBAL (PERSISTED-1). */

@@ -16,6 +16,7 @@
 #include "cluster/txn_options.h"
 #include "cluster/write.h"
 #include "row/table/dictionary_table.h"
+#include "sql/catalog/binlog.h"
 
 #define NAME_BYTES_MAX 1024
 
@@ -63,7 +64,9 @@ static enum status create_table(struct session *session) {
 enum status replica_state_create(struct session *session) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (table_of(session) != NULL) return STATUS_OK;
-    enum status status = create_table(session);
+    enum status status = binlog_begin_following(session, DATA_IS_UNKNOWN);
+    if (status != STATUS_OK) return status;
+    status = create_table(session);
     session_renew_schema(session);
     if (table_of(session) != NULL) return STATUS_OK;
     /* Another daemon may have created the table in a version that has not arrived here yet. */
@@ -255,8 +258,10 @@ enum status foreign_gtids_read(struct session *session, struct txn *txn,
 }
 
 enum status foreign_gtids_reset(struct session *session) {
+    enum status status = binlog_end_following(session);
+    if (status != STATUS_OK) return status;
     const struct replica_state state = replica_state_begin(session, session->frame->arena);
-    enum status status = replica_state_put(&state, FOREIGN_GTIDS_NAME, SLICE_EMPTY);
+    status = replica_state_put(&state, FOREIGN_GTIDS_NAME, SLICE_EMPTY);
     return report(session, replica_state_end(&state, status));
 }
 

@@ -13,6 +13,7 @@
  */
 #include "base/grow.h"
 #include "base/yielding_copy.h"
+#include "binlog/format/journal.h"
 #include "binlog/format/rows.h"
 #include "cluster/cluster.h"
 #include "cluster/monitor/tables.h"
@@ -43,6 +44,10 @@ void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
                                &batch->capacity, sizeof *batch->writes);
     batch->writes[batch->count++] = *write;
     batch->bytes += write->row.size + write->old_row.size;
+    struct binlog_journal *journal = batch->execution->context->journal;
+    if (journal != NULL)
+        journal_add_write(journal, (uint32_t)batch->table->definition->id, write->old_row,
+                          write->row);
 }
 
 /* Returns whether a row of `size` bytes certainly fills a batch by itself. The factor of two leaves

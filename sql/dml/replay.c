@@ -144,6 +144,7 @@ static enum status read_change(struct replayer *replayer) {
     if (status != STATUS_OK) return status;
     struct binlog_rows rest = replayer->rows;
     struct row_change change = {.kind = kind_of(&rest), .column_count = replayer->column_count};
+    change.step = replayer->replay->events[replayer->next_event - 1].step;
     if (replayer->is_strict && replayer->count > 0 && replayer->changes[0].kind != change.kind)
         return STATUS_END;
     status = binlog_rows_next(&rest, &replayer->source, replayer->arena, &change.images);
@@ -322,13 +323,25 @@ static enum status draw_row_ids(struct replayer *replayer) {
     return status == STATUS_OK ? status : exec_report_failure(replayer->execution, status);
 }
 
+/* The journal must have the writes of a foreign key action in the step that has caused them. */
+static enum status enter_step(struct replayer *replayer, uint32_t step) {
+    struct binlog_journal *journal = replayer->replay->journal;
+    const bool sends = journal->has_all_writes && step != journal->writing_step &&
+                       replayer->batch.foreign_keys != NULL;
+    const enum status status = sends ? dml_batch_send(&replayer->batch, WRITE_PART) : STATUS_OK;
+    journal->writing_step = step;
+    return status;
+}
+
 static enum status apply_segment(struct replayer *replayer) {
     enum status status = draw_row_ids(replayer);
     if (status == STATUS_OK)
         status = finder_fetch(&replayer->finder, replayer->execution, replayer->changes,
                               replayer->count);
-    for (uint32_t i = 0; i < replayer->count && status == STATUS_OK; i++)
-        status = add_write(replayer, &replayer->changes[i]);
+    for (uint32_t i = 0; i < replayer->count && status == STATUS_OK; i++) {
+        status = enter_step(replayer, replayer->changes[i].step);
+        if (status == STATUS_OK) status = add_write(replayer, &replayer->changes[i]);
+    }
     return status == STATUS_OK ? dml_batch_send(&replayer->batch, WRITE_PART) : status;
 }
 
@@ -369,6 +382,8 @@ static enum status run(struct execution *execution, const struct replay *replay)
 enum status dml_replay(struct exec_context *context, const struct replay *replay) {
     struct execution execution;
     context->fire = NULL;
+    context->journal = replay->journal;
+    journal_rewind(replay->journal);
     context->checks_foreign_keys = replay->follows_foreign_keys;
     enum status status = execution_open(&execution, context);
     if (status == STATUS_OK) status = run(&execution, replay);

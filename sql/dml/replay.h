@@ -2,12 +2,14 @@
 #ifndef SQL_DML_REPLAY_H
 #define SQL_DML_REPLAY_H
 
+#include "binlog/format/journal.h"
 #include "binlog/format/rows.h"
 #include "sql/exec/exec.h"
 
 struct replay_event {
     struct slice table_map; /* The body of the Table_map that describes the images. */
     struct binlog_rows rows;
+    uint32_t step; /* The place of its transaction in the journal. */
 };
 
 /* Row events of one table, in the source's order. */
@@ -16,6 +18,7 @@ struct replay {
     uint32_t count, capacity;
     /* Foreign keys are enforced and their actions run, because MySQL does not log cascades. */
     bool follows_foreign_keys;
+    struct binlog_journal *journal; /* Receives every write, also those of actions. */
 };
 
 /* Applies the events in place of the rows of context->plan, which must be a REPLACE that lists no

@@ -24,6 +24,7 @@ struct sought_row {
 struct row_change {
     enum row_write_kind kind;
     uint32_t column_count;
+    uint32_t step; /* That of its event. */
     struct binlog_row images;
     struct sought_row *sought; /* NULL for an insert. */
 };

@@ -86,13 +86,14 @@ struct exec_context {
     /* The statement may be undone and restarted if it meets a lock while it locks rows in batches
      * (X16). No row may reach `sink` while that is still possible. */
     uint8_t may_restart;
-    uint8_t statement_extent;    /* the statement is the whole transaction */
-    uint64_t row_limit;          /* the variable sql_select_limit */
-    uint64_t cte_rounds_max;     /* the variable cte_max_recursion_depth */
-    uint64_t safe_updates;       /* the variable sql_safe_updates */
-    uint32_t sql_mode;           /* the variable sql_mode */
-    uint8_t checks_foreign_keys; /* the variable foreign_key_checks */
-    uint8_t explains_shards;     /* the variable tessera_explain_shards */
+    uint8_t statement_extent;       /* the statement is the whole transaction */
+    uint64_t row_limit;             /* the variable sql_select_limit */
+    uint64_t cte_rounds_max;        /* the variable cte_max_recursion_depth */
+    uint64_t safe_updates;          /* the variable sql_safe_updates */
+    uint32_t sql_mode;              /* the variable sql_mode */
+    uint8_t checks_foreign_keys;    /* the variable foreign_key_checks */
+    uint8_t explains_shards;        /* the variable tessera_explain_shards */
+    struct binlog_journal *journal; /* receives the writes of an applier's batch (S9), or NULL */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of
      * other tables only if it has. */
     bool (*may_see)(void *session, const struct table_definition *table);

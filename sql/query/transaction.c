@@ -25,6 +25,7 @@
 #include "cluster/expiry/expiry.h"
 #include "cluster/txn_options.h"
 #include "cluster/xa.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
@@ -123,7 +124,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     };
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
-    if (session->origin_server_id != 0) txn_set_origin(transaction->txn, session->origin_server_id);
+    if (session->origin_server_id == TXN_ORIGIN_UNLOGGED) txn_set_unlogged(transaction->txn);
     transaction->isolation = (uint8_t)options.isolation;
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;
@@ -161,7 +162,8 @@ static void transaction_forget(struct session *session) {
  * must be rolled back without an error. */
 static enum status admit_commit(struct session *session, bool *has_gtid_out) {
     const struct transaction *transaction = session->transaction;
-    *has_gtid_out = session->gtid_next != NULL && !transaction->is_read_only &&
+    *has_gtid_out = session->gtid_next != NULL && !gtid_next_is_in_ddl(session) &&
+                    !transaction->is_read_only &&
                     (transaction->has_written || transaction->is_begun);
     /* The request of a single statement may have committed already (READ-ONLY-1). */
     bool is_checked =
@@ -258,6 +260,7 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     }
     bool writes = (use & TRANSACTION_WRITES) != 0;
     enum status refused = writes ? admit_write(session) : STATUS_OK;
+    if (refused == STATUS_OK && writes) refused = binlog_admit_write(session);
     if (refused != STATUS_OK) {
         if (transaction->is_autocommit) transaction_roll_back(session);
         return refused;

@@ -146,9 +146,10 @@ struct session {
     bool has_job;
     /* The transaction state that the client last received (sql/query/track.c). */
     struct tracking *tracking;
-    /* The origin of the session's commits and DDL, as for txn_set_origin. It is TXN_ORIGIN_UNLOGGED
-     * under sql_log_bin = 0 (settings.c), and an applier sets the server id of its source. */
+    /* TXN_ORIGIN_UNLOGGED under sql_log_bin = 0 (settings.c), and otherwise 0. */
     uint32_t origin_server_id;
+    /* The origin of the DDL statement that the session is applying, or NULL (A2). */
+    const struct binlog_origin *origin;
     /* The client as a consumer of the binlog, or NULL (sql/catalog/consumer.c). */
     struct consumer *consumer;
     /* The innermost running stored program, or NULL (sql/routine/run.c). */

@@ -103,11 +103,14 @@ static enum status send_position(const struct listing *listing) {
     struct buffer gtids = buffer_of(listing->arena), uuid = buffer_of(listing->arena);
     gtid_uuid_print(binlog->uuid, &uuid);
     gtid_set_print(&position.executed, &gtids);
-    return item_send(listing, &(struct item){.kind = "binlog",
-                                             .name = position.file,
-                                             .number = position.position,
-                                             .text = buffer_slice(&gtids),
-                                             .copy_text = buffer_slice(&uuid)});
+    return item_send(
+        listing, &(struct item){.kind = "binlog",
+                                .database = slice_of_text(arena_printf(
+                                    listing->arena, "%llu", (unsigned long long)position.count)),
+                                .name = position.file,
+                                .number = position.position,
+                                .text = buffer_slice(&gtids),
+                                .copy_text = buffer_slice(&uuid)});
 }
 
 static enum status send_snapshot(const struct listing *listing) {

@@ -6,12 +6,12 @@
  *
  * and heartbeats, which keep the connection alive and tell a replica about events that were left
  * out. A dump by GTID leaves out the transactions that the consumer has. It starts directly at the
- * first one that is missing, because transaction numbers have no gaps and the stream nodes index
- * them.
+ * first one that is missing, which it finds in the index of the stream nodes.
  *
- *   (BINLOG-DUMP-1) A consumer never gets a stream with a gap. If its position is purged, or is in
- *       a stream that has ended, it gets ER_SOURCE_FATAL_ERROR_READING_BINLOG (1236). A replica
- *       stops at that error, but reconnects after any other, so no passing fault may use it.
+ *   (BINLOG-DUMP-1) A consumer never gets a stream with a gap. If it lacks a GTID of
+ *       gtid_purged, or its position is in no file, it gets ER_SOURCE_FATAL_ERROR_READING_BINLOG
+ *       (1236). A replica stops at that error, but reconnects after any other, so no passing fault
+ *       may use it.
  *   (BINLOG-DUMP-2) The dump pulls. It reads more only when the consumer has taken the last bytes,
  *       so a stalled consumer holds one buffer here and nothing in a stream node.
  */
@@ -20,6 +20,7 @@
 #include "sql/catalog/consumer.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
+#include "sql/session/user_variable.h"
 #include "sql/statement/binlog_cursor.h"
 #include "sql/statement/statement.h"
 
@@ -44,6 +45,7 @@ struct dump {
     struct binlog_client client;
     struct binlog_cursor cursor;
     struct gtid_set excluded; /* The transactions that the consumer has. */
+    struct gtid_set purged;   /* gtid_purged, when the dump began. */
     /* The end of the binlog when the dump began. A dump that does not block stops there. */
     struct binlog_boundary end;
     bool blocks;
@@ -281,10 +283,7 @@ static const char *set_text(struct dump *dump, const struct gtid_set *set) {
 }
 
 static enum status refuse_purged(struct dump *dump) {
-    struct gtid_set purged = gtid_set_empty(dump->arena);
-    gtid_set_add_range(&purged, &(struct gtid_range){gtid_source_of(dump->client.uuid), 1,
-                                                     dump->end.purged_count});
-    const struct gtid_set missing = gtid_set_subtract(&purged, &dump->excluded, dump->arena);
+    const struct gtid_set missing = gtid_set_subtract(&dump->purged, &dump->excluded, dump->arena);
     return dump_fail(
         dump, arena_printf(dump->arena,
                            "Cannot replicate because the source purged required binary logs. "
@@ -294,32 +293,68 @@ static enum status refuse_purged(struct dump *dump) {
                            set_text(dump, &dump->excluded), set_text(dump, &missing)));
 }
 
-/* Returns whether the consumer has followed an earlier stream of this cluster, and not this one. */
-static bool follows_ended_stream(const struct dump *dump) {
-    const struct gtid_source own = gtid_source_of(dump->client.uuid);
-    if (gtid_set_last(&dump->excluded, &own) > 0) return false;
-    for (uint32_t i = 0; i < dump->excluded.count; i++)
-        if (binlog_client_is_ended_uuid(&dump->client, dump->excluded.ranges[i].source.uuid))
-            return true;
-    return false;
+/* Finds the boundary after `count` transactions, and counts those that the consumer lacks. */
+static enum status probe(struct dump *dump, uint64_t count, struct binlog_offset *at_out,
+                         uint64_t *lacked_count_out) {
+    struct binlog_boundary boundary;
+    struct gtid_set before;
+    enum status status = binlog_client_after_count(&dump->client, count, dump->arena, &boundary);
+    if (status == STATUS_OK) status = gtid_set_decode(boundary.gtids, dump->arena, &before);
+    if (status != STATUS_OK) return status;
+    const struct gtid_set lacked = gtid_set_subtract(&before, &dump->excluded, dump->arena);
+    *lacked_count_out = gtid_set_size(&lacked);
+    *at_out = boundary.at;
+    return STATUS_OK;
 }
 
-/* The GTIDs of other servers play no part, because this binlog has only its own. */
+/* Finds the longest prefix of the binlog that the consumer has. If it lacks n transactions before a
+ * boundary, the prefix ends at least n earlier. Most consumers have nothing after the prefix, so
+ * the second probe finds it. Later probes bisect. */
+static enum status find_first_lacked(struct dump *dump, struct binlog_offset *start_out) {
+    uint64_t low = dump->end.purged_count, high = dump->end.count;
+    for (uint32_t round = 0;; round++) {
+        const uint64_t count = round < 2 ? high : high - (high - low) / 2;
+        uint64_t lacked_count;
+        const enum status status = probe(dump, count, start_out, &lacked_count);
+        if (status != STATUS_OK || (lacked_count == 0 && count == high)) return status;
+        if (lacked_count > count - low) return STATUS_NOT_FOUND;
+        if (lacked_count == 0)
+            low = count;
+        else
+            high = count - lacked_count;
+    }
+}
+
+/* The archiver names its first transaction by the stream's UUID and its place in the stream. */
+static enum status start_by_number(struct dump *dump, struct slice text,
+                                   struct binlog_offset *start_out) {
+    struct gtid first;
+    uint64_t lacked_count;
+    if (gtid_parse(text, &first) != STATUS_OK ||
+        memcmp(first.source.uuid, dump->client.uuid, GTID_UUID_BYTES) != 0)
+        return STATUS_OLD_TERM;
+    if (first.number - 1 > dump->end.count) return STATUS_OUT_OF_RANGE;
+    return probe(dump, first.number - 1, start_out, &lacked_count);
+}
+
 static enum status start_by_gtids(struct dump *dump, struct binlog_offset *start_out) {
     const struct gtid_source own = gtid_source_of(dump->client.uuid);
     const struct slice encoded = dump->request->gtid_set;
+    struct gtid_set logged;
+    struct value first;
+    if (user_variable_get(dump->session, SLICE_LITERAL("tessera_binlog_from"), &first) ==
+            STATUS_OK &&
+        first.kind == VALUE_STRING)
+        return start_by_number(dump, value_slice(&first), start_out);
     if (encoded.size > 0 && gtid_set_decode(encoded, dump->arena, &dump->excluded) != STATUS_OK)
         return diagnostics_error(dump->session->frame->diagnostics, ER_MALFORMED_PACKET);
-    if (follows_ended_stream(dump)) return STATUS_OLD_TERM;
-    if (gtid_set_last(&dump->excluded, &own) > dump->end.count)
+    const enum status status = gtid_set_decode(dump->end.gtids, dump->arena, &logged);
+    if (status != STATUS_OK) return status;
+    if (gtid_set_last(&dump->excluded, &own) > gtid_set_last(&logged, &own))
         return dump_fail(dump, "Replica has more GTIDs than the source has, using the source's "
                                "SERVER_UUID. The replica may have followed another cluster.");
-    const uint64_t count = gtid_set_next_missing(&dump->excluded, &own, 1) - 1;
-    if (count < dump->end.purged_count) return refuse_purged(dump);
-    struct binlog_boundary boundary;
-    const enum status status = binlog_client_after_count(&dump->client, count, &boundary);
-    if (status == STATUS_OK) *start_out = boundary.at;
-    return status;
+    if (!gtid_set_is_subset(&dump->purged, &dump->excluded)) return refuse_purged(dump);
+    return find_first_lacked(dump, start_out);
 }
 
 /* ---- the command ---- */
@@ -359,7 +394,7 @@ static enum status dump_run(struct dump *dump) {
     struct binlog_offset start = {0};
     enum status status = dump_negotiate(dump);
     if (status == STATUS_OK) status = consumer_begin_dump(session, dump->request->server_id);
-    if (status == STATUS_OK) status = binlog_find_end(&dump->client, &dump->end);
+    if (status == STATUS_OK) status = binlog_find_end(&dump->client, dump->arena, &dump->end);
     if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_UNAVAILABLE : status;
     status = dump->request->start == DUMP_FROM_GTID_SET ? start_by_gtids(dump, &start)
                                                         : start_by_position(dump, &start);
@@ -409,6 +444,10 @@ void session_dump_binlog(struct session *session, const struct dump_request *req
                         .arena = session->frame->arena,
                         .excluded = gtid_set_empty(session->frame->arena)};
     enum status status = replica_authorize(session);
+    struct binlog_status position = {0};
+    if (status == STATUS_OK && request->start == DUMP_FROM_GTID_SET)
+        status = binlog_position_now(session, &position);
+    dump.purged = position.purged;
     /* A dump may last for months, and must not keep an old dictionary in memory. */
     schema_release(session_cluster(session), session->schema);
     session->schema = NULL;

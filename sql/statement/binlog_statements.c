@@ -16,7 +16,7 @@ static bool client_open(struct session *session, struct binlog_client *client) {
 /* Lists the files after all acknowledged commits have reached them. */
 static enum status files_list(struct session *session, struct binlog_client *client,
                               struct binlog_boundary *end_out, struct binlog_file_list *files_out) {
-    enum status status = binlog_find_end(client, end_out);
+    enum status status = binlog_find_end(client, session->frame->arena, end_out);
     if (status == STATUS_OK) status = binlog_client_list(client, session->frame->arena, files_out);
     return status == STATUS_OK ? STATUS_OK : binlog_refused(session, status);
 }

@@ -15,6 +15,7 @@
 #include "sql/statement/logged.h"
 
 #include "binlog/format/event.h"
+#include "binlog/format/journal.h"
 #include "cluster/binlog/client.h"
 #include "cluster/transaction.h"
 #include "row/table/dictionary_table.h"
@@ -158,16 +159,17 @@ static void put_text(struct session *session, const struct ddl_change *change,
 
 /* ---- events ---- */
 
-/* Appends the event with its size, or only the size 0 for a query without a text. */
-static void event_append(const struct binlog_query *query, uint32_t origin, uint64_t now_us,
-                         struct buffer *out) {
+/* Appends the origin and the event with their size, or only the size 0 for a query without a text.
+ * The origin is NULL for a statement that has begun in this cluster. */
+static void event_append(const struct binlog_query *query, const struct binlog_origin *origin,
+                         uint64_t now_us, struct buffer *out) {
     struct buffer event = buffer_of(out->arena);
-    struct binlog_writer writer = {
-        .out = &event, .server_id = origin, .time_s = (uint32_t)(now_us / 1000000)};
-    if (query->text.size > 0) binlog_put_query(&writer, query);
-    uint8_t size[10];
-    buffer_append(out, slice_of(size, (size_t)(varint_write(size, event.size) - size)));
-    buffer_append(out, buffer_slice(&event));
+    struct binlog_writer writer = {.out = &event, .time_s = (uint32_t)(now_us / 1000000)};
+    if (query->text.size > 0) {
+        binlog_origin_encode(origin != NULL ? origin : &(struct binlog_origin){0}, &event);
+        binlog_put_query(&writer, query);
+    }
+    buffer_append_sized(out, buffer_slice(&event));
 }
 
 enum status logged_attach(struct session *session, struct ddl_change *change) {
@@ -194,8 +196,8 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
         undo.text = text_with_name("DROP TABLE ", change->name, arena);
     }
     struct buffer out = buffer_of(arena);
-    event_append(&query, session->origin_server_id, (uint64_t)session->command->now_us, &out);
-    event_append(&undo, session->origin_server_id, (uint64_t)session->command->now_us, &out);
+    event_append(&query, session->origin, (uint64_t)session->command->now_us, &out);
+    event_append(&undo, NULL, (uint64_t)session->command->now_us, &out);
     change->logged = buffer_slice(&out);
     return STATUS_OK;
 }
@@ -208,8 +210,8 @@ void logged_attach_expiry(const struct sql_server *server, struct slice name, st
                                        .connection_collation = COLLATION_DEFAULT,
                                        .server_collation = COLLATION_DEFAULT};
     struct buffer out = buffer_of(arena);
-    event_append(&query, 0, server->wall_us, &out);
-    event_append(&(struct binlog_query){0}, 0, 0, &out);
+    event_append(&query, NULL, server->wall_us, &out);
+    event_append(&(struct binlog_query){0}, NULL, 0, &out);
     change->statement = query.text;
     change->current_database = change->database;
     change->logged = buffer_slice(&out);

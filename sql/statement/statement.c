@@ -14,6 +14,8 @@
  */
 #include "sql/statement/statement.h"
 
+#include "cluster/binlog/client.h"
+#include "sql/catalog/binlog.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
@@ -413,6 +415,16 @@ static const struct virtual_table *counters_to_reset(struct session *session,
     return table != NULL && info_schema_can_truncate(table) ? table : NULL;
 }
 
+/* An account that is made without a binlog is not data that its consumers would lack (S10). */
+static enum status admit_ddl(struct session *session, const struct ast_statement *statement) {
+    const enum status status = read_only_check(session);
+    const bool is_of_data =
+        statement->kind >= AST_CREATE_TABLE && statement->kind < AST_CREATE_USER;
+    if (status != STATUS_OK || (!is_of_data && cluster_binlog(session_cluster(session)) == NULL))
+        return status;
+    return binlog_admit_write(session);
+}
+
 static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -441,7 +453,7 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (status == STATUS_OK) status = statement_authorize(session, statement);
     if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
         status = table_lock_pass_ddl(session, statement);
-    if (status == STATUS_OK && statement_is_ddl(statement)) status = read_only_check(session);
+    if (status == STATUS_OK && statement_is_ddl(statement)) status = admit_ddl(session, statement);
     if (status != STATUS_OK && (rule->flags & RULE_COMMITS)) table_lock_give_back(session);
     if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
@@ -465,7 +477,10 @@ static enum status dispatch(struct session *session, const struct ast_statement 
 
 static enum gtid_next_use gtid_use_of(const struct ast_statement *statement) {
     enum ast_kind kind = statement->kind;
-    if (statement_is_ddl(statement)) return GTID_NEXT_DDL;
+    if (statement_is_ddl(statement))
+        return kind == AST_CREATE_TABLE && statement->create_table->query != NULL
+                   ? GTID_NEXT_DDL_AND_ROWS
+                   : GTID_NEXT_DDL;
     bool writes =
         (statement_is_query(kind) && kind != AST_SELECT) || kind == AST_LOAD || kind == AST_BINLOG;
     return writes ? GTID_NEXT_DML : GTID_NEXT_OTHER;
@@ -485,9 +500,17 @@ static bool creates_for_rows(const struct session *session, const struct ast_sta
            slice_equal(slice_part(text, text.size - suffix.size, suffix.size), suffix);
 }
 
+static enum status dispatch_ddl_with_gtid(struct session *session,
+                                          const struct ast_statement *statement,
+                                          enum gtid_next_use use) {
+    gtid_next_begin_ddl(session, use);
+    const enum status status = dispatch(session, statement);
+    gtid_next_end_ddl(session);
+    return status;
+}
+
 /* Creates the table by itself, and begins the transaction again. The GTID commits with the rows. */
 static enum status create_for_rows(struct session *session, const struct ast_statement *statement) {
-    struct gtid_next *next = session->gtid_next;
     struct ast_statement create = *statement;
     struct ast_create_table table = *statement->create_table;
     struct ast_begin begin = {.access = AST_ACCESS_UNSET};
@@ -496,11 +519,10 @@ static enum status create_for_rows(struct session *session, const struct ast_sta
     table.options.count--;
     create.create_table = &table;
     create.source.size -= COPY_SUFFIX.size;
-    session->gtid_next = NULL;
-    status = dispatch(session, &create);
+    transaction_roll_back(session);
+    status = dispatch_ddl_with_gtid(session, &create, GTID_NEXT_DDL_AND_ROWS);
     if (status == STATUS_OK)
         status = begin_run(session, &(struct ast_statement){.kind = AST_BEGIN, .begin = &begin});
-    session->gtid_next = next;
     return status;
 }
 
@@ -511,8 +533,9 @@ static enum status dispatch_with_gtid(struct session *session,
     enum gtid_next_use use = gtid_use_of(statement);
     enum status status = gtid_next_admit(session, use);
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
-    status = dispatch(session, statement);
-    bool ends = use == GTID_NEXT_DDL || statement->kind == AST_COMMIT;
+    status = use >= GTID_NEXT_DDL ? dispatch_ddl_with_gtid(session, statement, use)
+                                  : dispatch(session, statement);
+    bool ends = use >= GTID_NEXT_DDL || statement->kind == AST_COMMIT;
     return status == STATUS_OK && ends && session->gtid_next != NULL ? gtid_next_record(session)
                                                                      : status;
 }

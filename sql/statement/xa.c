@@ -18,6 +18,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/quota.h"
 #include "sql/query/answer.h"
+#include "sql/query/gtid_next.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
 #include "sql/query/transaction.h"
@@ -70,16 +71,31 @@ static enum status end_run_of(struct session *session, const struct ast_xa *xa, 
     return is_unreported ? refuse(session, error) : STATUS_OK;
 }
 
+/* Under SET gtid_next, XA PREPARE and the decision each have a GTID. This returns END if the
+ * statement must be skipped. */
+static enum status gtid_admit(struct session *session) {
+    return session->gtid_next == NULL ? STATUS_OK : gtid_next_admit(session, GTID_NEXT_DML);
+}
+
+static enum status gtid_record(struct session *session) {
+    return session->gtid_next == NULL ? STATUS_OK : gtid_next_record(session);
+}
+
 static enum status prepare_run_of(struct session *session, struct slice name) {
     if (session->transaction->branch_phase != BRANCH_IS_IDLE)
         return transaction_refuse_phase(session);
     if (!slice_equal(transaction_branch(session), name)) return refuse(session, ER_XAER_NOTA);
-    enum status status = quota_branch_begin(session);
+    enum status status = gtid_admit(session);
+    if (status == STATUS_END) {
+        transaction_end_branch(session);
+        return gtid_record(session);
+    }
+    if (status == STATUS_OK) status = quota_branch_begin(session);
     /* If the quota refuses it, the XA branch stays in the state IDLE. */
     if (status != STATUS_OK) return status;
     status = transaction_prepare(session);
     quota_branch_end(session);
-    return status;
+    return status == STATUS_OK ? gtid_record(session) : status;
 }
 
 static enum status end_own(struct session *session, const struct ast_xa *xa) {
@@ -117,13 +133,18 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     /* A session with an open transaction cannot end a prepared branch (XA-1). */
     if (session->transaction->branch_phase != BRANCH_IS_NONE || session->transaction->txn != NULL)
         return transaction_refuse_phase(session);
-    enum status status = table_lock_pass_decision(session);
+    enum status status = gtid_admit(session);
+    if (status == STATUS_END) return gtid_record(session);
+    if (status == STATUS_OK) status = table_lock_pass_decision(session);
     if (status == STATUS_OK && xa->kind == AST_XA_COMMIT) status = read_only_check(session);
     if (status == STATUS_OK) status = list_branches(session, name, &list);
     if (status != STATUS_OK) return status;
     if (list.count == 0 || !may_decide(session, &list.items[0]))
         return refuse(session, ER_XAER_NOTA);
     enum branch_decision decision = xa->kind == AST_XA_COMMIT ? BRANCH_COMMIT : BRANCH_ROLL_BACK;
+    if (decision == BRANCH_COMMIT && session->gtid_next != NULL)
+        status = gtid_next_announce(session, name);
+    if (status != STATUS_OK) return status;
     status =
         cluster_branch_decide(session_cluster(session), session->waiter, &list.items[0], decision);
     transaction_raise_floor(session, cluster_timestamp_seen(session_cluster(session)));
@@ -131,7 +152,7 @@ static enum status end_prepared(struct session *session, const struct ast_xa *xa
     if (status == STATUS_ABORTED) return refuse(session, ER_XA_RBROLLBACK);
     if (status == STATUS_UNAVAILABLE) return refuse(session, ER_XAER_RMERR);
     if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
-    return status == STATUS_OK ? STATUS_OK
+    return status == STATUS_OK ? gtid_record(session)
                                : diagnostics_status(session->frame->diagnostics, status);
 }
 

@@ -75,6 +75,23 @@ static enum status part_ops_add(struct part_ops *part, const struct record_op *o
     return STATUS_OK;
 }
 
+static void txn_keep_annotation(struct shard_txn *txn, struct slice annotation) {
+    if (annotation.size > 0) txn->annotation = arena_copy(&txn->transaction_arena, annotation);
+}
+
+/* Adds the rest of the annotation, in pieces that fit into a record (S9). */
+static enum status txn_add_annotation(struct shard_txn *txn, struct part_ops *part) {
+    while (txn->annotation.size > 0) {
+        const struct record_op op = {.kind = RECORD_OP_ANNOTATION,
+                                     .row =
+                                         slice_part(txn->annotation, 0, part->bytes_max / 8 + 1)};
+        enum status status = part_ops_add(part, &op);
+        if (status != STATUS_OK) return status;
+        txn->annotation = slice_part(txn->annotation, op.row.size, txn->annotation.size);
+    }
+    return STATUS_OK;
+}
+
 /* Adds the row that a write replaces, for the binlog (S3). The two rows together may exceed a
  * record, so the write itself may follow in the next one. */
 static enum status txn_add_before(const struct shard *shard, struct shard_txn *txn,
@@ -165,7 +182,8 @@ static enum status txn_add_ranges(struct shard *shard, struct shard_txn *txn,
  * fits into no record. */
 static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct part_ops *part) {
     CHECK(txn->slot != WRITER_NONE);
-    enum status status = txn_add_writes(shard, txn, part);
+    enum status status = shard_has_binlog(shard) ? txn_add_annotation(txn, part) : STATUS_OK;
+    if (status == STATUS_OK) status = txn_add_writes(shard, txn, part);
     if (status != STATUS_OK || !txn->is_for_prepare) return status;
     status = txn_add_locks(shard, txn, part);
     return status == STATUS_OK ? txn_add_ranges(shard, txn, part) : status;
@@ -210,8 +228,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
                                            .timestamp = txn->timestamp,
                                            .schema_version = shard->schema.version_max,
                                            .op_count = op_count,
-                                           .ops = ops,
-                                           .origin = txn->origin};
+                                           .ops = ops};
     if (txn->reply_kind == MESSAGE_WRITTEN) {
         record.commit.matched = txn->reply_written.matched;
         record.commit.changed = txn->reply_written.changed;
@@ -226,8 +243,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
                                                  .schema_version = shard->schema.version_max,
                                                  .participants = txn->participant_list,
                                                  .op_count = op_count,
-                                                 .ops = ops,
-                                                 .origin = txn->origin};
+                                                 .ops = ops};
     }
     txn->position = replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, txn->timestamp);
@@ -467,7 +483,7 @@ struct run_end participant_on_commit(struct run *run) {
         return run_done();
     }
     run->txn->reply_kind = MESSAGE_DONE;
-    run->txn->origin = commit->origin;
+    txn_keep_annotation(run->txn, commit->annotation);
     participant_commit(run);
     return run_done();
 }
@@ -513,7 +529,7 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->is_for_prepare = true;
     if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     txn->first_shard = prepare->first_shard;
-    txn->origin = prepare->origin;
+    txn_keep_annotation(txn, prepare->annotation);
     txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     txn->branch = arena_copy(&txn->transaction_arena, prepare->branch);
     if (transaction_is_branch(txn))

@@ -244,7 +244,7 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     /* This operation holds the XID of an XA branch, which participant_apply_prepare has already
      * read. */
     if (op->kind == RECORD_OP_BRANCH) return STATUS_OK;
-    if (op->kind == RECORD_OP_BEFORE) return STATUS_OK;
+    if (op->kind == RECORD_OP_BEFORE || op->kind == RECORD_OP_ANNOTATION) return STATUS_OK;
     branch_note_locked(shard, txn, op->table_id);
     if (record_op_is_range(op)) return restore_range(shard, txn, op);
     if (record_op_is_lock(op)) {

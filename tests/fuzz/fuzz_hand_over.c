@@ -43,7 +43,7 @@ static void txn_finish(struct shard_world *world, uint64_t number) {
         (struct roll_back){WORLD_INCARNATION, number, request + 1, number == TXN_FIRST ? 2 : 100};
     (void)world_ask(world, message);
     message = world_request(world, MESSAGE_COMMIT, 1);
-    message->commit = (struct commit){WORLD_INCARNATION, number, request + 1, 0};
+    message->commit = (struct commit){WORLD_INCARNATION, number, request + 1, SLICE_EMPTY};
     (void)world_ask(world, message);
 }
 

@@ -34,6 +34,7 @@ foreach script : [
     'plans.py',
     'privileges.sh',
     'redis_programs.py',
+    'relayed_gtids.py',
     'schemas.py',
     'simulator.sh',
     'slow_live.sh',

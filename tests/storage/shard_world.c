@@ -710,7 +710,7 @@ int32_t world_read(struct shard_world *world, uint16_t shard, uint32_t id, uint6
 enum status world_commit(struct shard_world *world, uint16_t shard, uint64_t txn,
                          uint32_t requests) {
     struct message *message = world_request(world, MESSAGE_COMMIT, shard);
-    message->commit = (struct commit){WORLD_INCARNATION, txn, requests, 0};
+    message->commit = (struct commit){WORLD_INCARNATION, txn, requests, SLICE_EMPTY};
     const struct message *answer = world_ask(world, message);
     return answer == NULL ? STATUS_TIMEOUT : (enum status)answer->done.status;
 }

@@ -149,48 +149,38 @@ static bool lock_take(struct archiver *archiver) {
     return true;
 }
 
-/* The time is read before the GTIDs, so those include all that was committed by then. */
+/* The time is read before the count, so that includes all that was committed by then. */
 static bool position_read(struct archiver *archiver) {
     struct slice fields[4];
-    struct gtid_set executed;
-    uint8_t uuid[GTID_UUID_BYTES];
     const char *query = "SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS UNSIGNED), @@server_uuid, "
-                        "@@tessera_binlog_uuid, @@GLOBAL.gtid_executed";
+                        "@@tessera_binlog_uuid, @@tessera_binlog_count";
     if (!cluster_ask(archiver, query, fields, ARRAY_COUNT(fields))) return false;
     if (text_parse_u64(fields[0], &archiver->seen_us) != STATUS_OK ||
-        gtid_set_parse(fields[3], &archiver->round_arena, &executed) != STATUS_OK)
+        text_parse_u64(fields[3], &archiver->count) != STATUS_OK)
         return archiver_fail(archiver, "the archiver does not understand the cluster's position.");
     if (!slice_equal(fields[2], slice_of_text(archiver->stream))) archiver->head.first = 0;
     snprintf(archiver->server_uuid, sizeof archiver->server_uuid, "%s",
              arena_text(&archiver->round_arena, fields[1]));
     snprintf(archiver->stream, sizeof archiver->stream, "%s",
              arena_text(&archiver->round_arena, fields[2]));
-    if (gtid_uuid_parse(fields[2], uuid) != STATUS_OK) return true;
-    const struct gtid_source source = gtid_source_of(uuid);
-    archiver->count = gtid_set_last(&executed, &source);
     return true;
 }
 
 /* ---- the binlog ---- */
 
 static enum status dump_begin(struct archiver *archiver, struct sql_link *link) {
-    struct gtid_set uploaded = gtid_set_empty(&archiver->round_arena);
-    struct gtid_range range = {.first = 1, .last = archiver->head.last};
-    struct buffer bytes = buffer_of(&archiver->round_arena);
-    enum status status = gtid_uuid_parse(slice_of_text(archiver->stream), range.source.uuid);
-    gtid_set_add_range(&uploaded, &range);
-    gtid_set_encode(&uploaded, &bytes);
-    if (status == STATUS_OK)
-        status = sql_link_open(link, &archiver->servers, archiver->server_index, SQL_TIMEOUT_S);
-    return status == STATUS_OK ? sql_link_dump(link, buffer_slice(&bytes)) : status;
+    const enum status status =
+        sql_link_open(link, &archiver->servers, archiver->server_index, SQL_TIMEOUT_S);
+    return status == STATUS_OK ? sql_link_dump(link, archiver->stream, archiver->head.last)
+                               : status;
 }
 
 /* Returns false if the answer is unknown. */
 static bool position_is_purged(struct archiver *archiver, bool *is_purged_out) {
     struct slice answer;
-    const char *query = arena_printf(&archiver->round_arena,
-                                     "SELECT GTID_SUBSET('%s:%" PRIu64 "', @@GLOBAL.gtid_purged)",
-                                     archiver->stream, archiver->head.last + 1);
+    const char *query =
+        arena_printf(&archiver->round_arena, "SELECT @@tessera_binlog_purged_count > %" PRIu64,
+                     archiver->head.last);
     if (!cluster_ask(archiver, query, &answer, 1)) return false;
     *is_purged_out = slice_equal(answer, SLICE_LITERAL("1"));
     return true;

@@ -50,10 +50,8 @@ bool backup_read_definitions(struct archive *archive, struct arena *arena,
 /* Reads a finished backup with its definitions. If `id` is NULL, it reads the newest. */
 bool backup_read(struct archive *archive, const char *id, struct arena *arena,
                  struct stored_backup *backup_out);
-/* Finds the number of the last transaction of the cluster's binlog that the backup has. Returns
- * false, without a message, if the backup has no place in a binlog. */
-bool backup_place_in_binlog(const struct manifest *manifest, struct arena *arena,
-                            uint64_t *count_out);
+/* Returns whether the backup has a place in a binlog. */
+bool backup_is_in_binlog(const struct manifest *manifest);
 /* Lists the ids of all backups, finished or not, oldest first. */
 bool backup_list_ids(struct archive *archive, struct arena *arena,
                      struct archive_listing *listing_out);

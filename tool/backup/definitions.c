@@ -122,6 +122,7 @@ struct manifest definitions_manifest(const struct definitions *definitions) {
         manifest.binlog_uuid = item->copy_text;
         manifest.gtid_set = item->text;
         manifest.binlog_file = item->name;
+        (void)!text_parse_u64(item->database, &manifest.binlog_count);
         manifest.binlog_position = item->number;
     }
     return manifest;

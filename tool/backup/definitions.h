@@ -16,7 +16,8 @@ enum backup_item_kind {
     ITEM_TIME,
     ITEM_LEVEL,
     /* Either `head` is an error, or the item has the file in `name`, the position in `number`, the
-     * GTIDs in `text`, and the stream's UUID in `copy_text`. */
+     * GTIDs in `text`, the count of transactions in `database`, and the stream's UUID in
+     * `copy_text`. */
     ITEM_BINLOG,
     ITEM_BUCKETS,
     ITEM_DATABASE,

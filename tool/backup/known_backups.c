@@ -19,8 +19,8 @@ static enum status backup_learn(struct archive *archive, struct arena *scratch,
     backup->cluster_id = manifest->cluster_id;
     backup->is_scheduled = manifest->is_scheduled;
     backup->wall_us = manifest->snapshot_us;
-    if (backup_place_in_binlog(manifest, scratch, &backup->count))
-        backup->stream = arena_text(arena, manifest->binlog_uuid);
+    backup->count = manifest->binlog_count;
+    if (backup_is_in_binlog(manifest)) backup->stream = arena_text(arena, manifest->binlog_uuid);
     return STATUS_OK;
 }
 

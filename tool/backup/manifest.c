@@ -36,6 +36,7 @@ struct slice manifest_encode(const struct manifest *manifest, struct arena *aren
     pack_bytes(&out, manifest->gtid_set);
     pack_bytes(&out, manifest->binlog_file);
     pack_u64(&out, manifest->binlog_position);
+    pack_u64(&out, manifest->binlog_count);
     pack_summary(&out, &manifest->definitions);
     pack_u32(&out, manifest->table_count);
     pack_u32(&out, manifest->table_next);
@@ -110,6 +111,7 @@ enum status manifest_decode(struct slice bytes, struct arena *arena,
     manifest_out->gtid_set = reader_slice32(&reader);
     manifest_out->binlog_file = reader_slice32(&reader);
     manifest_out->binlog_position = reader_u64(&reader);
+    manifest_out->binlog_count = reader_u64(&reader);
     read_summary(&reader, &manifest_out->definitions);
     manifest_out->table_count = reader_u32(&reader);
     manifest_out->table_next = reader_u32(&reader);

@@ -46,6 +46,7 @@ struct manifest {
     /* The place of the snapshot in the binlog. The texts are empty if the binlog was off. */
     struct slice binlog_uuid, gtid_set, binlog_file;
     uint64_t binlog_position;
+    uint64_t binlog_count; /* The transactions of that stream before the place. */
     struct archive_summary definitions;
     uint32_t table_count;
     /* The tables from this place on have not been begun. A finished backup has begun all of them,

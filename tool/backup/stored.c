@@ -67,15 +67,9 @@ bool backup_read_definitions(struct archive *archive, struct arena *arena,
     return is_sound;
 }
 
-bool backup_place_in_binlog(const struct manifest *manifest, struct arena *arena,
-                            uint64_t *count_out) {
-    struct gtid_set set;
-    struct gtid_source source = {0};
-    if (gtid_uuid_parse(manifest->binlog_uuid, source.uuid) != STATUS_OK ||
-        gtid_set_parse(manifest->gtid_set, arena, &set) != STATUS_OK)
-        return false;
-    *count_out = gtid_set_last(&set, &source);
-    return true;
+bool backup_is_in_binlog(const struct manifest *manifest) {
+    uint8_t uuid[GTID_UUID_BYTES];
+    return gtid_uuid_parse(manifest->binlog_uuid, uuid) == STATUS_OK;
 }
 
 bool backup_list_ids(struct archive *archive, struct arena *arena,

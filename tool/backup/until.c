@@ -34,14 +34,17 @@ struct until {
     struct arena until_arena, statement_arena;
     /* The last transaction to apply is the one before the first that exceeds either limit. */
     uint64_t wall_us_max, number_max;
-    const char *stream; /* Of a target that is a GTID, or NULL. */
+    /* The target, unless its number is 0. number_max becomes its place in the backup's stream. */
+    struct gtid gtid;
+    uint64_t searched_count; /* The stream does not have it up to this place. */
     struct known_backup backup;
     struct segment_list segments;
     uint32_t segment_index;
     char progress_table[RESTORE_TABLE_BYTES_MAX];
     const char *progress; /* The name under which the applier records its GTIDs. */
     bool is_reached;
-    uint64_t last_number, last_us; /* Of the last transaction that was sent. */
+    struct gtid last; /* The last transaction that was sent, and its time. */
+    uint64_t last_us;
 };
 
 /* ---- the target ---- */
@@ -64,29 +67,54 @@ static bool moment_parse(const char *text, uint64_t *wall_us_out) {
 }
 
 static bool target_parse(struct until *until, const char *text) {
-    struct gtid gtid;
     until->wall_us_max = until->number_max = UINT64_MAX;
     if (strcmp(text, "latest") == 0 || moment_parse(text, &until->wall_us_max)) return true;
-    if (gtid_parse(slice_of_text(text), &gtid) != STATUS_OK || gtid_tag(&gtid.source).size > 0) {
-        log_error("--until takes a time such as '2026-03-14 09:26:53Z', a GTID, or `latest`.");
-        return false;
-    }
-    struct buffer uuid = buffer_of(&until->until_arena);
-    gtid_uuid_print(gtid.source.uuid, &uuid);
-    until->stream = arena_text(uuid.arena, buffer_slice(&uuid));
     until->wall_us_max = UINT64_MAX;
-    until->number_max = gtid.number;
-    return true;
+    if (gtid_parse(slice_of_text(text), &until->gtid) == STATUS_OK) return true;
+    log_error("--until takes a time such as '2026-03-14 09:26:53Z', a GTID, or `latest`.");
+    return false;
 }
 
 /* ---- the plan (UNTIL-1) ---- */
 
-static bool backup_suits(const struct until *until, const struct known_backup *backup) {
+enum gtid_relation { BEFORE_GTID, ENDS_WITH_GTID, AFTER_GTID };
+
+/* Only a set of one range tells which GTID is its last. */
+static enum gtid_relation backup_relation(struct until *until, const struct known_backup *backup) {
+    struct arena *arena = &until->until_arena;
+    const struct arena_mark mark = arena_mark(arena);
+    struct stored_backup stored;
+    struct gtid_set set;
+    enum gtid_relation relation = AFTER_GTID;
+    if (until->gtid.number == 0) return BEFORE_GTID;
+    if (backup_read_manifest(until->job.archive, backup->name, MANIFEST_FINISHED, arena, &stored) ==
+            STATUS_OK &&
+        gtid_set_parse(stored.manifest.gtid_set, arena, &set) == STATUS_OK) {
+        if (set.count == 1 && set.ranges[0].last == until->gtid.number) relation = ENDS_WITH_GTID;
+        if (!gtid_set_contains(&set, &until->gtid)) relation = BEFORE_GTID;
+    }
+    arena_release(arena, &mark);
+    return relation;
+}
+
+static bool backup_suits(struct until *until, const struct known_backup *backup) {
     const char *id = until->options->id;
     return backup->is_complete && backup->stream[0] != '\0' &&
-           backup->wall_us <= until->wall_us_max && backup->count <= until->number_max &&
-           (id == NULL || strcmp(id, backup->name) == 0) &&
-           (until->stream == NULL || strcmp(until->stream, backup->stream) == 0);
+           backup->wall_us <= until->wall_us_max && (id == NULL || strcmp(id, backup->name) == 0) &&
+           backup_relation(until, backup) != AFTER_GTID;
+}
+
+/* A primary and its standby both have a GTID. The stream in which it has begun is preferred. */
+static void backups_narrow(struct until *until, struct known_backups *all) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < all->count; i++) {
+        uint8_t uuid[GTID_UUID_BYTES];
+        if (gtid_uuid_parse(slice_of_text(all->items[i].stream), uuid) == STATUS_OK &&
+            memcmp(uuid, until->gtid.source.uuid, sizeof uuid) == 0 &&
+            backup_suits(until, &all->items[i]))
+            all->items[count++] = all->items[i];
+    }
+    if (count > 0) all->count = count;
 }
 
 static bool backup_choose(struct until *until) {
@@ -95,6 +123,7 @@ static bool backup_choose(struct until *until) {
     if (known_backups_read(until->job.archive, "", &(struct known_backups){0}, &until->until_arena,
                            &all) != STATUS_OK)
         return job_report_store(&until->job) == STATUS_OK;
+    backups_narrow(until, &all);
     for (uint32_t i = 0; i < all.count; i++) {
         const struct known_backup *backup = &all.items[i];
         if (!backup_suits(until, backup)) continue;
@@ -105,6 +134,8 @@ static bool backup_choose(struct until *until) {
         if (best == NULL || backup->wall_us > best->wall_us) best = backup;
     }
     if (best != NULL) until->backup = *best;
+    if (best != NULL && backup_relation(until, best) == ENDS_WITH_GTID)
+        until->number_max = best->count;
     if (best == NULL)
         log_error(
             "the store has no backup%s from before that moment that was taken with the binlog "
@@ -113,18 +144,35 @@ static bool backup_choose(struct until *until) {
     return best != NULL;
 }
 
-/* Finds the time of a segment's last transaction. */
-static enum status segment_last_us(struct archive *archive, const struct segment *segment,
-                                   uint64_t *wall_us_out) {
+/* Finds the last transaction of a segment, or the target if the segment has that GTID. */
+static enum status segment_search(const struct until *until, const struct segment *segment,
+                                  struct binlog_gtid *found_out) {
     struct segment_reader *reader;
     struct binlog_event event;
     struct slice bytes;
-    enum status status = segment_reader_open(archive, segment, &reader);
+    enum status status = segment_reader_open(until->job.archive, segment, &reader);
     if (status != STATUS_OK) return status;
-    while ((status = segment_read(reader, &bytes, &event)) == STATUS_OK)
-        if (event.header.type == BINLOG_GTID) *wall_us_out = event.gtid.commit_us;
+    while ((status = segment_read(reader, &bytes, &event)) == STATUS_OK) {
+        if (!binlog_is_gtid(event.header.type)) continue;
+        *found_out = event.gtid;
+        if (gtid_equal(&event.gtid.gtid, &until->gtid)) break;
+    }
     segment_reader_close(reader);
     return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status target_locate(struct until *until) {
+    if (until->gtid.number == 0) return STATUS_OK;
+    for (uint32_t i = 0; i < until->segments.count && until->number_max == UINT64_MAX; i++) {
+        const struct segment *segment = &until->segments.items[i];
+        struct binlog_gtid found = {0};
+        if (segment->last <= until->searched_count) continue;
+        const enum status status = segment_search(until, segment, &found);
+        if (status != STATUS_OK) return status;
+        if (gtid_equal(&found.gtid, &until->gtid)) until->number_max = found.sequence_number;
+        until->searched_count = segment->last;
+    }
+    return STATUS_OK;
 }
 
 /* The end of the transactions that follow the backup without a gap. */
@@ -152,13 +200,14 @@ static enum status reach_find(struct until *until, struct reach *reach_out) {
     reach_out->is_at_head = reach_out->number >= head.last;
     if (reach_out->is_at_head) reach_out->wall_us = MAX(reach_out->wall_us, head.until_us);
     if (reach_out->is_at_head || last == NULL) return STATUS_OK;
-    status = segment_last_us(archive, last, &reach_out->wall_us);
-    reach_out->wall_us--; /* The next transaction may have had the same time. */
+    struct binlog_gtid found = {0};
+    status = segment_search(until, last, &found);
+    reach_out->wall_us = found.commit_us - 1; /* The next transaction may have had the same time. */
     return status;
 }
 
 static bool target_is_within(const struct until *until, const struct reach *reach) {
-    if (until->stream != NULL) return until->number_max <= reach->number;
+    if (until->gtid.number != 0) return until->number_max <= reach->number;
     return until->wall_us_max == UINT64_MAX ? reach->is_at_head
                                             : until->wall_us_max <= reach->wall_us;
 }
@@ -168,7 +217,7 @@ static bool segments_choose(struct until *until) {
     struct reach reach;
     for (bool is_first = true;; is_first = false) {
         const struct arena_mark mark = arena_mark(&until->until_arena);
-        if (reach_find(until, &reach) != STATUS_OK)
+        if (reach_find(until, &reach) != STATUS_OK || target_locate(until) != STATUS_OK)
             return job_report_store(&until->job) == STATUS_OK;
         if (!reach.has_head && until->segments.count == 0) {
             log_error("the store has no binlog after backup %s, because only `tessera backup "
@@ -178,7 +227,7 @@ static bool segments_choose(struct until *until) {
         }
         if (target_is_within(until, &reach)) return true;
         uint64_t now_us = clock_wall_us();
-        bool is_near = until->stream != NULL || until->wall_us_max < now_us + UPLOAD_WAIT_US;
+        bool is_near = until->gtid.number != 0 || until->wall_us_max < now_us + UPLOAD_WAIT_US;
         bool is_advancing =
             reach.is_at_head && now_us < reach.wall_us + 2 * (uint64_t)UPLOAD_WAIT_US;
         if (!is_near || !is_advancing || clock_monotonic_us() >= give_up_us) break;
@@ -186,9 +235,8 @@ static bool segments_choose(struct until *until) {
         arena_release(&until->until_arena, &mark);
         usleep(LOOK_US);
     }
-    log_error("from backup %s, the store has the binlog only up to %s, which is %s:%" PRIu64 ".%s",
-              until->backup.name, moment_text(reach.wall_us, &until->until_arena),
-              until->backup.stream, reach.number,
+    log_error("from backup %s, the store has the binlog only up to %s.%s", until->backup.name,
+              moment_text(reach.wall_us, &until->until_arena),
               reach.is_at_head ? "" : " The next transactions are missing.");
     return false;
 }
@@ -226,12 +274,12 @@ static enum status events_forward(struct until *until, struct segment_reader *re
         enum status status = segment_read(reader, &bytes, &event);
         if (status != STATUS_OK)
             return status == STATUS_END ? status : job_report_store(&until->job);
-        if (event.header.type == BINLOG_GTID) {
-            is_wanted = event.gtid.gtid.number > done_count;
-            until->is_reached = is_wanted && (event.gtid.gtid.number > until->number_max ||
+        if (binlog_is_gtid(event.header.type)) {
+            is_wanted = event.gtid.sequence_number > done_count;
+            until->is_reached = is_wanted && (event.gtid.sequence_number > until->number_max ||
                                               event.gtid.commit_us > until->wall_us_max);
             if (until->is_reached) return STATUS_END;
-            if (is_wanted) until->last_number = event.gtid.gtid.number;
+            if (is_wanted) until->last = event.gtid.gtid;
             if (is_wanted) until->last_us = event.gtid.commit_us;
         }
         if (!is_wanted) continue;
@@ -323,12 +371,13 @@ static bool until_finish(struct until *until) {
         log_error("the %s did not exist at that moment, so nothing was restored.",
                   options->table == NULL ? "database" : "table");
     if (status != STATUS_OK) return false;
-    if (until->last_number == 0)
+    struct buffer last = buffer_of(arena);
+    gtid_print(&until->last, &last);
+    if (until->last.number == 0)
         job_print(until->job.access, "No transaction lies between the backup and that moment.\n");
     else
-        job_print(until->job.access,
-                  "The binlog is applied up to %s:%" PRIu64 ", which committed at %s.\n",
-                  until->backup.stream, until->last_number, moment_text(until->last_us, arena));
+        job_print(until->job.access, "The binlog is applied up to %s, which committed at %s.\n",
+                  arena_text(arena, buffer_slice(&last)), moment_text(until->last_us, arena));
     return true;
 }
 

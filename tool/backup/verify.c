@@ -138,8 +138,8 @@ static bool binlog_verify(struct job *job, const struct stored_backup *backup,
                           const char **until_out) {
     struct stream_head head = {0};
     struct segment_list segments = {0};
-    uint64_t count;
-    if (!backup_place_in_binlog(&backup->manifest, &job->arena, &count)) return true;
+    const uint64_t count = backup->manifest.binlog_count;
+    if (!backup_is_in_binlog(&backup->manifest)) return true;
     const char *stream = arena_text(&job->arena, backup->manifest.binlog_uuid);
     /* The head is read first, so the store has all segments that it counts (SEGMENTS-2). */
     enum status status = stream_head_get(job->archive, stream, &head);

@@ -257,24 +257,25 @@ enum status sql_link_send(struct sql_link *link, struct slice statement,
 
 /* ---- the binlog ---- */
 
-enum status sql_link_dump(struct sql_link *link, struct slice gtids) {
+enum status sql_link_dump(struct sql_link *link, const char *stream, uint64_t count) {
     enum { COMMAND_DUMP_GTID = 30, DOES_NOT_BLOCK = 1, HEAD_BYTES = 22, FIRST_POSITION = 4 };
-    enum status status = sql_link_run(link, SLICE_LITERAL("SET @source_binlog_checksum = 'CRC32'"));
+    char settings[160];
+    snprintf(settings, sizeof settings,
+             "SET @source_binlog_checksum = 'CRC32', @tessera_binlog_from = '%.36s:%llu'", stream,
+             (unsigned long long)count + 1);
+    enum status status = sql_link_run(link, slice_of_text(settings));
     if (status != STATUS_OK) return status;
-    uint8_t *request = malloc(HEAD_BYTES + gtids.size);
-    if (request == NULL) die_no_memory("a request");
-    struct writer writer = writer_of(request, HEAD_BYTES + gtids.size);
+    uint8_t request[HEAD_BYTES];
+    struct writer writer = writer_of(request, sizeof request);
     writer_u16(&writer, DOES_NOT_BLOCK);
     writer_u32(&writer, 0); /* The server id 0 displaces no other consumer. */
     writer_u32(&writer, 0); /* The size of a file's name. */
     writer_u64(&writer, FIRST_POSITION);
-    writer_u32(&writer, (uint32_t)gtids.size);
-    writer_bytes(&writer, gtids);
+    writer_u32(&writer, 0); /* The size of a GTID set. */
     MYSQL *connection = link->connection;
     int result =
         connection->methods->db_command(connection, (enum enum_server_command)COMMAND_DUMP_GTID,
-                                        (const char *)request, HEAD_BYTES + gtids.size, 1, NULL);
-    free(request);
+                                        (const char *)request, sizeof request, 1, NULL);
     return result == 0 ? STATUS_OK : link_fail(link);
 }
 

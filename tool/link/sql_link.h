@@ -124,9 +124,9 @@ struct sql_source {
 MUST_USE enum status sql_link_send(struct sql_link *link, struct slice statement,
                                    const struct sql_source *source);
 
-/* Asks for the binlog's transactions that are not in a GTID set, which is in its binary form. The
+/* Asks for the binlog's transactions after the first `count` of the stream with this UUID. The
  * link serves for nothing else afterwards. */
-MUST_USE enum status sql_link_dump(struct sql_link *link, struct slice gtids);
+MUST_USE enum status sql_link_dump(struct sql_link *link, const char *stream, uint64_t count);
 /* Reads the next event, which is valid until the next call. Returns END at the binlog's end. */
 MUST_USE enum status sql_link_dump_next(struct sql_link *link, struct slice *event_out);
 

@@ -8,9 +8,9 @@
  *
  *   (SWITCHOVER-1) At no time are both writable. The new primary becomes writable last, when it has
  *       every transaction that the old one has committed.
- *   (SWITCHOVER-2) The standby has logged what it applied under GTIDs of its own. The old primary
- *       has those changes already, and is told so by gtid_purged. That is sound only while the
- *       standby is read-only, so the command does nothing to one that is not.
+ *   (SWITCHOVER-2) A standby that has only followed has no GTIDs of its own. If it has some, for
+ *       example from the load of a dump, the command names them and makes the old primary skip
+ *       them. That is sound only while the standby is read-only, so it refuses one that is not.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -166,26 +166,11 @@ static bool read_executed(struct switchover *work, struct side *side, struct gti
     return false;
 }
 
-/* Reads the GTIDs that a replica of the side receives. Those of a cluster's own sources are in none
- * of its binlog files. The UUID of its own begins like its server_uuid. */
-static bool read_logged(struct switchover *work, struct side *side, struct gtid_set *set_out) {
-    uint8_t own[GTID_UUID_BYTES];
-    struct gtid_set executed;
-    if (!read_executed(work, side, &executed)) return false;
-    bool keeps_all =
-        !side->is_tessera || gtid_uuid_parse(slice_of_text(side->uuid), own) != STATUS_OK;
-    *set_out = gtid_set_empty(&work->arena);
-    for (uint32_t i = 0; i < executed.count; i++)
-        if (keeps_all || memcmp(executed.ranges[i].source.uuid, own, GTID_UUID_BYTES / 2) == 0)
-            gtid_set_add_range(set_out, &executed.ranges[i]);
-    return true;
-}
-
 /* Waits until the standby has all that the primary has committed so far. */
 static bool catch_up(struct switchover *work) {
     struct gtid_set wanted;
     const char *result;
-    if (!read_logged(work, &work->old, &wanted) ||
+    if (!read_executed(work, &work->old, &wanted) ||
         !select_row(work, &work->new,
                     arena_printf(&work->arena, "SELECT WAIT_FOR_EXECUTED_GTID_SET('%s', %u)",
                                  set_text(work, &wanted), (unsigned)work->timeout_s),
@@ -237,12 +222,15 @@ static bool reverse(struct switchover *work) {
     struct gtid_set logged, executed;
     if (work->new.following.exists && !run_for_channel(work, &work->new, "STOP REPLICA"))
         return false;
-    if (!read_logged(work, &work->new, &logged) || !read_executed(work, &work->old, &executed))
+    if (!read_executed(work, &work->new, &logged) || !read_executed(work, &work->old, &executed))
         return false;
-    const struct gtid_set known = gtid_set_subtract(&logged, &executed, &work->arena);
-    if (known.count > 0 && /* SWITCHOVER-2 */
+    const struct gtid_set errant = gtid_set_subtract(&logged, &executed, &work->arena);
+    if (errant.count > 0)
+        log_warning("the standby has transactions of its own, which the old primary will skip: %s",
+                    set_text(work, &errant));
+    if (errant.count > 0 && /* SWITCHOVER-2 */
         !run(&work->old,
-             arena_printf(&work->arena, "SET GLOBAL gtid_purged = '+%s'", set_text(work, &known))))
+             arena_printf(&work->arena, "SET GLOBAL gtid_purged = '+%s'", set_text(work, &errant))))
         return false;
     return run_for_channel(work, &work->old, "START REPLICA") &&
            (!work->new.following.exists ||

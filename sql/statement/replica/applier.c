@@ -11,16 +11,21 @@
  *
  *   (APPLIER-1) A batch commits only between two transactions of the source, or before the DDL that
  *       begins one. Readers therefore see a prefix of the source's transactions (A1).
- *   (APPLIER-2) All transactions of a batch come from one server, whose id its commit records (A2).
+ *   (APPLIER-2) Each transaction whose GTID a channel adds is a step of the batch's journal, even
+ *       if it changes nothing. It thus keeps its identity in this cluster's binlog (A2).
  *   (APPLIER-3) Row events outside a transaction are applied as they are. The output of mysqlbinlog
  *       has such BINLOG statements between its own BEGIN and COMMIT.
  */
 #include "binlog/format/unpacker.h"
+#include "cluster/cluster.h"
+#include "sql/catalog/binlog.h"
 #include "sql/statement/replica/applier_private.h"
 
 /* A larger batch saves no more round trips, and holds its row locks for longer. */
 #define BATCH_TRANSACTIONS_MAX 1000
 #define BATCH_BYTES_MAX        MIB
+/* A larger transaction commits alone, so that the journal need not repeat its rows. */
+#define JOURNALED_BYTES_MAX (256 * KIB)
 
 enum applier_state { BETWEEN, OPENED, ROWS, XA, SKIPS_OPENED, SKIPS_ROWS };
 static const struct machine_state states[] = {
@@ -110,9 +115,11 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
     bool is_own =
         options->own_server_id != 0 &&
         (event->header.server_id == options->own_server_id || has_own_uuid(options, gtid));
-    bool is_other_origin = !is_own && event->header.server_id != batch->origin; /* APPLIER-2 */
-    enum status status = is_other_origin ? batch_commit(applier) : STATUS_OK;
-    if (is_other_origin) batch->origin = event->header.server_id;
+    const bool is_large = event->gtid.transaction_bytes > JOURNALED_BYTES_MAX;
+    enum status status =
+        is_large && batch->journal.has_all_writes ? batch_commit(applier) : STATUS_OK;
+    if (status == STATUS_OK && gtid->number == 0 && applier->session->server->only_follows)
+        status = binlog_end_following(applier->session);
     if (status == STATUS_OK) status = batch_begin(applier);
     if (status != STATUS_OK) return status;
     if (options->until == UNTIL_BEFORE_GTIDS && gtid_set_contains(&options->until_set, gtid))
@@ -121,6 +128,10 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
     applier->report.commit_us = event->gtid.commit_us;
     applier->report.batch_count++;
     batch->rows_event_count = 0;
+    batch->journal.has_all_writes &= !is_large;
+    batch->step = (struct journal_step){.origin = {.gtid = *gtid,
+                                                   .server_id = event->header.server_id,
+                                                   .commit_us = event->gtid.original_commit_us}};
     bool skips = is_own || gtid_set_contains(&batch->gtids.executed, gtid);
     machine_move(&applier->machine, skips ? SKIPS_OPENED : OPENED);
     return STATUS_OK;
@@ -137,9 +148,14 @@ static enum status end_transaction(struct applier *applier) {
                   !gtid_set_contains(&batch->gtids.executed, gtid);
     if (is_new) gtid_set_add(&batch->gtids.executed, gtid);
     batch->added_count += is_new;
+    if (applier->session->is_applier && (is_new || gtid->number == 0)) /* APPLIER-2 */
+        journal_add_step(&batch->journal, &batch->step);
     if (is_until_met(applier)) return stop_at_until(applier);
-    bool commits = has_intent || applier->single_count > 0 || batch->bytes >= BATCH_BYTES_MAX ||
-                   applier->report.batch_count >= BATCH_TRANSACTIONS_MAX;
+    bool commits =
+        has_intent || applier->single_count > 0 || batch->bytes >= BATCH_BYTES_MAX ||
+        batch_is_inseparable(applier) ||
+        applier->report.batch_count >=
+            cluster_batch_rows(session_cluster(applier->session), BATCH_TRANSACTIONS_MAX);
     if (applier->single_count > 0) applier->single_count--;
     return commits ? batch_commit(applier) : STATUS_OK;
 }
@@ -152,6 +168,16 @@ static bool begins_with(struct slice text, const char *words, struct slice *rest
     if (!slice_has_prefix(text, prefix)) return false;
     *rest_out = slice_part(text, prefix.size, text.size);
     return true;
+}
+
+static enum status on_ddl(struct applier *applier, const struct binlog_event *event) {
+    struct session *session = applier->session;
+    struct binlog_origin origin = applier->batch.step.origin;
+    origin.precedes_rows = applier->machine.state == ROWS;
+    if (session->is_applier) session->origin = &origin;
+    const enum status status = ddl_apply(applier, event);
+    session->origin = NULL;
+    return status;
 }
 
 static enum status on_first_query(struct applier *applier, const struct binlog_event *event) {
@@ -171,7 +197,7 @@ static enum status on_first_query(struct applier *applier, const struct binlog_e
     enum status status =
         begins_with(text, "XA COMMIT ", &xid)     ? xa_decide(applier, xid, BRANCH_COMMIT)
         : begins_with(text, "XA ROLLBACK ", &xid) ? xa_decide(applier, xid, BRANCH_ROLL_BACK)
-                                                  : ddl_apply(applier, event);
+                                                  : on_ddl(applier, event);
     return status == STATUS_OK ? end_transaction(applier) : status;
 }
 
@@ -203,7 +229,7 @@ static enum status on_query(struct applier *applier, const struct binlog_event *
                    : refuse(applier, "a statement in an XA transaction; set binlog_format = ROW");
     if (rolls_back && applier->batch.rows_event_count > 0)
         return refuse(applier, "a transaction with row events ends with ROLLBACK");
-    return commits || rolls_back ? end_transaction(applier) : ddl_apply(applier, event);
+    return commits || rolls_back ? end_transaction(applier) : on_ddl(applier, event);
 }
 
 /* ---- other events ---- */

@@ -31,9 +31,10 @@ struct applier_batch {
     struct txn *txn; /* NULL between batches. */
     struct transaction_span span;
     struct arena arena;
-    struct applied_gtids gtids; /* Its entry is locked. */
-    uint32_t added_count;       /* The transactions that have been added to `gtids`. */
-    uint32_t origin;
+    struct applied_gtids gtids;    /* Its entry is locked. */
+    uint32_t added_count;          /* The transactions that have been added to `gtids`. */
+    struct binlog_journal journal; /* A channel's transactions, for this cluster's binlog (S9). */
+    struct journal_step step;      /* The source's current transaction. */
     uint64_t bytes;
     uint64_t rows_event_count; /* Of the source's current transaction. */
     bool has_intent;           /* The current transaction has run DDL (ddl.c). */
@@ -66,6 +67,10 @@ MUST_USE enum status batch_begin(struct applier *applier);
 /* Applies the pending rows, stores the progress and commits. */
 MUST_USE enum status batch_commit(struct applier *applier);
 void batch_roll_back(struct applier *applier);
+/* Gives the source's current transaction the session state of its BEGIN. The bytes are copied. */
+void batch_set_session_state(struct applier *applier, struct slice state);
+/* Returns whether the binlog could not tell another transaction from those in the batch. */
+bool batch_is_inseparable(const struct applier *applier);
 /* Returns the access to mysql.replica_state in the local transaction. */
 struct replica_state batch_state(const struct applier *applier, struct arena *arena);
 /* Reports a status of replica_state.h, and returns it. */

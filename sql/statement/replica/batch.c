@@ -4,6 +4,8 @@
  *       transactions that the entry lacks, and writes the entry in its own commit. Two appliers
  *       therefore take turns and apply each transaction once, and a commit with an unknown outcome
  *       needs no repair (A1).
+ *   (BATCH-2) While the cluster has a binlog, a channel commits several transactions together only
+ *       if the journal has all their writes. Otherwise it repeats them one by one (REPLICA-RUN-3).
  */
 #include "base/planted.h"
 #include "cluster/binlog/client.h"
@@ -22,6 +24,20 @@ enum status batch_report(const struct applier *applier, enum status status) {
     return diagnostics_status(applier->session->frame->diagnostics, status);
 }
 
+/* Only a channel keeps GTIDs. A point-in-time restore makes new transactions of old ones. */
+static bool is_relayed(const struct applier *applier) {
+    return applier->session->is_applier &&
+           cluster_binlog(session_cluster(applier->session)) != NULL;
+}
+
+bool batch_is_inseparable(const struct applier *applier) {
+    return !applier->batch.journal.has_all_writes && is_relayed(applier);
+}
+
+void batch_set_session_state(struct applier *applier, struct slice state) {
+    applier->batch.step.session_state = arena_copy(&applier->batch.arena, state);
+}
+
 enum status batch_begin(struct applier *applier) {
     struct session *session = applier->session;
     struct applier_batch *batch = &applier->batch;
@@ -29,16 +45,15 @@ enum status batch_begin(struct applier *applier) {
     if (transaction_reads_only(session))
         return diagnostics_error(session->frame->diagnostics,
                                  ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
-    if (session->is_applier && batch->origin == TXN_ORIGIN_UNLOGGED &&
-        cluster_binlog(session_cluster(session)) != NULL)
-        return diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
-                                 "the source has the reserved server id 4294967295");
-    if (session->is_applier) session->origin_server_id = batch->origin;
     enum status status = transaction_span_begin(session, &batch->span);
     if (status != STATUS_OK) return status;
     batch->txn = session->transaction->txn;
     batch->bytes = batch->added_count = 0;
+    const struct slice session_state = arena_copy(session->frame->arena, batch->step.session_state);
     arena_reset(&batch->arena);
+    batch_set_session_state(applier, session_state); /* DDL ends a batch inside a transaction. */
+    batch->journal = journal_of(&batch->arena);
+    batch->journal.has_all_writes = is_relayed(applier);
     batch->gtids.executed = gtid_set_empty(&batch->arena);
     if (!has_progress(applier)) return STATUS_OK;
     const struct replica_state state = batch_state(applier, &batch->arena);
@@ -59,10 +74,20 @@ static enum status commit_apart(struct applier *applier) {
     return batch_report(applier, replica_state_end(&state, status));
 }
 
+/* The origins are attached even without a binlog, because one may be beginning. */
+static enum status attach_journal(struct applier *applier) {
+    struct applier_batch *batch = &applier->batch;
+    if (batch->journal.step_count > 1 && batch_is_inseparable(applier)) /* BATCH-2 */
+        return diagnostics_error(applier->session->frame->diagnostics, ER_TRANS_CACHE_FULL);
+    txn_set_journal(batch->txn, journal_encode(&batch->journal));
+    return STATUS_OK;
+}
+
 enum status batch_commit(struct applier *applier) {
     struct applier_batch *batch = &applier->batch;
     if (batch->txn == NULL) return STATUS_OK;
     enum status status = rows_apply(applier);
+    if (status == STATUS_OK) status = attach_journal(applier);
     if (status == STATUS_OK && has_progress(applier) && batch->added_count > 0) {
         const struct replica_state state = batch_state(applier, &batch->arena);
         status = PLANTED(PROGRESS_APART)

@@ -5,6 +5,7 @@
  * transaction may span several statements. The events run with the client's own privileges.
  */
 #include "base/codec/base64.h"
+#include "sql/query/gtid_next.h"
 #include "sql/query/query.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
@@ -108,6 +109,7 @@ static enum status feed_next(struct session *session, struct binlog_input *input
     if (binlog_decode(&input->decoder, bytes, &event) != STATUS_OK)
         return diagnostics_error(diagnostics, ER_REPLICA_CORRUPT_EVENT);
     input->has_format = true;
+    if (session->gtid_next != NULL) gtid_next_note_server(session, header.server_id);
     return applier_feed(input->applier, &event, bytes);
 }
 

@@ -11,6 +11,7 @@
  *       it on the same rows.
  */
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/common/quote.h"
@@ -90,6 +91,7 @@ static enum status apply_group(struct session *session, const struct row_group *
     if (status == STATUS_OK) status = run_group(session, group);
     if (turns_on) (void)!settings_put(session, VARIABLE_foreign_key_checks, &off);
     frame_pop(session);
+    journal_keep_writes(group->replay.journal);
     return status;
 }
 
@@ -139,7 +141,7 @@ static struct row_group *group_of(struct applier *applier, const struct table_ma
     struct pending_rows *rows = &applier->rows;
     const struct schema *schema = applier->session->schema;
     const struct table *table = schema_table(schema, map->table.schema, map->table.object);
-    struct row_group wanted = {.table = map->table};
+    struct row_group wanted = {.table = map->table, .replay.journal = &applier->batch.journal};
     if (table != NULL) { /* Otherwise the group's statement reports the missing table. */
         wanted.has_foreign_keys = table->definition->foreign_key_count + table->child_key_count > 0;
         wanted.replay.follows_foreign_keys = may_cause_action(schema, table, event);
@@ -161,7 +163,8 @@ static void keep_event(struct applier *applier, const struct table_map *map,
     struct slice body =
         replay->count > 0 ? replay->events[replay->count - 1].table_map : SLICE_EMPTY;
     struct replay_event event = {slice_equal(body, map->body) ? body : arena_copy(arena, map->body),
-                                 *rows};
+                                 *rows,
+                                 PLANTED(MERGE_BATCH) ? 0 : applier->batch.journal.step_count};
     event.rows.before_columns = arena_copy(arena, rows->before_columns);
     event.rows.after_columns = arena_copy(arena, rows->after_columns);
     event.rows.images = arena_copy(arena, rows->images);

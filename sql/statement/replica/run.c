@@ -212,7 +212,7 @@ static enum ending on_local_failure(struct follower *follower, enum status statu
                            error->number);
         return ENDING_RETRY_LOCAL;
     }
-    if (follower->single_count == 0 && report->batch_count > 0) { /* REPLICA-RUN-3 */
+    if (report->batch_count > (follower->single_count == 0 ? 0 : 1)) { /* REPLICA-RUN-3 */
         follower->single_count = report->batch_count;
         follower->pause_us = 0;
         return ENDING_RETRY_LOCAL;

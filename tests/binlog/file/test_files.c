@@ -27,7 +27,8 @@ static void write_until(struct files_node *node, uint64_t count) {
         struct binlog_files *files = files_world_enter(&world, node);
         const uint64_t number = binlog_files_count(files) + 1;
         txn_append(files, number);
-        binlog_files_commit(files, timestamp_of(number), (uint32_t)number);
+        const struct gtid gtid = {{.uuid = {(uint8_t)(number % 3)}}, (number + 2) / 3};
+        binlog_files_commit(files, &gtid, timestamp_of(number), (uint32_t)number);
         binlog_files_note_closed(files, timestamp_of(number + 1) - 1);
         files_world_leave(&world, node);
     }
@@ -52,7 +53,7 @@ static void resume(struct files_node *node, uint64_t count) {
 
 static void found(void) {
     cr_assert_eq(binlog_files_phase(first->files), BINLOG_FILES_EMPTY);
-    binlog_files_found(files_world_enter(&world, first), BEGIN_TIMESTAMP, 0);
+    binlog_files_found(files_world_enter(&world, first), BEGIN_TIMESTAMP, 0, 0);
     binlog_files_note_closed(first->files, BEGIN_TIMESTAMP);
     files_world_leave(&world, first);
     cr_assert_neq(first->report.holding, BINLOG_HOLDS_FILES);
@@ -136,6 +137,11 @@ Test(files, the_files_are_a_chain_of_valid_events_and_every_transaction_is_found
             cr_assert_eq(event.header.end_position, bytes.size - rest.size);
             if (event.header.type != BINLOG_GTID) continue;
             cr_assert_eq(event.gtid.gtid.number, ++count);
+            struct gtid_set gtids;
+            cr_assert_eq(gtid_set_decode(locate(first, BINLOG_BY_COUNT, 0, count).gtids,
+                                         &world.arena, &gtids),
+                         STATUS_OK);
+            cr_assert_eq(gtid_set_size(&gtids), count);
             boundary_check(count, file, (uint64_t)(one.data - bytes.data));
         }
         cr_assert_eq(event.header.type == BINLOG_ROTATE, file < newest_file(first));
@@ -156,7 +162,8 @@ Test(files, a_waiting_reader_sees_a_transaction_only_when_it_is_whole) {
     cr_assert(world.reply->binlog_bytes.status == STATUS_OK &&
               world.reply->binlog_bytes.bytes.size == 0);
     cr_assert_null(read_at(first, 1, end, 500));
-    binlog_files_commit(files_world_enter(&world, first), timestamp_of(1), 0);
+    binlog_files_commit(files_world_enter(&world, first), &(struct gtid){.number = 1},
+                        timestamp_of(1), 0);
     files_world_leave(&world, first);
     cr_assert_gt(world.reply->binlog_bytes.bytes.size, 0);
 }

@@ -68,7 +68,10 @@ static struct slice stub_of(struct scene *s, struct slice row) {
 
 static enum status render_all(struct scene *s, const struct render_change *changes, size_t count,
                               struct buffer *out) {
-    const struct render_txn txn = {.gtid.number = 9, .changes = changes, .change_count = count};
+    const struct render_txn txn = {.origin.gtid = {{.tag = "blue"}, 9},
+                                   .number = 3,
+                                   .changes = changes,
+                                   .change_count = count};
     render_begin(s->renderer, &txn, POSITION);
     enum status status = STATUS_BUSY;
     while (status == STATUS_BUSY) {

@@ -11,11 +11,13 @@ import threading
 import pymysql
 import pytest
 
+from binlog_dump import Consumer
 from live import TOOL, Cluster, output_of, wait_until
 from queries import error_of, run
 from replica import CHANGES, catch_up, connect, contents, expect_equal, run_all, status, stopped_status, value
 
 SMALL = ("--storage", "1", "--replicas", "1", "--shards", "2", "--durability", "replicated", "--binlog")
+OTHER = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 
 
 @pytest.fixture(scope="module")
@@ -61,6 +63,7 @@ def test_a_standby_gets_all_kinds_of_changes(east, source, replica):
     assert value(replica, "SELECT status FROM information_schema.events") == "REPLICA_SIDE_DISABLED"
     assert wait_until(lambda: status(replica)["Seconds_Behind_Source"] == 0)
     assert status(replica)["Source_UUID"] == value(source, "SELECT @@server_uuid")
+    assert value(replica, "SELECT @@gtid_executed") == value(source, "SELECT @@gtid_executed")
 
 
 def test_read_only_holds_on_every_daemon_and_for_open_transactions(west, replica):
@@ -80,7 +83,8 @@ def test_read_only_holds_on_every_daemon_and_for_open_transactions(west, replica
 
 
 def test_an_error_stops_at_its_transaction_which_can_be_skipped(source, replica):
-    run_all(replica, "STOP REPLICA\nSET GLOBAL read_only = OFF\nINSERT INTO shop.parent VALUES (102)\nSET GLOBAL super_read_only = ON")
+    run_all(replica, "STOP REPLICA\nSET GLOBAL read_only = OFF\nSET sql_log_bin = 0\nINSERT INTO shop.parent VALUES (102)\n"
+                     "SET sql_log_bin = 1\nSET GLOBAL super_read_only = ON")
     run_all(source, "\n".join(f"INSERT INTO shop.parent VALUES ({id})" for id in range(101, 106)))
     uuid, last = last_gtid(source)
     run(replica, "START REPLICA")
@@ -107,6 +111,37 @@ def test_filters_choose_and_rename(source, replica):
     assert status(replica)["Replicate_Rewrite_DB"] == "(a,b)"
     run_all(replica, "STOP REPLICA\nCHANGE REPLICATION FILTER REPLICATE_REWRITE_DB = (), REPLICATE_WILD_IGNORE_TABLE = (), "
                      "REPLICATE_IGNORE_DB = ()\nSTART REPLICA")
+
+
+def test_a_batch_is_logged_as_the_transactions_of_the_source(source, replica):
+    run_all(source, "USE shop\nCREATE TABLE hot (id INT PRIMARY KEY, n INT, wide LONGBLOB)\nINSERT INTO hot VALUES (1, 0, '')")
+    catch_up(source, replica)
+    run(replica, "STOP REPLICA")
+    before = value(source, "SELECT @@gtid_executed")
+    updates = "UPDATE hot SET n = n + 1 WHERE id = 1\n" * 20
+    run_all(source, f"{updates}INSERT INTO hot VALUES (2, 0, REPEAT('x', 300000))\n{updates}INSERT INTO hot VALUES (3, 0, '')\n"
+                    f"DELETE FROM hot WHERE id = 3\nALTER TABLE hot MODIFY n BIGINT\n{updates}")
+    run(replica, "START REPLICA")
+    catch_up(source, replica)
+    assert Consumer(replica.port).from_gtids(before).transactions() == Consumer(source.port).from_gtids(before).transactions()
+    ours, theirs = (Consumer(side.port).from_gtids("").transactions() for side in (replica, source))
+    assert [gtid for gtid, _, _ in ours] == [gtid for gtid, _, _ in theirs]  # Also the skipped and the filtered ones.
+
+
+def test_gtid_next_gives_each_kind_of_transaction_its_gtid(source, replica):
+    scripts = {"CREATE TABLE shop.given (n INT)": "Query", "INSERT INTO shop.given VALUES (1)": "Query Write_rows Xid",
+               "BEGIN\nCOMMIT": "Query Query", "ALTER TABLE shop.given MODIFY n BIGINT": "Query",
+               "CREATE TABLE shop.chosen SELECT * FROM shop.given": "Query Query Write_rows Xid",
+               "XA START 'x'\nINSERT INTO shop.given VALUES (2)\nXA END 'x'\nXA PREPARE 'x'": "Query Query",
+               "XA COMMIT 'x'": "Query Write_rows Xid"}
+    starts = {side: run(side, "SHOW BINARY LOG STATUS")[0] for side in (source, replica)}
+    for number, script in 2 * list(enumerate(scripts, 1)):  # The second round is skipped.
+        run_all(source, f"SET gtid_next = '{OTHER}:{number}'\n{script}\nSET gtid_next = AUTOMATIC")
+    catch_up(source, replica)
+    for side, (file, position, *_) in starts.items():
+        events = run(side, f"SHOW BINLOG EVENTS IN '{file}' FROM {position}")
+        shown = [row[5].split("'")[1] if row[2] == "Gtid" else row[2] for row in events if row[2] not in ("Table_map", "Ignorable")]
+        assert " ".join(shown) == " ".join(f"{OTHER}:{number} {kinds}" for number, kinds in enumerate(scripts.values(), 1))
 
 
 @contextlib.contextmanager
@@ -148,15 +183,24 @@ def test_another_daemon_takes_over(east, west, source):
     west.tool("start")
 
 
-def test_a_switchover_and_back_loses_no_write(east, west, source, replica):
+def test_a_switchover_and_back_loses_no_write_and_a_consumer_gets_each_once(east, west, source, replica):
     def switch(old, new):
         return output_of([TOOL, "switchover", f"127.0.0.1:{old.port}", f"127.0.0.1:{new.port}"])
 
+    def consume(cluster):
+        seen.extend(Consumer(cluster.port).from_gtids(",".join([start, *(gtid for gtid, _, _ in seen)])).transactions())
+
     before, acknowledged = value(source, "SELECT COUNT(*) FROM shop.audit"), []
+    start, seen = value(source, "SELECT @@gtid_executed"), []
     with inserting([east.port, west.port], acknowledged):
         for old, new in ((east, west), (west, east)):
+            assert wait_until(lambda: acknowledged)
+            consume(old)
             assert "is read-only and follows it" in switch(old, new)
             assert wait_until(lambda: acknowledged[-3:] == [new.port] * 3)
+    consume(east)
+    assert [int.from_bytes(body[-4:], "little") for _, _, events in seen for _, body in events] == list(range(1000, 1000 + len(acknowledged)))
+    assert len(seen) == len(acknowledged) and value(source, "SELECT @@gtid_purged") == value(replica, "SELECT @@gtid_purged") == ""
     assert "is the primary now" in switch(west, east)  # Repeating it changes nothing.
     assert value(source, "SELECT COUNT(*) FROM shop.audit") == before + len(acknowledged)
     assert wait_until(lambda: contents(replica, "shop") == contents(source, "shop"))
@@ -167,16 +211,32 @@ def test_two_clusters_that_follow_each_other_come_to_rest(east, west, source, re
     def has_both(connection):
         return value(connection, "SELECT COUNT(*) FROM shop.audit WHERE n IN (-10, -20)") == 2
 
-    known = value(source, f"SELECT GTID_SUBTRACT('{value(replica, 'SELECT @@gtid_executed')}', @@gtid_executed)")
     run_all(source, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {west.port}, SOURCE_USER = 'root'\n"
                     "START REPLICA\nCREATE TABLE shop.once (n INT)\nINSERT INTO shop.audit VALUES (-10)")
-    assert known  # The standby's binlog has the transactions of the primary under GTIDs that the primary lacks.
     run_all(replica, "SET GLOBAL read_only = OFF\nINSERT INTO shop.audit VALUES (-20)")
     assert wait_until(lambda: has_both(source) and has_both(replica))
     assert wait_until(lambda: value(source, "SELECT @@gtid_executed") == value(replica, "SELECT @@gtid_executed"))
     expect_equal(source, replica, "shop")
     for connection in (source, replica):
         run_all(connection, "STOP REPLICA\nRESET REPLICA ALL")
+
+
+def test_a_consumer_is_refused_if_it_lacks_what_the_binlog_never_had():
+    def expect_purged(gtids):
+        assert value(client, f"SELECT GTID_SUBSET('{gtids}', @@gtid_purged) AND GTID_SUBSET(@@gtid_purged, '{gtids}')")
+        assert Consumer(cluster.port).from_gtids(gtids).numbers() == []
+        with pytest.raises(pymysql.Error, match="1236"):
+            list(Consumer(cluster.port).from_gtids(",".join(gtids.split(",")[:-1])))
+
+    with Cluster("--embedded") as cluster, connect(cluster.port) as client:
+        run_all(client, f"CREATE DATABASE d\nSET GLOBAL gtid_purged = '{OTHER}:1'\nCREATE USER follower\n"
+                        f"SET gtid_next = '{OTHER}:2'\nCREATE TABLE d.t (n INT)\nSET gtid_next = AUTOMATIC")
+        cluster.tool("binlog", "on")
+        expect_purged(f"{OTHER}:1,{OTHER}:2")  # The cluster has only followed, so it has no GTID of its own.
+        cluster.tool("binlog", "off")
+        run(client, "INSERT INTO d.t VALUES (1)")
+        cluster.tool("binlog", "on")
+        expect_purged(f"{OTHER}:1-2,{value(client, 'SELECT @@tessera_binlog_uuid')}:1")
 
 
 def send_binlog(connection, clauses):

@@ -74,6 +74,19 @@ def test_a_table_comes_back_beside_the_live_one_and_a_gap_is_refused():
         assert run(connection, "SHOW DATABASES LIKE 'e'") == ()
 
 
+def test_a_restore_ends_at_the_gtid_of_any_server():
+    other = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        cluster.mysql(f"SET gtid_next = '{other}:50'; BEGIN; COMMIT")
+        store, connection = scheduled(cluster)
+        for gtid in (f"{other}:blue:9", "AUTOMATIC", f"{other}:2", "AUTOMATIC"):
+            cluster.mysql(f"SET gtid_next = '{gtid}'; UPDATE d.t SET v = v + 1")
+        own = run(connection, "SELECT @@tessera_binlog_uuid")[0][0]
+        for wanted, gtid in enumerate((f"{other}:blue:9", f"{own}:4", f"{other}:2"), 2):
+            assert f"applied up to {gtid}," in restore(cluster, store, gtid, "--table", "d.t", "--as", f"t{wanted}")
+            assert run(connection, f"SELECT v FROM d.t{wanted}") == ((wanted,),)
+
+
 def test_a_copy_gets_past_changes_of_constraints_and_is_not_tied_to_live_tables():
     with Cluster(*EMBEDDED, "--binlog") as cluster:
         cluster.mysql("CREATE DATABASE s; USE s; CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1);"

@@ -202,7 +202,7 @@ def test_purged_transactions_are_refused(client, ports):
     file, _, _, count = insert(client, 6, 1000)
     assert error_of(client, "PURGE BINARY LOGS TO 'other.000001'") == 1373
     run(client, "PURGE BINARY LOGS BEFORE NOW() - INTERVAL 1 DAY")
-    assert run(client, "SELECT @@gtid_purged") == (("",),)
+    assert run(client, "SELECT @@gtid_purged") == ((f"{name}:1",),)  # It stands for the writes before the binlog.
     run(client, f"PURGE BINARY LOGS TO '{file}'")
     assert [row[0] for row in run(client, "SHOW BINARY LOGS")] == [file]
     assert "purged required" in refusal(Consumer(ports[0]).from_gtids(f"{name}:1"))
@@ -219,5 +219,5 @@ def test_a_consumer_of_an_ended_stream_never_continues_in_the_next(cluster, clie
     assert "has ended" in refusal(waiting)
     cluster.tool("binlog", "on")
     assert insert(client, 1)[2] != name
-    assert "has ended" in refusal(Consumer(ports[0]).from_gtids(f"{name}:1-{count}"))
+    assert "purged required" in refusal(Consumer(ports[0]).from_gtids(f"{name}:1-{count}"))
     assert "first log file" in refusal(Consumer(ports[0]).from_position(file, position))

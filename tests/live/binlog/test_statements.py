@@ -25,7 +25,7 @@ def test_statements_have_their_logged_form(cluster, check):
         run(connection, sql)
     cluster.tool("binlog", "on")
     run(connection, "INSERT INTO early.t VALUES (1)")
-    assert WRITE_ROWS in [event.type for event in Consumer(cluster.port).from_gtids("")]
+    assert WRITE_ROWS in [event.type for event in Consumer(cluster.port).from_gtids(run(connection, "SELECT @@gtid_purged")[0][0])]
     assert error_of(connection, f"CREATE DATABASE `{'😀' * 64}`") == 1598  # The event holds 255 bytes of the name.
     for sql, error, patterns in cases():
         before = run(connection, "SELECT @@GLOBAL.gtid_executed")[0][0]

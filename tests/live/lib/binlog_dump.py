@@ -31,6 +31,10 @@ def number_of(event):
     return struct.unpack_from("<Q", event.body, 17)[0]
 
 
+def gtid_of(event):
+    return f"{uuid.UUID(bytes=event.body[1:17])}:{number_of(event)}"
+
+
 class Consumer:
     """Iterating yields the events of the dump, and verifies their checksums."""
 
@@ -64,6 +68,17 @@ class Consumer:
 
     def numbers(self):
         return [number_of(event) for event in self if event.type == GTID]
+
+    def transactions(self):
+        """Returns each transaction's GTID, its original commit time, and its rows events without their table ids."""
+        found = []
+        for event in self:
+            if event.type == GTID:
+                has_original = event.body[48] & 0x80
+                found.append((gtid_of(event), event.body[49:56] if has_original else event.body[42:49], []))
+            elif WRITE_ROWS <= event.type < GTID:
+                found[-1][2].append((event.type, event.body[10:]))
+        return found
 
     def next_of(self, kind):
         return next(event for event in self if event.type == kind)

@@ -138,7 +138,8 @@ static const char *changes_of(struct shard_world *world, struct followed log) {
                                       : record->kind == RECORD_PART    ? record->part.ops
                                                                        : SLICE_EMPTY);
         for (struct record_op op; record_op_next(&ops, &op);) {
-            if (record_op_is_lock(&op)) continue;
+            if (op.kind == RECORD_OP_ANNOTATION) buffer_append(&text, op.row);
+            if (record_op_is_lock(&op) || op.kind == RECORD_OP_ANNOTATION) continue;
             if (!has_before && text.size > 0) buffer_printf(&text, " ");
             if (!has_before && op.kind != RECORD_OP_BEFORE) buffer_printf(&text, "+");
             has_before = op.kind == RECORD_OP_BEFORE;
@@ -231,7 +232,7 @@ Test(feed, before_images_survive_a_failover_and_a_restart_and_end_with_the_binlo
     world_close(world);
 }
 
-Test(feed, a_before_image_may_end_a_part_and_the_origin_is_logged) {
+Test(feed, a_before_image_may_end_a_part_and_so_may_the_annotation) {
     struct shard_world *world = world_with_binlog(2);
     for (uint32_t i = 0; i < 2; i++) world->nodes[i].store->common.options.part_bytes = 1;
     put(world, 2, 1, 1);
@@ -241,13 +242,12 @@ Test(feed, a_before_image_may_end_a_part_and_the_origin_is_logged) {
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     }
     struct message *commit = world_request(world, MESSAGE_COMMIT, 2);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, 3, .origin = 42};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, 3, SLICE_LITERAL("note")};
     cr_assert_eq(world_ask(world, commit)->done.status, STATUS_OK);
     world_depose(world, 2);
     world_run_for(world, 100000);
     const struct followed log = follow(world, 2);
-    cr_assert_str_eq(changes_of(world, log), "+1 +2 1>11 2>12 +13");
-    cr_assert_eq(last_of_kind(log, RECORD_COMMIT)->commit.origin, 42);
+    cr_assert_str_eq(changes_of(world, log), "+1 +2note 1>11 2>12 +13");
     cr_assert_eq(world_read(world, 2, 2, 0), 12);
     world_close(world);
 }

@@ -109,7 +109,7 @@ Test(chain, a_crash_while_it_is_logged_leaves_all_or_nothing) {
         world_create_table(world);
         write_rows(world, 1, 100, 5);
         struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-        commit->commit = (struct commit){WORLD_INCARNATION, 1, ROWS, 0};
+        commit->commit = (struct commit){WORLD_INCARNATION, 1, ROWS, SLICE_EMPTY};
         world_send(world, commit);
         world_run_messages(world, messages);
         bool is_told = world_answer(world, commit) != NULL;

@@ -257,7 +257,7 @@ Test(participant, a_request_queues_after_a_ready_request) {
 Test(participant, a_commit_queues_after_a_ready_request) {
     struct shard_world *world = world_with_table(1, 1);
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, 2, 0};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, 2, SLICE_EMPTY};
     const struct message *second = request_after_a_ready_one(world, commit);
     cr_assert_eq(world_answer(world, second)->written.status, STATUS_OK);
     cr_assert_eq(world_answer(world, commit)->done.status, STATUS_OK);
@@ -310,7 +310,7 @@ Test(participant, commits_of_a_former_primary_are_stamped_in_steps) {
         cr_assert_eq(world_ask(world, message)->written.status, STATUS_OK);
     }
     struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
-    commit->commit = (struct commit){WORLD_INCARNATION, 5, REQUESTS, 0};
+    commit->commit = (struct commit){WORLD_INCARNATION, 5, REQUESTS, SLICE_EMPTY};
     world_send(world, commit);
     for (uint32_t i = 0; i < 1000 && list_is_empty(&shard->participants->stamping); i++)
         world_run_messages(world, 1);

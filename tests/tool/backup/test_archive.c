@@ -157,11 +157,10 @@ static enum status upload(struct stream_head head, uint64_t first, uint64_t last
                           size_t text_size) {
     struct buffer events = buffer_of(&arena), rest = buffer_of(&arena);
     struct binlog_writer out = {.out = &events}, rest_out = {.out = &rest};
-    struct binlog_gtid gtid = {0};
-    cr_assert_eq(gtid_uuid_parse(SLICE_LITERAL(STREAM), gtid.gtid.source.uuid), STATUS_OK);
+    struct binlog_gtid gtid = {.gtid = {{.tag = "of_another_server"}, 1}};
     binlog_put_query(&rest_out, &(struct binlog_query){.text = bytes_make(text_size)});
     binlog_put_format(&out);
-    for (gtid.gtid.number = first; gtid.gtid.number <= last; gtid.gtid.number++) {
+    for (gtid.sequence_number = first; gtid.sequence_number <= last; gtid.sequence_number++) {
         binlog_put_gtid(&out, &gtid, rest.size);
         buffer_append(&events, buffer_slice(&rest));
     }

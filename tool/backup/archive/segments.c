@@ -222,17 +222,14 @@ static enum status refuse_event(const struct segment_writer *writer) {
 
 static enum status transaction_begin(struct segment_writer *writer,
                                      const struct binlog_gtid *gtid) {
-    uint8_t uuid[GTID_UUID_BYTES];
-    if (gtid_uuid_parse(slice_of_text(writer->stream), uuid) != STATUS_OK ||
-        memcmp(uuid, gtid->gtid.source.uuid, sizeof uuid) != 0 ||
-        gtid->gtid.number != writer->number + 1 || writer->format.size == 0)
+    if (gtid->sequence_number != writer->number + 1 || writer->format.size == 0)
         return refuse_event(writer);
     writer->open_bytes = gtid->transaction_bytes;
     writer->open_commit_us = gtid->commit_us;
     if (writer->whole_size + writer->open_bytes <= SEGMENT_BYTES) return STATUS_OK;
     enum status status = segment_writer_flush(writer);
     if (status != STATUS_OK || writer->open_bytes <= SEGMENT_BYTES) return status;
-    return segment_begin(writer, gtid->gtid.number, &writer->large);
+    return segment_begin(writer, gtid->sequence_number, &writer->large);
 }
 
 static enum status transaction_continue(struct segment_writer *writer, struct slice event) {
@@ -261,7 +258,7 @@ enum status segment_writer_add(struct segment_writer *writer, struct slice bytes
         buffer_append(&writer->format, slice_of(BINLOG_MAGIC, BINLOG_MAGIC_BYTES));
         buffer_append(&writer->format, bytes);
     }
-    if (type != BINLOG_GTID) return STATUS_OK;
+    if (!binlog_is_gtid(type)) return STATUS_OK;
     enum status status = transaction_begin(writer, &event.gtid);
     return status == STATUS_OK ? transaction_continue(writer, bytes) : status;
 }
@@ -332,7 +329,7 @@ enum status segment_read(struct segment_reader *reader, struct slice *bytes_out,
     if (status != STATUS_OK) return status == STATUS_END ? refuse_segment(reader) : status;
     *bytes_out = buffer_slice(&reader->event);
     if (binlog_decode(&decoder, *bytes_out, event_out) != STATUS_OK ||
-        (header.type == BINLOG_GTID && event_out->gtid.gtid.number != ++reader->number))
+        (binlog_is_gtid(header.type) && event_out->gtid.sequence_number != ++reader->number))
         return refuse_segment(reader);
     return STATUS_OK;
 }

@@ -3,7 +3,8 @@
  *     binlog/UUID/head                    how far the stream has been uploaded
  *     binlog/UUID/20261228/FIRST-LAST     a segment, in the folder of the day on which it ends
  *
- * A segment is a binlog file with the whole transactions FIRST to LAST of the stream UUID.
+ * A segment is a binlog file with the whole transactions FIRST to LAST of the stream UUID. These
+ * are the sequence numbers of their Gtid events, because the GTIDs may be those of other servers.
  *
  *   (SEGMENTS-1) The name of a segment determines its transactions. Two uploaders may therefore run
  *       at once, or one may repeat its work. Their segments overlap, but none loses a transaction.
