@@ -231,6 +231,8 @@ class Follower(Route):
                 for number in range(first, last + 1):
                     for sql in (f"SET gtid_next = '{self.source.uuid}:{number}'", "BEGIN", "COMMIT", "SET gtid_next = AUTOMATIC"):
                         session.run(sql)
+                if self.target.kind == "mysql":  # Some events of the relay log would fail again, although they are skipped.
+                    session.run("RESET REPLICA")
                 session.run("START REPLICA")
 
 

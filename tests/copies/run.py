@@ -93,11 +93,15 @@ def report(verdicts, arguments, totals):
                 print(f"excused {each.name} [{route}]: {excuse}")
 
 
-def main():
-    arguments, totals = parse_arguments(), collections.Counter()
+def prepare_process():
     os.umask(0o022)  # Tessera refuses a data directory that its group can write.
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # The servers are then stopped as after Ctrl-C.
     sys.stdout.reconfigure(errors="backslashreplace", line_buffering=True)
+
+
+def main():
+    arguments, totals = parse_arguments(), collections.Counter()
+    prepare_process()
     for scenes in batches(arguments):
         for each in scenes if arguments.tenant else ():
             each.run_as_tenant()

@@ -79,7 +79,7 @@ ACCOUNTS = (
     "DROP ROLE IF EXISTS {db}_role",
     "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {user}",
     "RENAME USER {user} TO {db}_was{id} ;; CREATE USER {user}",
-    "DROP USER {user} ;; CREATE USER {user} IDENTIFIED BY RANDOM PASSWORD",
+    "DROP USER {user} ;; CREATE USER {user} REQUIRE SSL COMMENT 'é{id}'",
 )
 TRANSACTIONS = (
     ("BEGIN", "DO 0", "COMMIT"),

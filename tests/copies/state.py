@@ -31,10 +31,11 @@ CONTEXT = "definer, sql_mode, character_set_client, collation_connection"
 CATALOGS = {
     "database": Catalog("schemata", "schema_name, '', default_collation_name"),
     "table": Catalog("tables", "table_schema, table_name, table_type, table_collation, IF(table_type = 'VIEW', '', table_comment)"),
-    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, data_type, extra, is_nullable, collation_name, "
-                       # MySQL's catalog is in utf8mb3, and prints expressions in its own way.
-                       "CONVERT(column_type USING utf8mb3), column_comment, srs_id, "
-                       "IF(extra LIKE '%DEFAULT_GENERATED%', '', CONVERT(column_default USING utf8mb3))"),
+    "columns": Catalog("columns", "table_schema, table_name, ordinal_position, column_name, data_type, extra, column_default IS NULL, is_nullable, "
+                       "NULLIF(collation_name, 'binary'), column_comment, srs_id, "
+                       # MySQL prints binary members, expressions and the defaults of TIMESTAMP columns in its own way.
+                       "IF(data_type IN ('enum', 'set') AND IFNULL(collation_name, 'binary') = 'binary', '', column_type), "
+                       "IF(extra LIKE '%DEFAULT_GENERATED%' OR data_type = 'timestamp', '', column_default)"),
     "indexes": Catalog("statistics", "table_schema, table_name, index_name, seq_in_index, column_name, non_unique, sub_part, collation, is_visible"),
     "constraints": Catalog("table_constraints", "table_schema, table_name, constraint_name, constraint_type, enforced"),
     "key columns": Catalog("key_column_usage", "table_schema, table_name, constraint_name, column_name, referenced_table_schema, "
@@ -43,12 +44,12 @@ CATALOGS = {
     "partitions": Catalog("partitions", "table_schema, table_name, partition_name, subpartition_name, partition_ordinal_position, partition_method"),
     "view": Catalog("views", "table_schema, table_name, definer, security_type, check_option", "view_definition, character_set_client, collation_connection"),
     "triggers": Catalog("triggers", "trigger_schema, event_object_table, trigger_name, event_manipulation, action_timing, action_order, "
-                        f"CONVERT(action_statement USING utf8mb3), {CONTEXT}", "action_statement, database_collation, created"),
-    "routine": Catalog("routines", "routine_schema, routine_name, routine_type, CONVERT(routine_definition USING utf8mb3), security_type, "
+                        f"action_statement, {CONTEXT}", "action_statement, database_collation, created"),
+    "routine": Catalog("routines", "routine_schema, routine_name, routine_type, routine_definition, security_type, "
                        f"routine_comment, is_deterministic, sql_data_access, {CONTEXT}", "routine_definition, database_collation, created, last_altered"),
     "parameters": Catalog("parameters", "specific_schema, specific_name, ordinal_position, parameter_mode, parameter_name, data_type, collation_name",
                           "dtd_identifier"),
-    "event": Catalog("events", "event_schema, event_name, CONVERT(event_definition USING utf8mb3), time_zone, execute_at, interval_value, interval_field, "
+    "event": Catalog("events", "event_schema, event_name, event_definition, time_zone, execute_at, interval_value, interval_field, "
                      f"starts, ends, on_completion, event_comment, {CONTEXT}", "event_definition, database_collation, created"),
     "event status": Catalog("events", "event_schema, event_name, status"),
 }
@@ -67,6 +68,11 @@ def shortened(cell):
     if cell is None or len(cell) <= 4000:
         return cell
     return f"{cell[:20]}.. ({len(cell)} characters, SHA-1 {hashlib.sha1(cell.encode('utf-8', 'surrogateescape')).hexdigest()})"
+
+
+def in_utf8mb3(rows):
+    """MySQL's catalog shows a question mark for each character of four bytes. Other facts have the real ones."""
+    return [tuple(cell if not cell or cell.isascii() else re.sub("[\U00010000-\U0010FFFF]", "?", cell) for cell in row) for row in rows]
 
 
 def scalar_paths(document, path="$"):
@@ -103,11 +109,12 @@ class Reader:
 
     def read_databases(self, condition):
         for aspect, catalog in CATALOGS.items():
-            self.state.update({Fact(*key, aspect): rows for key, rows in self.by_object(catalog.table, catalog.portable, condition).items()})
+            self.state.update({Fact(*key, aspect): in_utf8mb3(rows) for key, rows in self.by_object(catalog.table, catalog.portable, condition).items()})
             if catalog.others and self.is_tessera:
                 columns = ",".join([*catalog.portable.split(",")[:2], catalog.others])
                 self.state.update({Fact(*key, aspect, False): rows for key, rows in self.by_object(catalog.table, columns, condition).items()})
-        indexes = self.by_object("statistics", "table_schema, table_name, index_name, seq_in_index, index_type, column_name, expression", condition)
+        indexes = self.by_object("statistics", "table_schema, table_name, index_name, seq_in_index, index_type, column_name, expression",
+                                 f"{condition} AND is_visible = 'YES'")
         for key, [(table_type, counter)] in self.by_object("tables", "table_schema, table_name, table_type, auto_increment", condition).items():
             if table_type == "VIEW":
                 self.read_view(key)
@@ -135,25 +142,39 @@ class Reader:
         return column
 
     def read_table(self, key, counter, index_parts):
-        table, stored, virtual = quoted(*key), {}, {}
-        for _, name, data_type, extra, *_ in self.state[Fact(*key, "columns")]:
+        table, stored, virtual, defaults = quoted(*key), {}, {}, []
+        for _, name, data_type, extra, lacks_default, *_ in self.state[Fact(*key, "columns")]:
             (virtual if "VIRTUAL" in extra else stored)[name] = self.typed(table, quoted(name), data_type)
+            if lacks_default == "0" and "GENERATED" not in extra:
+                defaults.append(self.typed(table, f"DEFAULT({quoted(name)})", data_type))
             if "auto_increment" in extra:
                 highest = self.session.value(f"SELECT CAST(GREATEST(IFNULL(MAX({quoted(name)}), 0), 0) AS UNSIGNED) FROM {table}")
                 self.state[Fact(*key, "counter")] = [(counter or "1", highest)]
         # Stored values are always readable. Two equal errors must not pass for equal rows.
         rows = self.session.run(f"SELECT {', '.join(stored.values()) or 1} FROM {table}")
         self.state[Fact(*key, "rows")] = sorted((tuple(map(shortened, row)) for row in rows), key=repr)
+        if defaults:
+            self.state[Fact(*key, "defaults")] = self.answer(f"SELECT {', '.join(defaults)} FROM {table} LIMIT 1")
         label = next(iter(stored.values()), "1")
         if self.is_tessera:
             text = re.sub(r" AUTO_INCREMENT=\d+", "", self.session.run(f"SHOW CREATE TABLE {table}")[0][1])
             self.state[Fact(*key, "definition", False)] = sorted((line.strip(" ,"),) for line in text.split("\n")[1:])
             for name, expressions in virtual.items():
                 self.state[Fact(*key, f"virtual column {name}", False)] = self.answer(f"SELECT {label}, {expressions} FROM {table}")
+        if rows:
+            self.read_partitions(key, label)
+            self.read_indexes(key, label, index_parts, stored)
+
+    def read_partitions(self, key, label):
+        """`label` has the expressions by which an answer shows its rows."""
+        table = quoted(*key)
         for partition, _, _, method in self.state.get(Fact(*key, "partitions"), [])[:PROBES]:
             if partition:  # MySQL has another hash function for KEY.
                 self.state[Fact(*key, f"partition {partition}", "KEY" not in method)] = self.answer(f"SELECT {label} FROM {table} PARTITION ({quoted(partition)})")
-        for index, position, index_type, column, expression in index_parts if rows else ():
+
+    def read_indexes(self, key, label, index_parts, stored):
+        table = quoted(*key)
+        for index, position, index_type, column, expression in index_parts:
             is_portable = column in stored and index_type != "SPATIAL"
             if position == "1" and (is_portable or self.is_tessera):
                 columns = ", ".join(quoted(part[3]) for part in index_parts if part[0] == index and part[3])
