@@ -155,9 +155,15 @@ MUST_USE enum status bind_type(const struct ast_type *ast, uint16_t default_coll
                                struct arena *arena, struct diagnostics *diagnostics,
                                struct column_type *type_out);
 
+struct bind_column_rules {
+    uint16_t default_collation;
+    bool is_strict; /* Otherwise an ENUM or a SET may have equal members. */
+};
+
 /* Works like bind_type, and names the column in error messages. */
-MUST_USE enum status bind_column_type(const struct ast_column *column, uint16_t default_collation,
-                                      struct arena *arena, struct diagnostics *diagnostics,
+MUST_USE enum status bind_column_type(const struct ast_column *column,
+                                      struct bind_column_rules rules, struct arena *arena,
+                                      struct diagnostics *diagnostics,
                                       struct column_type *type_out);
 
 #endif

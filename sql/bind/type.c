@@ -12,6 +12,7 @@ struct type_source {
     struct diagnostics *diagnostics;
     struct arena *arena;
     const char *name; /* the column's name, for error messages */
+    bool allows_equal_members;
 };
 
 static enum status report_scale(const struct type_source *source, uint32_t most) {
@@ -220,9 +221,12 @@ static enum status member_type(const struct type_source *source, uint8_t kind,
         }
         members[i] = column_member_from_utf8(type->collation, arena_copy(source->arena, name),
                                              source->arena);
-        if (!member_is_new(members, i, places, place_count))
+        if (member_is_new(members, i, places, place_count)) continue;
+        if (!source->allows_equal_members)
             return diagnostics_error(source->diagnostics, ER_DUPLICATED_VALUE_IN_TYPE, source->name,
                                      arena_text(source->arena, name), word);
+        diagnostics_warn(source->diagnostics, CONDITION_NOTE, ER_DUPLICATED_VALUE_IN_TYPE,
+                         source->name, arena_text(source->arena, name), word);
     }
     type->kind = kind;
     type->members = members;
@@ -316,15 +320,16 @@ static enum status bind_named_type(const struct type_source *source, uint16_t de
 
 enum status bind_type(const struct ast_type *ast, uint16_t default_collation, struct arena *arena,
                       struct diagnostics *diagnostics, struct column_type *type_out) {
-    struct type_source source = {ast, diagnostics, arena, ""};
+    struct type_source source = {ast, diagnostics, arena, "", false};
     return bind_named_type(&source, default_collation, type_out);
 }
 
-enum status bind_column_type(const struct ast_column *column, uint16_t default_collation,
+enum status bind_column_type(const struct ast_column *column, struct bind_column_rules rules,
                              struct arena *arena, struct diagnostics *diagnostics,
                              struct column_type *type_out) {
-    struct type_source source = {column->type, diagnostics, arena, arena_text(arena, column->name)};
-    return bind_named_type(&source, default_collation, type_out);
+    struct type_source source = {column->type, diagnostics, arena, arena_text(arena, column->name),
+                                 !rules.is_strict};
+    return bind_named_type(&source, rules.default_collation, type_out);
 }
 
 /* Resolves CAST(.. AS CHAR(n)) and BINARY(n). Unlike a column, a cast has no length limit. */
@@ -343,7 +348,7 @@ static enum status cast_text_type(const struct type_source *source, uint16_t def
 enum status bind_cast_type(const struct ast_type *ast, uint16_t default_collation,
                            struct arena *arena, struct diagnostics *diagnostics,
                            struct column_type *type_out) {
-    struct type_source source = {ast, diagnostics, arena, "CAST"};
+    struct type_source source = {ast, diagnostics, arena, "CAST", false};
     bool is_text = ast->kind == AST_TYPE_CHAR || ast->kind == AST_TYPE_BINARY;
     if (is_text) return cast_text_type(&source, default_collation, type_out);
     enum status status = bind_named_type(&source, default_collation, type_out);

@@ -166,8 +166,10 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
                                       .default_kind = DEFAULT_VALUE,
                                       .default_value = value_null(),
                                       .absent_value = value_null()};
-    status = bind_column_type(ast, table->definition.collation, table->arena, table->diagnostics,
-                              &out->type);
+    const struct bind_column_rules rules = {
+        .default_collation = table->definition.collation,
+        .is_strict = (table->session->settings->eval_mode & EVAL_STRICT) != 0};
+    status = bind_column_type(ast, rules, table->arena, table->diagnostics, &out->type);
     if (status == STATUS_OK && ast->has_srid)
         status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;

@@ -153,17 +153,18 @@ static enum status coalesce(struct ddl_alter *alter, uint64_t count) {
 
 /* ---- REORGANIZE ---- */
 
-static bool bounds_are_same(const struct partition_definition *a,
-                            const struct partition_definition *b) {
-    if (a->value_count != b->value_count) return false;
-    for (uint32_t i = 0; i < a->value_count; i++)
-        if (value_compare_total(&a->values[i], &b->values[i], a->values[i].collation) != 0)
-            return false;
-    return true;
+/* Compares the upper bounds of two RANGE partitions. A missing value stands for MAXVALUE. */
+static int bounds_compare(const struct partition_definition *a,
+                          const struct partition_definition *b) {
+    for (uint32_t i = 0; i < MIN(a->value_count, b->value_count); i++) {
+        int order = value_compare_total(&a->values[i], &b->values[i], a->values[i].collation);
+        if (order != 0) return order;
+    }
+    return (int)b->value_count - (int)a->value_count;
 }
 
 /* Replaces adjacent partitions by the statement's new ones. With RANGE, the new partitions must end
- * at the same bound as the old ones, unless they are the last of the table. */
+ * at the same bound as the old ones. The last partitions of the table may also end above it. */
 static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *action) {
     struct partitioning *made = &alter->table.partitioning->made;
     uint8_t *marks = arena_alloc_zeroed(alter->table.arena, made->count);
@@ -183,9 +184,9 @@ static enum status reorganize(struct ddl_alter *alter, const struct ast_alter *a
     bool is_at_end = first == made->count;
     alter->needs_copy = true;
     status = insert_partitions(alter, &action->partitions, first);
-    if (status != STATUS_OK || made->kind != PARTITION_BY_RANGE || is_at_end) return status;
-    bool is_kept =
-        bounds_are_same(&last, &made->items[first + action->partitions.count * width - 1]);
+    if (status != STATUS_OK || made->kind != PARTITION_BY_RANGE) return status;
+    int order = bounds_compare(&last, &made->items[first + action->partitions.count * width - 1]);
+    bool is_kept = order == 0 || (is_at_end && order < 0);
     return is_kept ? STATUS_OK : refuse(alter, ER_REORG_OUTSIDE_RANGE);
 }
 

@@ -347,6 +347,9 @@ static void classify_word(const struct lexer *lexer, struct token *token, uint32
         token->flags |= TOKEN_FLAG_FUNCTION_NAME;
     } else if (keyword->token == TOKEN_NOT && (lexer->mode & PARSE_HIGH_NOT_PRECEDENCE)) {
         token->kind = TOKEN_NOT_HIGH;
+    } else if ((lexer->mode & PARSE_REAL_AS_FLOAT) &&
+               slice_is_word(slice_of(token->data, token->size), "REAL")) {
+        token->kind = TOKEN_FLOAT;
     } else {
         token->kind = keyword->token;
         if (keyword->class == KEYWORD_FUNCTION) token->flags |= TOKEN_FLAG_CALL;

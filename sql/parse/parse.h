@@ -26,6 +26,7 @@ enum parse_mode {
      * parse_normalise does. */
     PARSE_LIFT_LITERALS = 1 << 5,
     PARSE_NO_PARAMETERS = 1 << 6, /* A ? placeholder is a syntax error. */
+    PARSE_REAL_AS_FLOAT = 1 << 7, /* The type REAL means FLOAT instead of DOUBLE. */
 };
 
 #define PARSE_ERROR_TEXT_MAX 512

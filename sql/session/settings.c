@@ -99,6 +99,7 @@ static uint32_t parse_mode_of(uint64_t sql_mode) {
                        {SQL_MODE_PIPES_AS_CONCAT, PARSE_PIPES_AS_CONCAT},
                        {SQL_MODE_NO_BACKSLASH_ESCAPES, PARSE_NO_BACKSLASH_ESCAPES},
                        {SQL_MODE_IGNORE_SPACE, PARSE_IGNORE_SPACE},
+                       {SQL_MODE_REAL_AS_FLOAT, PARSE_REAL_AS_FLOAT},
                        {SQL_MODE_HIGH_NOT_PRECEDENCE, PARSE_HIGH_NOT_PRECEDENCE}};
     uint32_t parse_mode = 0;
     for (size_t i = 0; i < ARRAY_COUNT(parse_modes); i++)

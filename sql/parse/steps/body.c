@@ -474,8 +474,10 @@ static void check_allowed(struct steps_parser *r, const struct ast_statement *st
     }
 }
 
-static bool take_tablespace(struct steps_parser *r) {
+/* Takes a statement that the generated parser does not know. */
+static bool take_hand_parsed(struct steps_parser *r) {
     struct ast_statement *statement = steps_tablespace(r);
+    if (statement == NULL) statement = steps_event_statement(r);
     if (statement != NULL) steps_step(r, AST_STEP_STATEMENT)->fragment.statement = statement;
     return statement != NULL;
 }
@@ -502,8 +504,8 @@ static void take_plain(struct steps_parser *r) {
     if (is_prepared) step->fragment.text = steps_edited(&part, from, "");
 }
 
-/* Rejects CREATE, ALTER or DROP of a stored program inside another stored program. Returns whether
- * it did. */
+/* Rejects CREATE EVENT, and CREATE, ALTER or DROP of any other stored program, inside a stored
+ * program. Returns whether it did. */
 static bool refuses_definition(struct steps_parser *r) {
     bool creates = steps_is(r, "CREATE");
     if (!creates && !steps_is(r, "DROP") && !steps_is(r, "ALTER")) return false;
@@ -511,7 +513,7 @@ static bool refuses_definition(struct steps_parser *r) {
     struct parser p = *r->p;
     ahead.p = &p;
     steps_next(&ahead);
-    if (steps_is(&ahead, "EVENT")) {
+    if (creates && steps_is(&ahead, "EVENT")) {
         build_mysql_error(r->p, ER_EVENT_RECURSION_FORBIDDEN);
         return true;
     }
@@ -531,7 +533,7 @@ void steps_body(struct steps_parser *r) {
     struct slice label = take_label(r);
     if (label.size > 0 && find_label(r, label) != NULL)
         build_mysql_error(r->p, ER_SP_LABEL_REDEFINE, arena_text(r->p->arena, label));
-    bool is_taken = take_labelled(r, label) || take_structured(r) || take_tablespace(r);
+    bool is_taken = take_labelled(r, label) || take_structured(r) || take_hand_parsed(r);
     if (!is_taken && steps_take(r, "RETURN")) {
         take_return(r);
     } else if (!is_taken && !steps_is_failed(r)) {
