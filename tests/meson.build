@@ -25,7 +25,7 @@ if criterion_dep.found()
     live_env = {'BUILD': meson.project_build_root(), 'MALLOC_PERTURB_': '0'}
 
     foreach dir : ['base', 'row', 'wire', 'storage', 'binlog', 'meta', 'cluster', 'sql', 'protocol',
-                   'io', 'client', 'server', 'tool', 'sim', 'lint', 'newer', 'live', 'long']
+                   'io', 'client', 'server', 'tool', 'sim', 'lint', 'newer', 'live', 'copies', 'long']
         subdir(dir)
     endforeach
 endif

@@ -8,7 +8,7 @@ meson knows only whole programs and files, so this program also looks inside the
     unit test      tests/base/test_arena.c::arena/NAME, where Test(arena, NAME) is in that file
     SQL file       tests/suite/queries/window.test
     live test      tests/live/transactions/test_kill.py::test_NAME[PARAMETERS]
-    other tests    lint/tidy, simulator/seeds/wide-1-100, simulator/fault/skip-sync
+    other tests    lint/tidy, simulator/seeds/wide-1-100, simulator/fault/skip-sync, copies/scenes
 
 The results go to LOG in the format of meson's testlog.json, which tests/report.py reads.
 """
@@ -68,6 +68,8 @@ def find_jobs(tests, targets, patterns):
             yield from filter(None, [unit_job(test, targets[test["depends"][0]], matches)])
         elif kind_of(test) in ("lint", "simulator") and matches(name := f"{kind_of(test)}/{test['name']}"):
             yield Job(name, test, test["cmd"])
+        elif test["name"].startswith("copies/") and matches(test["name"]):
+            yield Job(test["name"], test, test["cmd"])
     yield from pytest_jobs(tests, patterns)
 
 

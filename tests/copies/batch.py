@@ -10,6 +10,7 @@ import pymysql
 import servers
 from routes import ROUTES, Control, ToMysql
 from scene import bystander
+from session import Refused
 from source import Source
 
 
@@ -59,7 +60,7 @@ def advance(routes, action):
         try:
             action(route)
             remaining.append(route)
-        except (AssertionError, servers.Refused, pymysql.Error, subprocess.SubprocessError) as error:
+        except (AssertionError, Refused, pymysql.Error, subprocess.SubprocessError) as error:
             route.fail(route.source.scenes[0], f"the route is given up: {error}")
     return remaining
 

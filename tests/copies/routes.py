@@ -11,7 +11,7 @@ import live
 import servers
 import state
 from comparison import Promise
-from servers import quoted
+from session import PATIENCE_SECONDS, quoted
 
 
 class Route(contextlib.ExitStack):
@@ -101,7 +101,7 @@ class PointInTime(Route):
             return json.loads(self.cluster.tool("status", "--json"))["backups"].get("latest", "")
 
         now = self.source.server.run("SELECT UTC_TIMESTAMP(6)")[0][0]
-        live.expect(live.wait_until(lambda: latest() > now, servers.PATIENCE_SECONDS), "the archiver does not advance")
+        live.expect(live.wait_until(lambda: latest() > now, PATIENCE_SECONDS), "the archiver does not advance")
 
     def at_moment(self, moment):
         if not self.store.exists():
@@ -221,7 +221,7 @@ class Follower(Route):
 
         with self.target.session() as session:
             while True:
-                live.wait_until(lambda: not first_missing() or error(), servers.PATIENCE_SECONDS)
+                live.wait_until(lambda: not first_missing() or error(), PATIENCE_SECONDS)
                 if not (first := first_missing()):
                     return
                 last, scene = self.source.turn_of(first)

@@ -1,4 +1,4 @@
-"""Starts the sources and targets, and connects to them without any conversion of values."""
+"""Starts the sources and targets."""
 import contextlib
 import pathlib
 import re
@@ -8,6 +8,7 @@ import pymysql
 from pymysql.constants import CR
 
 import live
+from session import PATIENCE_SECONDS, Refused, Session
 
 (launch,) = live.import_from("isolation", "launch")
 
@@ -19,55 +20,6 @@ MYSQL_OPTIONS = ("--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--character
                  "--default-time-zone=+00:00", "--replica-parallel-workers=0", "--mysql-native-password=ON", "--innodb-doublewrite=0")
 # An event that ran would change a server while it is being compared.
 SETTINGS = "SET GLOBAL event_scheduler = OFF, GLOBAL max_connections = 2000"
-PATIENCE_SECONDS = 300
-
-
-class Refused(Exception):
-    """The server has answered with an error. The arguments are its number and its message."""
-
-
-def quoted(*names):
-    return ".".join("`" + name.replace("`", "``") + "`" for name in names)
-
-
-def literal(text):
-    return "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
-
-
-class Session(contextlib.AbstractContextManager):
-    """A connection whose values are None or strings. Bytes that are not UTF-8 become surrogates, so nothing is lost."""
-
-    def __init__(self, port, user="root", password=""):
-        self.connection = pymysql.connect(host="127.0.0.1", port=port, user=user, password=password, autocommit=True, conv={},
-                                          use_unicode=False, read_timeout=PATIENCE_SECONDS, max_allowed_packet=1 << 30)
-        self.connection.encoding = "latin1"  # PyMySQL decodes the names of columns, which may be in any character set.
-        self.names, self.has_warnings = [], False
-
-    def __exit__(self, *_):
-        self.close()
-
-    def close(self):
-        if self.connection.open:
-            self.connection.close()
-
-    def run(self, sql):
-        """Returns the rows of the first result. Raises Refused, or PyMySQL's error if the connection is lost."""
-        try:
-            with self.connection.cursor() as cursor:
-                cursor.execute(sql.encode("utf-8", "surrogateescape"))
-                rows, self.names = cursor.fetchall(), [column[0] for column in cursor.description or ()]
-        except pymysql.DatabaseError as error:
-            if error.args[0] in (CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST):
-                raise
-            raise Refused(*error.args) from None
-        self.has_warnings = bool(self.connection._result.warning_count)
-        return [tuple(None if cell is None else cell.decode("utf-8", "surrogateescape") for cell in row) for row in rows]
-
-    def value(self, sql):
-        return self.run(sql)[0][0]
-
-    def records(self, sql):
-        return [dict(zip(self.names, row)) for row in self.run(sql)]
 
 
 class Server:

@@ -7,7 +7,7 @@ import pymysql
 
 import live
 import state
-from servers import Refused, quoted
+from session import Refused, quoted
 
 WARNING = "a MySQL replica cannot"
 

@@ -10,7 +10,7 @@ import json
 import re
 from typing import NamedTuple
 
-from servers import Refused, literal, quoted
+from session import Refused, literal, quoted
 
 
 class Fact(NamedTuple):

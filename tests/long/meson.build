@@ -9,6 +9,7 @@ foreach script : [
     'catchup.py',
     'console.py',
     'conversions.sh',
+    'copies.sh',
     'differential.sh',
     'elastic.py',
     'ends.py',
