@@ -239,8 +239,12 @@ class Follower(Route):
 class Standby(Follower):
     name = "standby"
 
+    def finish(self):
+        errant = self.target.run(f"SELECT GTID_SUBTRACT(@@GLOBAL.gtid_executed, '{self.source.uuid}:1-{2 ** 62}')")[0][0]
+        live.expect(not errant, f"the standby has transactions that its source lacks: {errant}")
 
-class SeededStandby(Follower):
+
+class SeededStandby(Standby):
     name = "seeded-standby"
 
     def new_target(self, moment):

@@ -96,7 +96,8 @@ def check_attribution(cases):
     failures = play_damaged(routes.Standby, {stopping: "DELETE FROM t", later: "DO 0", refused: "DO 0", enabled: "ALTER EVENT e ENABLE"})
     for each, expected in ((stopping, "the channel stops"), (refused, "1051"), (enabled, "event status")):
         cases.fact(f"{each.name} is reported", expected in failures.pop(each, ""))
-    cases.fact("a stopped channel hides no later scene", not failures, list(failures.values()))
+    cases.fact("a stopped channel hides no later scene", later not in failures, failures.get(later))
+    cases.fact("the damage shows as errant transactions", "that its source lacks" in "".join(failures.values()))
 
 
 def check_excuses(cases):
