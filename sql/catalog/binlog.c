@@ -146,6 +146,7 @@ enum status binlog_position_now(struct session *session, struct binlog_status *s
 enum status binlog_position(struct session *session, struct binlog_status *status_out) {
     struct txn *txn = session->consistent_txn;
     const bool has_position = txn != NULL && !txn_is_over(txn) && txn_numbers_of(txn).snapshot != 0;
+    session->has_binlog_position |= has_position;
     return has_position ? binlog_position_at(session, txn, status_out)
                         : binlog_position_now(session, status_out);
 }

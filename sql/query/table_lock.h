@@ -101,6 +101,9 @@ void table_lock_follow(struct session *session, const struct ast_statement *stat
 
 /* Takes the global read lock of FLUSH TABLES WITH READ LOCK. */
 MUST_USE enum status table_lock_all_read(struct session *session);
+/* The first returns whether this session holds that lock, and the second whether any does. */
+bool table_lock_has_all_read(const struct session *session);
+bool table_lock_stops_commits(struct session *session);
 bool table_lock_is_held(const struct session *session);
 /* Releases LOCK TABLES, as BEGIN does. The lock of FLUSH TABLES WITH READ LOCK stays. */
 MUST_USE enum status table_lock_release_for_begin(struct session *session);

@@ -464,6 +464,15 @@ static bool global_lock_find(struct session *session, struct table_lock *lock_ou
     return false;
 }
 
+bool table_lock_has_all_read(const struct session *session) {
+    return session->table_locks->has_read_lock;
+}
+
+bool table_lock_stops_commits(struct session *session) {
+    struct table_lock lock;
+    return table_lock_has_all_read(session) || global_lock_find(session, &lock);
+}
+
 enum status table_lock_pass_decision(struct session *session) {
     struct table_lock lock;
     if (!global_lock_find(session, &lock)) return STATUS_OK;

@@ -22,10 +22,12 @@
  */
 #include "sql/query/transaction.h"
 
+#include "cluster/binlog/client.h"
 #include "cluster/expiry/expiry.h"
 #include "cluster/txn_options.h"
 #include "cluster/xa.h"
 #include "sql/catalog/binlog.h"
+#include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
@@ -153,6 +155,7 @@ static void transaction_forget(struct session *session) {
     savepoints_remove_after(session, NULL);
     transaction->id_memo = NULL;
     session->restartable_txn = session->consistent_txn = NULL;
+    session->has_binlog_position = false;
     transaction->next_isolation = AST_ISOLATION_UNSET;
     transaction->next_access = AST_ACCESS_UNSET;
     table_lock_end_uses(session, 0);
@@ -248,6 +251,16 @@ static enum status admit_write(struct session *session) {
     return diagnostics_error(session->frame->diagnostics, ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
 }
 
+/* Returns whether the session copies tables for a consumer of the binlog. Such a copy needs the
+ * expired rows, because their deletions are still to come (S7a). */
+static bool seeds_consumer(struct session *session) {
+    const uint64_t allowed = PRIVILEGE(REPLICATION_CLIENT) | PRIVILEGE(REPLICATION_SLAVE) |
+                             PRIVILEGE(RELOAD) | PRIVILEGE(FLUSH_TABLES) | PRIVILEGE(SUPER);
+    return (session->has_binlog_position || table_lock_has_all_read(session)) &&
+           cluster_binlog(session_cluster(session)) != NULL &&
+           (privilege_global(session) & allowed) != 0;
+}
+
 enum status transaction_begin_statement(struct session *session, enum transaction_use use) {
     struct transaction *transaction = transaction_of(session);
     if (transaction->branch_phase > BRANCH_IS_ACTIVE) return transaction_refuse_phase(session);
@@ -267,8 +280,9 @@ enum status transaction_begin_statement(struct session *session, enum transactio
     }
     txn_begin_statement(transaction->txn);
     txn_set_lock_wait(transaction->txn, session->settings->lock_wait_ms);
-    txn_set_expired(transaction->txn,
-                    session->settings->shows_expired ? EXPIRED_SHOWN : EXPIRED_HIDDEN);
+    const bool shows_expired =
+        session->settings->shows_expired || (use == TRANSACTION_READS && seeds_consumer(session));
+    txn_set_expired(transaction->txn, shows_expired ? EXPIRED_SHOWN : EXPIRED_HIDDEN);
     if (writes)
         transaction->has_written = 1;
     else
@@ -498,6 +512,9 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     transaction->statement_count++;
     status = txn_take_snapshot(transaction->txn);
     session->consistent_txn = transaction->txn;
+    /* The workers of a parallel dump begin while another session holds the lock and reads the
+     * position. */
+    session->has_binlog_position = table_lock_stops_commits(session);
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);

@@ -112,6 +112,8 @@ struct session {
     struct txn *restartable_txn;
     /* The transaction if it began WITH CONSISTENT SNAPSHOT, or NULL (sql/query/transaction.c). */
     struct txn *consistent_txn;
+    /* That transaction's place in the binlog is known to the client (S7a). */
+    bool has_binlog_position;
     struct kept_value database; /* The database that USE selected, or empty (session.c). */
     /* The client's account and roles, resolved in dictionary version accounts_version
      * (sql/catalog/role.c). */

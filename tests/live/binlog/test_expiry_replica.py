@@ -63,6 +63,19 @@ def test_a_replica_without_expiry_gets_every_deletion(sessions):
     assert run(replica, "SELECT id, code FROM d.e ORDER BY id") == ((3, 4), (5, 7), (8, 9))
 
 
+def test_a_copy_with_a_binlog_position_has_the_expired_rows(clusters, sessions):
+    source, _ = sessions
+    begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT"
+    run_all(source, "CREATE USER IF NOT EXISTS reader\nGRANT SELECT ON d.* TO reader")
+    with connect(clusters[0].port) as worker, connect(clusters[0].port, user="reader") as reader:
+        for connection, script, count in ((source, begin, 0), (source, "SHOW BINARY LOG STATUS", 100), (source, "COMMIT", 0),
+                                          (source, "FLUSH TABLES WITH READ LOCK", 100), (worker, begin, 100),
+                                          (reader, f"{begin}\nSELECT @@gtid_executed", 0),
+                                          (source, "UNLOCK TABLES", 0), (worker, "", 100), (worker, begin, 0)):
+            run_all(connection, script)
+            assert value(connection, "SELECT COUNT(*) FROM d.e") == count, script
+
+
 def test_a_replica_keeps_a_generated_time_of_expiry(sessions):
     source, replica = sessions
     run_all(source, f"CREATE TABLE g (made TIMESTAMP, t DATETIME AS (made) STORED) {TTL}\n"
