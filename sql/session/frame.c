@@ -43,8 +43,10 @@ struct frame *frame_push_system(struct session *session) {
 
 uint64_t frame_budget_bytes(const struct session *session) {
     const struct sql_server *server = session->server;
-    uint64_t longer =
-        MAX(session->settings->packet_bytes_max, USUAL_PACKET_BYTES) - USUAL_PACKET_BYTES;
+    /* The rows of a source may have any size, whatever the variable is here. */
+    const bool applies = session->is_applier || session->binlog_input != NULL;
+    uint64_t longer = MAX(applies ? GIB : session->settings->packet_bytes_max, USUAL_PACKET_BYTES) -
+                      USUAL_PACKET_BYTES;
     uint64_t wanted = server->statement_bytes_max + LONG_VALUE_COPIES * longer;
     return MAX(MIN(wanted, server->memory_bytes), server->statement_bytes_max);
 }

@@ -22,7 +22,7 @@
 #include "tool/backup/restore_private.h"
 #include "tool/backup/schedule.h"
 
-#define STATEMENT_BYTES MIB
+#define STATEMENT_BYTES (700 * KIB) /* In base64, this fits a max_allowed_packet of 1 MiB. */
 #define PRINT_US        5000000
 /* A target of just now is still on its way to the store, so the command waits for it. */
 #define UPLOAD_WAIT_US 30000000
@@ -263,6 +263,18 @@ static enum status events_send(struct until *until, struct buffer *events) {
     return sql_link_run(&until->job.link, buffer_slice(&out));
 }
 
+/* An event may be larger than any statement, so it is cut wherever a statement is full. */
+static enum status events_add(struct until *until, struct buffer *events, struct slice bytes) {
+    enum status status = STATUS_OK;
+    while (bytes.size > 0 && status == STATUS_OK) {
+        const struct slice piece = slice_part(bytes, 0, STATEMENT_BYTES - events->size);
+        buffer_append(events, piece);
+        bytes = slice_part(bytes, piece.size, bytes.size);
+        if (events->size == STATEMENT_BYTES) status = events_send(until, events);
+    }
+    return status;
+}
+
 /* Returns END at the segment's end or at the target. */
 static enum status events_forward(struct until *until, struct segment_reader *reader,
                                   struct buffer *events) {
@@ -283,9 +295,8 @@ static enum status events_forward(struct until *until, struct segment_reader *re
             if (is_wanted) until->last_us = event.gtid.commit_us;
         }
         if (!is_wanted) continue;
-        if (events->size + bytes.size > STATEMENT_BYTES) status = events_send(until, events);
+        status = events_add(until, events, bytes);
         if (status != STATUS_OK) return status;
-        buffer_append(events, bytes);
     }
 }
 

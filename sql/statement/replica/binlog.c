@@ -2,13 +2,18 @@
  *
  * mysqlbinlog writes such statements for row events. Tessera also accepts whole transactions with
  * their Gtid and Query events, which is how point-in-time restore replays a binlog (B3). A
- * transaction may span several statements. The events run with the client's own privileges.
+ * transaction may span several statements, and so may an event, because it can be larger than
+ * max_allowed_packet. The events run with the client's own privileges.
  */
 #include "base/codec/base64.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/query.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
+
+/* Without PROGRESS, a shorter event that is cut counts as damaged, as every such event does in
+ * MySQL. */
+#define CUT_EVENT_BYTES_MIN KIB
 
 struct binlog_input {
     struct arena arena;
@@ -17,6 +22,8 @@ struct binlog_input {
     struct applier *applier;
     struct binlog_decoder decoder;
     bool has_format;
+    struct arena cut_arena;
+    struct buffer cut; /* The beginning of an event that the next statement continues. */
 };
 
 static struct binlog_input *input_of(struct session *session) {
@@ -26,6 +33,8 @@ static struct binlog_input *input_of(struct session *session) {
     struct binlog_input *input = arena_new(&arena, struct binlog_input);
     input->arena = arena;
     arena_open(&input->options_arena, session_source(session), 0);
+    arena_open(&input->cut_arena, session_source(session), 0);
+    input->cut = buffer_of(&input->cut_arena);
     input->applier = applier_open(session, &input->options);
     session->binlog_input = input;
     return input;
@@ -36,6 +45,7 @@ void binlog_input_close(struct session *session) {
     if (input == NULL) return;
     applier_close(input->applier);
     arena_close(&input->options_arena);
+    arena_close(&input->cut_arena);
     struct arena arena = input->arena; /* A copy, because the input lives in its own arena. */
     arena_close(&arena);
     session->binlog_input = NULL;
@@ -113,6 +123,43 @@ static enum status feed_next(struct session *session, struct binlog_input *input
     return applier_feed(input->applier, &event, bytes);
 }
 
+static void forget_cut(struct binlog_input *input) {
+    arena_reset(&input->cut_arena);
+    input->cut = buffer_of(&input->cut_arena);
+}
+
+/* Moves bytes to the cut event until that has `size` of them. Returns whether it has. */
+static bool fill_cut(struct binlog_input *input, size_t size, struct slice *events_io) {
+    const struct slice piece = slice_part(*events_io, 0, size - MIN(size, input->cut.size));
+    buffer_append(&input->cut, piece);
+    *events_io = slice_part(*events_io, piece.size, events_io->size);
+    return input->cut.size >= size;
+}
+
+/* Feeds the next event, or keeps as much of it as the statement has. */
+static enum status feed_piece(struct session *session, struct binlog_input *input,
+                              struct slice *events_io) {
+    const bool has_progress = input->options.progress.size > 0;
+    struct slice rest = *events_io, event;
+    struct binlog_header header;
+    if (input->cut.size == 0 && binlog_next_event(&rest, &event) != STATUS_END)
+        return feed_next(session, input, events_io);
+    if (!fill_cut(input, BINLOG_HEADER_BYTES, events_io) && has_progress) return STATUS_OK;
+    if (binlog_header_decode(buffer_slice(&input->cut), &header) != STATUS_OK ||
+        header.size > BINLOG_EVENT_BYTES_MAX ||
+        (header.size <= CUT_EVENT_BYTES_MIN && !has_progress))
+        return diagnostics_error(session->frame->diagnostics, ER_REPLICA_CORRUPT_EVENT);
+    enum status status =
+        input->cut.capacity < header.size ? memory_require(session, header.size) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    buffer_reserve(&input->cut, header.size - input->cut.size);
+    if (!fill_cut(input, header.size, events_io)) return STATUS_OK;
+    event = buffer_slice(&input->cut);
+    status = feed_next(session, input, &event);
+    forget_cut(input);
+    return status;
+}
+
 /* Puts the transaction into the error's message. A batch may have failed at an earlier one. */
 static void name_transaction(struct session *session, const struct applier_report *report) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -150,10 +197,11 @@ enum status binlog_run(struct session *session, const struct ast_statement *stat
     enum status status = set_options(session, input, ast);
     if (status == STATUS_OK && !decode_text(session, ast->events, &events))
         status = diagnostics_error(diagnostics, ER_BASE64_DECODE_ERROR);
-    while (status == STATUS_OK && events.size > 0) status = feed_next(session, input, &events);
+    while (status == STATUS_OK && events.size > 0) status = feed_piece(session, input, &events);
     if (status == STATUS_OK) status = applier_commit(input->applier);
     if (status == STATUS_OK) return STATUS_OK;
     name_transaction(session, applier_report(input->applier));
     applier_abandon(input->applier);
+    forget_cut(input);
     return status;
 }
