@@ -5,6 +5,7 @@ binlog_format_sources = files(
     'format/event_decode.c',
     'format/event_encode.c',
     'format/gtid.c',
+    'format/hidden.c',
     'format/journal.c',
     'format/json_decode.c',
     'format/json_diff.c',

@@ -45,6 +45,14 @@ enum write_extent {
     WRITE_WHOLE_STATEMENT
 };
 
+/* Completes the old rows of a table for the binlog (S3a). */
+struct row_restater {
+    /* Sets *row_out to the row with the VIRTUAL values that it lacks, or to an empty slice if it
+     * lacks none. */
+    enum status (*restate)(struct row_restater *restater, struct slice row, struct arena *arena,
+                           struct slice *row_out);
+};
+
 struct write_spec {
     const struct table *table;
     const struct row_write *writes;
@@ -53,6 +61,7 @@ struct write_spec {
     /* The call may have to delete expired rows that hold keys of the new ones (X17). If so, and if
      * this is not NULL, it receives all writes that were made, in their order. */
     struct write_list *made_out;
+    struct row_restater *restater; /* NULL if the old rows need no further values. */
 };
 /* Writes all of the rows or none, and maintains the unique indexes. After DUPLICATE, txn_error
  * identifies the write and the index. OUT_OF_RANGE means that a row belongs to no partition. With

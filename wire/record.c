@@ -16,6 +16,7 @@
 #include "wire/record.h"
 
 #include "base/codec/crc32c.h"
+#include "row/format/stub.h"
 #include "wire/bucket_set.h"
 
 #define RECORD_CHECKED_FROM 8 /* offset at which the checksummed bytes begin */
@@ -55,7 +56,8 @@ static bool op_is_sound(const struct record_op *op) {
         return op->key.size >= RECORD_RANGE_HEAD_BYTES &&
                op->key.data[4] <= RECORD_RANGE_SIDE_MAX && op->key.data[5] <= RECORD_RANGE_SIDE_MAX;
     if (op->kind == RECORD_OP_BRANCH) return op->key.size > 0 && op->row.size <= UINT16_MAX;
-    if (op->kind == RECORD_OP_BEFORE || op->kind == RECORD_OP_ANNOTATION) return op->key.size == 0;
+    if (op->kind == RECORD_OP_BEFORE) return op->key.size == 0 || row_is_part(op->row);
+    if (op->kind == RECORD_OP_ANNOTATION) return op->key.size == 0;
     if (record_op_is_lock(op)) return op->key.size == sizeof(uint64_t) && op->row.size == 0;
     return op->kind == RECORD_OP_PUT || (op->kind == RECORD_OP_DELETE && op->row.size == 0);
 }

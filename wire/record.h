@@ -285,9 +285,9 @@ enum record_op_kind {
     RECORD_OP_BRANCH = 6,
     /* Like RECORD_OP_RANGE, but the range also stands for shared locks on the rows in it. */
     RECORD_OP_SHARED_RANGE = 7,
-    /* `row` is the committed row that the next operation replaces or deletes, as it is stored, and
-     * `key` is empty (S3). That operation may be the first of the next PART record. Index tables
-     * and the parts of long rows have no such operations. Replicas skip them. */
+    /* `row` is the committed row that the next operation replaces or deletes, and `key` is empty
+     * (S3). That operation may be the first of the next PART record. If the row is a stub, its
+     * parts precede it as operations of this kind, with their keys. Replicas skip them all. */
     RECORD_OP_BEFORE = 8,
     /* `row` is the next piece of the transaction's annotation (wire/annotation.h), and `key` is
      * empty. The pieces precede all writes and locks. Replicas skip them. */

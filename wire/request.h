@@ -205,6 +205,9 @@ enum commit_mode {
  *
  * With is_deferred, the transaction already holds the exclusive locks. The request gets no reply,
  * and the shard aborts the transaction if it cannot apply the request (X19).
+ *
+ * With `restates`, the updates only add the values of VIRTUAL columns that their rows lack. The
+ * binlog then gets the new rows as before-images (S3a).
  */
 #define WRITE_FIELDS(F)                                                                            \
     F(u32, incarnation)                                                                            \
@@ -217,7 +220,7 @@ enum commit_mode {
     F(u32, lock_wait_ms)                                                                           \
     F(u32, lock_round)                                                                             \
     F(u8, commit_mode)                                                                             \
-    F(u32, op_count) F(bytes, ops) F(u8, is_deferred) CACHE_REQUEST_FIELDS(F)
+    F(u32, op_count) F(bytes, ops) F(u8, is_deferred) F(u8, restates) CACHE_REQUEST_FIELDS(F)
 
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {

@@ -7,6 +7,7 @@
  * them, and a reader stops at the first one that it does not know.
  */
 #include "binlog/format/private.h"
+#include "binlog/format/session_state.h"
 
 enum status_variable {
     VARIABLE_OPTIONS = 0,
@@ -167,4 +168,18 @@ void query_decode(struct reader *reader, const struct binlog_header *header,
     query_out->database = reader_take(reader, database_size);
     reader_u8(reader);
     query_out->text = read_rest(reader);
+}
+
+void session_state_encode(const struct session_state *state, struct buffer *out) {
+    put_le(out, state->sql_mode, sizeof state->sql_mode);
+    put_le(out, state->time_names, sizeof state->time_names);
+    buffer_append(out, short_text(state->time_zone));
+}
+
+struct session_state session_state_decode(struct slice bytes) {
+    struct reader reader = reader_of(bytes);
+    struct session_state state = {.sql_mode = reader_u64(&reader)};
+    state.time_names = reader_u16(&reader);
+    state.time_zone = read_rest(&reader);
+    return state;
 }

@@ -4,7 +4,6 @@
  * that writes it is refused instead. The sizes here are upper bounds that need no conversion.
  */
 #include "binlog/format/private.h"
-#include "row/format/stub.h"
 
 /* No value takes more than four times its stored size in an event. Text in utf32 takes that much,
  * and a document of nested arrays a little less. */
@@ -12,9 +11,7 @@
 /* The most that a value of a document takes besides its text: its entries, and a head or a number.
  */
 #define JSON_VALUE_BYTES_MAX 20
-/* The event's header, the rows before this one, and the lengths and NULL bits of two images. */
-#define OVERHEAD_BYTES MIB
-#define PIECE_BYTES    MIB
+#define PIECE_BYTES          MIB
 
 struct document_shape {
     uint64_t value_count;
@@ -46,27 +43,27 @@ static struct document_shape shape_of(struct slice text, struct waiter *waiter) 
     return shape;
 }
 
-const char *binlog_row_refusal(const struct table_definition *table, const struct value *values,
-                               size_t row_size, struct waiter *waiter) {
-    /* A consumer could not tell two such rows apart, because a before-image has no long value. */
-    if (row_size > STUB_ROW_BYTES_MAX && table_row_id_column(table) >= 0)
-        return "a row of more than 32 MiB needs a table with a primary key";
-    uint64_t size = OVERHEAD_BYTES, before_size = STUB_ROW_BYTES_MAX;
+uint64_t binlog_image_bytes_max(const struct table_definition *table, const struct value *values,
+                                struct waiter *waiter) {
+    uint64_t size = 0;
     for (uint32_t i = 0, count = table_visible_column_count(table); i < count; i++) {
         const struct column_type *type = &table->columns[i].type;
         const bool is_recoded = charset_is_recoded(collation_charset(type->collation)->id);
-        if (is_recoded || type->kind == COLUMN_JSON)
-            before_size = EXPANSION_MAX * STUB_ROW_BYTES_MAX;
         if (values[i].kind == VALUE_STRING)
             size += (uint64_t)values[i].size * (is_recoded ? EXPANSION_MAX : 1);
         if (values[i].kind != VALUE_JSON) continue;
         const struct slice stored = value_slice(&values[i]);
         const struct document_shape shape = shape_of(json_tags_split(stored).text, waiter);
-        if (shape.has_long_key) return "a key of a JSON object has more than 65535 bytes";
+        if (shape.has_long_key) return UINT64_MAX;
         size += MIN(stored.size + shape.value_count * JSON_VALUE_BYTES_MAX,
                     stored.size * EXPANSION_MAX);
     }
-    return size + before_size > BINLOG_EVENT_BYTES_MAX
-               ? "the row could need an event of more than 1 GiB"
-               : NULL;
+    return size;
+}
+
+const char *binlog_row_refusal(const struct table_definition *table, const struct value *values,
+                               struct waiter *waiter) {
+    const uint64_t size = binlog_image_bytes_max(table, values, waiter);
+    if (size == UINT64_MAX) return "a key of a JSON object has more than 65535 bytes";
+    return size > BINLOG_IMAGES_BYTES_MAX ? "the row could need an event of more than 1 GiB" : NULL;
 }

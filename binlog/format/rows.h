@@ -122,10 +122,15 @@ MUST_USE enum status binlog_image_encode(const struct binlog_table *table, struc
 
 /* A row that is no longer than this always fits into an event. */
 #define BINLOG_ROW_BYTES_SAFE UINT16_MAX
-/* Takes the values of a row that is about to be written, and the size of its stored form. Returns
- * the reason for which the binlog cannot carry the row, or NULL. It yields during a long document,
- * unless `waiter` is NULL. */
+/* The most that the images of one row may take. The rest of an event is for its header, the earlier
+ * rows, and the lengths and NULL bits. */
+#define BINLOG_IMAGES_BYTES_MAX (BINLOG_EVENT_BYTES_MAX - MIB)
+/* Returns an upper bound of the size of a row's strings and documents in an image, or UINT64_MAX if
+ * a document has no binary form. It yields during a long document, unless `waiter` is NULL. */
+uint64_t binlog_image_bytes_max(const struct table_definition *table, const struct value *values,
+                                struct waiter *waiter);
+/* Returns the reason for which no event can carry the row, or NULL. */
 const char *binlog_row_refusal(const struct table_definition *table, const struct value *values,
-                               size_t row_size, struct waiter *waiter);
+                               struct waiter *waiter);
 
 #endif

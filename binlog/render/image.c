@@ -1,10 +1,11 @@
 /* image.c: the part of a stored row that the binlog shows (S4).
  *
- * An image has the declared columns. A column that was added after the row was written has the
- * value that the layout supplies. Two kinds of values are missing from a stored row, and are left
- * out as binlog_row_image = NOBLOB would do:
- *   - A VIRTUAL column that was added after the row was written. A replica computes it.
- *   - A long value of a stub (row/format/stub.h), which the transaction did not write.
+ * An image has all declared columns. A column that was added after the row was written has the
+ * value that the layout supplies.
+ *
+ *   (RENDER-IMAGE-1) A row from before the binlog may be one that no event can carry (S4a). Its
+ *       deletion or repair must not end the stream, so the images leave out its unchanged long
+ *       values, as binlog_row_image = NOBLOB would do.
  */
 #include "binlog/render/private.h"
 #include "row/format/stub.h"
@@ -26,10 +27,6 @@ static struct slice map_body_of(const struct binlog_table *map, struct arena *ar
     return body;
 }
 
-static void leave_out(uint8_t *columns, uint32_t column) {
-    columns[column / 8] &= (uint8_t) ~(1u << column % 8);
-}
-
 static const bool *unique_columns_of(const struct table_definition *definition,
                                      struct arena *arena) {
     bool *is_unique = arena_array(arena, bool, definition->column_count);
@@ -48,6 +45,7 @@ struct render_table *render_table_open(const struct table_definition *definition
     table->layout = row_layout_of_table(definition, arena);
     table->map = binlog_table_of(definition, map_id_of(definition), arena);
     table->map_body = map_body_of(&table->map, arena);
+    table->hidden = hidden_columns_of(definition, arena);
     table->is_unique = unique_columns_of(definition, arena);
     return table;
 }
@@ -56,105 +54,103 @@ const struct row_layout *render_table_layout(const struct render_table *table) {
     return table->layout;
 }
 
-static const struct value *values_of(const struct render_table *table, struct slice row,
-                                     struct arena *scratch) {
+static struct value *values_of(const struct render_table *table, struct slice row,
+                               struct arena *scratch) {
     struct value *values = arena_alloc(scratch, table->layout->column_count * sizeof *values);
     row_values(table->layout, row, scratch, values);
     return values;
 }
 
+/* Returns an upper bound of the size of an image, in which a short row counts for nothing. */
+static uint64_t image_bytes_max(const struct render_table *table, struct slice row,
+                                const struct value *values) {
+    if (row.size <= BINLOG_ROW_BYTES_SAFE) return 0;
+    return binlog_image_bytes_max(table->definition, values, NULL);
+}
+
 /* ---- the kind of a change ---- */
+
+static bool is_in_binlog(const struct render_table *table, uint32_t column) {
+    for (uint32_t i = 0; i < table->hidden.count; i++)
+        if (table->hidden.columns[i] == column) return true;
+    return column < table->map.column_count;
+}
 
 static enum rendered_change_kind kind_of_update(const struct render_change *change,
                                                 struct arena *scratch) {
     const struct render_table *table = change->table;
     const struct value *before = values_of(table, change->before, scratch);
     const struct value *after = values_of(table, change->after, scratch);
-    /* A stub has only the start of its long values, so they count as changed if they were written.
-     */
-    bool is_visible = row_is_stub(change->before) && !row_is_stub(change->after);
-    for (uint32_t i = 0; i < table->layout->column_count; i++) {
-        if ((is_visible && !table->is_unique[i]) || row_values_identical(&before[i], &after[i]))
-            continue;
-        /* An insert needs every value. But only a pushed-down update leaves a stub's parts alone,
-         * and it never assigns to a column of a unique key. */
-        if (table->is_unique[i] && !row_is_stub(change->after)) return CHANGE_UNIQUE_UPDATE;
-        is_visible = is_visible || i < table->map.column_count;
+    enum rendered_change_kind kind = CHANGE_NONE;
+    for (uint32_t i = 0; i < table->layout->column_count && kind != CHANGE_UNIQUE_UPDATE; i++) {
+        const bool matters = table->is_unique[i] || (kind == CHANGE_NONE && is_in_binlog(table, i));
+        if (matters && !row_values_identical(&before[i], &after[i]))
+            kind = table->is_unique[i] ? CHANGE_UNIQUE_UPDATE : CHANGE_UPDATE;
     }
-    return is_visible ? CHANGE_UPDATE : CHANGE_NONE;
+    if (kind == CHANGE_NONE) return kind;
+    const uint64_t after_bytes = image_bytes_max(table, change->after, after);
+    /* An insert would need every value (RENDER-IMAGE-1). */
+    if (after_bytes > BINLOG_IMAGES_BYTES_MAX) return CHANGE_UPDATE;
+    const uint64_t room_bytes = BINLOG_IMAGES_BYTES_MAX - after_bytes;
+    return image_bytes_max(table, change->before, before) > room_bytes ? CHANGE_REPLACE : kind;
 }
 
 enum status change_classify(const struct render_change *change, struct arena *scratch,
                             enum rendered_change_kind *kind_out) {
     const struct row_layout *layout = change->table->layout;
     const bool has_before = change->before.size > 0, has_after = change->after.size > 0;
-    if (has_before && stub_verify_stored(layout, change->before) != STATUS_OK)
-        return STATUS_CORRUPT;
-    if (has_after && stub_verify(layout, change->after) != STATUS_OK) return STATUS_CORRUPT;
-    if (has_before) {
+    if (has_before && row_verify(layout, change->before) != STATUS_OK) return STATUS_CORRUPT;
+    if (has_after && row_verify(layout, change->after) != STATUS_OK) return STATUS_CORRUPT;
+    if (has_before)
         *kind_out = has_after ? kind_of_update(change, scratch) : CHANGE_DELETE;
-        return STATUS_OK;
-    }
-    *kind_out = has_after ? CHANGE_INSERT : CHANGE_NONE;
-    return row_is_stub(change->after) ? STATUS_CORRUPT : STATUS_OK;
+    else
+        *kind_out = has_after ? CHANGE_INSERT : CHANGE_NONE;
+    return STATUS_OK;
 }
 
 /* ---- images ---- */
 
-/* Returns the image of a row, without the VIRTUAL columns for which it may record no value. */
-static struct image image_of(const struct render_table *table, struct slice row,
-                             struct arena *scratch) {
-    const struct value *values = values_of(table, row, scratch);
+static bool is_long(const struct value *value) {
+    return (value->kind == VALUE_STRING || value->kind == VALUE_JSON) &&
+           value->size > BINLOG_ROW_BYTES_SAFE;
+}
+
+static struct slice all_columns(const struct render_table *table, struct arena *scratch) {
     const size_t size = (table->map.column_count + 7) / 8;
-    uint8_t *columns = memset(arena_alloc(scratch, size), 0xff, size);
-    for (uint32_t i = 0; i < table->map.column_count; i++) {
-        const struct column_definition *column = &table->definition->columns[i];
-        if ((column->options & COLUMN_PARTLY_RECORDED) != 0 &&
-            row_values_identical(&values[i], &column->absent_value))
-            leave_out(columns, i);
-    }
-    return (struct image){slice_of(columns, size), values};
+    return slice_of(memset(arena_alloc(scratch, size), 0xff, size), size);
 }
 
-/* Returns the bitmap of those `stored` columns whose whole values a stub has. */
-static uint8_t *columns_of_stub(const struct render_table *table, struct slice row,
-                                struct slice stored, struct arena *scratch) {
-    uint8_t *columns = memcpy(arena_alloc(scratch, stored.size), stored.data, stored.size);
-    const struct stub stub = stub_open(row);
-    for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
-        const uint32_t column = table->layout->slot_columns[part.slot];
-        if (column < table->map.column_count) leave_out(columns, column);
-    }
-    return columns;
+static void leave_out(const struct image *image, uint32_t column) {
+    ((uint8_t *)image->columns.data)[column / 8] &= (uint8_t) ~(1u << column % 8);
 }
 
-struct image image_after(const struct render_table *table, struct slice row,
-                         struct arena *scratch) {
-    struct image image = image_of(table, row, scratch);
-    if (row_is_stub(row)) image.columns.data = columns_of_stub(table, row, image.columns, scratch);
+struct image image_after(const struct render_change *change, struct arena *scratch) {
+    const struct render_table *table = change->table;
+    const struct image image = {all_columns(table, scratch),
+                                values_of(table, change->after, scratch)};
+    if (change->before.size == 0 ||
+        image_bytes_max(table, change->after, image.values) <= BINLOG_IMAGES_BYTES_MAX)
+        return image;
+    const struct value *before = values_of(table, change->before, scratch);
+    for (uint32_t i = 0; i < table->map.column_count; i++) /* RENDER-IMAGE-1 */
+        if (is_long(&before[i]) && row_values_identical(&before[i], &image.values[i]))
+            leave_out(&image, i);
     return image;
 }
 
-static bool has_any_column(const struct render_table *table, const uint8_t *columns) {
-    for (uint32_t i = 0; i < table->map.column_count; i++) {
-        if (columns[i / 8] >> i % 8 & 1) return true;
+struct image image_before(const struct render_change *change, struct arena *scratch) {
+    const struct render_table *table = change->table;
+    struct value *values = values_of(table, change->before, scratch);
+    const struct image image = {all_columns(table, scratch), values};
+    if (image_bytes_max(table, change->before, values) <= BINLOG_IMAGES_BYTES_MAX) return image;
+    for (uint32_t i = 0; i < table->map.column_count; i++) { /* RENDER-IMAGE-1 */
+        if (!is_long(&values[i])) continue;
+        /* A consumer finds the row by the prefix that its primary key has. Without a key it could
+         * take another row for this one, so it gets a truncated value, and stops. */
+        if (table->map.key_part_count == 0 || index_has_column(table_primary(table->definition), i))
+            values[i].size = values[i].kind == VALUE_JSON ? 0 : STUB_KEPT_BYTES;
+        else
+            leave_out(&image, i);
     }
-    return false;
-}
-
-struct image image_before(const struct render_table *table, struct slice row,
-                          struct arena *scratch) {
-    struct image image = image_of(table, row, scratch);
-    if (!row_is_stub(row)) return image;
-    /* A primary key may have a prefix of a long value, by which the consumer finds the row. The
-     * stub has that prefix (STUB-1). */
-    uint8_t *columns = columns_of_stub(table, row, image.columns, scratch);
-    for (uint32_t i = 0; i < table->map.key_part_count; i++) {
-        const uint32_t column = table->map.key_parts[i].column;
-        columns[column / 8] |= (uint8_t)(1u << column % 8);
-    }
-    /* An image without columns has no bytes, so the row would be lost in silence. With the
-     * truncated values a replica stops, because it finds no such row. */
-    if (has_any_column(table, columns)) image.columns.data = columns;
     return image;
 }

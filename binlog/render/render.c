@@ -11,6 +11,7 @@
  * an event or a statement ends depends only on the rows, so both results are the same (RENDER-1).
  */
 #include "base/map.h"
+#include "binlog/format/session_state.h"
 #include "binlog/render/private.h"
 #include "row/type/temporal.h"
 
@@ -48,6 +49,7 @@ struct renderer {
     enum pass pass;
     size_t next; /* the index of the next change to classify or write */
     struct buffer events;
+    struct buffer hidden; /* the hidden values of the rows event that is being written */
     struct binlog_writer writer;
     uint64_t measured_bytes; /* of the events that were written and discarded */
     uint64_t position;       /* of the next event that is given out */
@@ -84,6 +86,7 @@ void render_begin(struct renderer *renderer, const struct render_txn *txn, uint6
     renderer->txn = *txn;
     renderer->kinds = arena_alloc(&renderer->txn_arena, txn->change_count);
     renderer->is_visible = txn->statement != NULL;
+    renderer->hidden = buffer_of(&renderer->txn_arena);
     renderer->next = 0;
     renderer->measured_bytes = 0;
     renderer->position = position;
@@ -115,6 +118,8 @@ static enum status classify_some(struct renderer *renderer) {
         const enum status status = change_classify(change, &renderer->row_arena, &kind);
         arena_reset(&renderer->row_arena);
         if (status != STATUS_OK) return status;
+        /* The source had both images of a relayed update in one event. */
+        if (kind == CHANGE_REPLACE && renderer->txn.keeps_order) kind = CHANGE_UPDATE;
         renderer->kinds[renderer->next] = (uint8_t)kind;
         if (kind == CHANGE_UNIQUE_UPDATE && !renderer->txn.keeps_order)
             note_unique_update(renderer, renderer->next);
@@ -160,7 +165,7 @@ static bool goes_on(struct renderer *renderer, const struct render_table *table,
                     size_t bytes_max) {
     const struct render_change *change = peek_change(renderer);
     return change != NULL && change->table->definition->id == table->definition->id &&
-           renderer->events.size - start < bytes_max;
+           renderer->events.size - start + renderer->hidden.size < bytes_max;
 }
 
 struct images {
@@ -170,10 +175,8 @@ struct images {
 static struct images images_of_next(struct renderer *renderer) {
     const struct render_change *change = peek_change(renderer);
     struct images images = {0};
-    if (renderer->pass != PASS_INSERTS)
-        images.before = image_before(change->table, change->before, &renderer->row_arena);
-    if (renderer->pass != PASS_DELETES)
-        images.after = image_after(change->table, change->after, &renderer->row_arena);
+    if (renderer->pass != PASS_INSERTS) images.before = image_before(change, &renderer->row_arena);
+    if (renderer->pass != PASS_DELETES) images.after = image_after(change, &renderer->row_arena);
     return images;
 }
 
@@ -186,6 +189,8 @@ static enum status write_image(struct renderer *renderer, const struct render_ta
 
 static enum status write_row(struct renderer *renderer, const struct images *images) {
     const struct render_change *change = &renderer->txn.changes[renderer->next++];
+    if (images->after.values != NULL)
+        hidden_append_row(&change->table->hidden, images->after.values, &renderer->hidden);
     /* Growing once spares a long row the copies and the doubling of the buffer. */
     buffer_reserve(&renderer->events, change->before.size + change->after.size + EVENT_BYTES);
     const enum status status = write_image(renderer, change->table, &images->before);
@@ -230,6 +235,20 @@ static enum status write_rows(struct renderer *renderer, const struct render_tab
     return status == STATUS_OK && size > BINLOG_EVENT_BYTES_MAX ? STATUS_TOO_LARGE : status;
 }
 
+/* Puts the event with the hidden values in front of the rows event that begins at `start`. */
+static void insert_hidden(struct renderer *renderer, const struct render_table *table,
+                          size_t start) {
+    struct buffer event = buffer_of(&renderer->row_arena), *events = &renderer->events;
+    struct binlog_writer writer = renderer->writer;
+    writer.out = &event;
+    hidden_put_event(&writer, &table->hidden, buffer_slice(&renderer->hidden));
+    buffer_reserve(events, event.size);
+    memmove(events->data + start + event.size, events->data + start, events->size - start);
+    memcpy(events->data + start, event.data, event.size);
+    events->size += event.size;
+    renderer->hidden.size = 0;
+}
+
 static enum status write_statement(struct renderer *renderer, const struct render_table *table) {
     struct binlog_writer *writer = &renderer->writer;
     const size_t statement = binlog_event_begin(writer, BINLOG_TABLE_MAP, 0);
@@ -245,6 +264,7 @@ static enum status write_statement(struct renderer *renderer, const struct rende
                               BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS |
                                   (is_last ? BINLOG_ROWS_STATEMENT_END : 0));
         binlog_event_end(writer, start);
+        if (renderer->hidden.size > 0) insert_hidden(renderer, table, start);
     }
     return STATUS_OK;
 }
@@ -261,7 +281,11 @@ static bool is_lone_statement(const struct render_txn *txn) {
 
 /* Writes a BEGIN or a COMMIT. */
 static void write_word(struct renderer *renderer, struct slice word) {
+    const struct session_state state = session_state_decode(renderer->txn.session_state);
     const struct binlog_query query = {.text = word,
+                                       .sql_mode = state.sql_mode,
+                                       .time_names = state.time_names,
+                                       .time_zone = state.time_zone,
                                        .client_collation = COLLATION_DEFAULT,
                                        .connection_collation = COLLATION_DEFAULT,
                                        .server_collation = COLLATION_DEFAULT,

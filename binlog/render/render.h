@@ -10,7 +10,8 @@
  *       all stream nodes write the same (S6).
  *   (RENDER-2) A consumer that enforces unique keys can apply the rows in their order. Deletes free
  *       their keys first, and inserts take theirs last. If several updates of a table change unique
- *       keys, each of them is written as a delete and an insert.
+ *       keys, each of them is written as a delete and an insert. So is an update whose two images
+ *       might not fit into one event.
  *   (RENDER-3) One step reads and writes a bounded number of bytes, plus one row.
  */
 #ifndef BINLOG_RENDER_RENDER_H
@@ -28,9 +29,7 @@ struct render_table *render_table_open(const struct table_definition *definition
 const struct row_layout *render_table_layout(const struct render_table *table);
 
 /* The net change of one primary key, as stored rows. `before` is empty for an insert, `after` for
- * a delete, and both if the transaction inserted and deleted the row. Either may be a stub
- * (row/format/stub.h), whose long values are then left out. So `after` must be the complete row if
- * the transaction wrote its parts. */
+ * a delete, and both if the transaction inserted and deleted the row. Neither is a stub. */
 struct render_change {
     struct render_table *table; /* the definition in force at the commit (S5) */
     struct slice before, after;

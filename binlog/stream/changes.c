@@ -2,10 +2,13 @@
  *
  *     | BEFORE | PUT |  an update       | PUT |  an insert       | BEFORE | DELETE |  a delete
  *
- * A DELETE without a before-image removes a part of a long value or an index entry.
+ * A DELETE without a before-image removes a part of a long value or an index entry. A BEFORE with a
+ * key has a part of a before-image.
  */
 #include "binlog/stream/changes.h"
 
+#include "base/grow.h"
+#include "base/planted.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "wire/annotation.h"
@@ -13,12 +16,19 @@
 
 #define STEP_OPS_MAX (4 * STEP_ROWS_MAX)
 
-/* An after-image that is a stub. Its parts may come before or after it. */
+/* An image that is a stub. Its parts may come before or after it. */
 struct long_row {
     struct long_row *next;
-    struct render_change *change;
+    const struct row_layout *layout;
+    struct slice *image;
     uint32_t table_id;
     struct slice key;
+};
+
+struct logged_change {
+    struct stream_table *table;
+    struct record_op op;
+    struct slice before;
 };
 
 static struct op_cursor op_cursor_of(const struct merged_share *share) {
@@ -42,7 +52,7 @@ static bool op_next_with_before(struct op_cursor *cursor, struct record_op *op_o
                                 struct slice *before_out) {
     *before_out = SLICE_EMPTY;
     if (!op_next(cursor, op_out)) return false;
-    if (op_out->kind != RECORD_OP_BEFORE) return true;
+    if (op_out->kind != RECORD_OP_BEFORE || op_out->key.size > 0) return true;
     *before_out = op_out->row;
     return op_next(cursor, op_out);
 }
@@ -63,40 +73,70 @@ static void changes_note_part(struct changes *changes, const struct record_op *o
     buffer_append(&name, op->key);
     struct slice *part = arena_new(changes->arena, struct slice);
     *part = op->row;
+    if (PLANTED(BLANK_OLD_PARTS) && op->kind == RECORD_OP_BEFORE)
+        part->data = arena_alloc_zeroed(changes->arena, part->size);
     slice_map_put(&changes->parts, buffer_slice(&name), part);
 }
 
-static const struct slice *part_find(const struct changes *changes, const struct long_row *row,
-                                     const struct stub_part *part, struct buffer *name) {
-    const struct stub stub = stub_open(row->change->after);
-    name->size = 0;
-    pack_u32(name, row->table_id);
-    stub_part_key(&stub, row->key, part, name);
-    return slice_map_find(&changes->parts, buffer_slice(name));
+static void changes_note_image(struct changes *changes, const struct logged_change *logged,
+                               struct slice *image) {
+    if (!row_is_stub(*image)) return;
+    struct long_row *row = arena_new(changes->arena, struct long_row);
+    *row = (struct long_row){changes->long_rows, logged->table->layout, image, logged->op.table_id,
+                             logged->op.key};
+    changes->long_rows = row;
 }
 
-/* Replaces a stub by the complete row, if the transaction has written its parts. It has written
- * either all of them or none, because new values get a new tag (STUB-3). */
+/* Replaces a stub by the complete row. An after-image whose long values are unchanged shares the
+ * parts of its before-image. */
 static enum status long_row_expand(struct changes *changes, const struct long_row *row) {
-    const struct row_layout *layout = render_table_layout(row->change->table);
-    if (stub_verify(layout, row->change->after) != STATUS_OK) return STATUS_CORRUPT;
-    const struct stub stub = stub_open(row->change->after);
+    const struct row_layout *layout = row->layout;
+    if (stub_verify_stored(layout, *row->image) != STATUS_OK) return STATUS_CORRUPT;
+    const struct stub stub = stub_open(*row->image);
     struct buffer name = buffer_of(changes->arena);
-    struct slice whole = SLICE_EMPTY;
-    bool lacks_part = false;
-    for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
+    *row->image = stub_expand(&stub, layout, NULL, changes->arena);
+    for (struct stub_part part = {0}; stub_next_part(&stub, &part); name.size = 0) {
         if (layout->slot_columns[part.slot] == ROW_NO_COLUMN) continue; /* STUB-4 */
-        const struct slice *stored = part_find(changes, row, &part, &name);
-        lacks_part |= stored == NULL;
-        if (stored == NULL) continue;
-        if (whole.size == 0) whole = stub_expand(&stub, layout, NULL, changes->arena);
-        const struct slice place = stub_part_place(layout, whole, &part);
-        const struct slice bytes = stub_part_bytes(*stored);
-        if (place.size != bytes.size) return STATUS_CORRUPT;
-        memcpy((uint8_t *)place.data, bytes.data, bytes.size);
+        pack_u32(&name, row->table_id);
+        stub_part_key(&stub, row->key, &part, &name);
+        const struct slice *stored = slice_map_find(&changes->parts, buffer_slice(&name));
+        const struct slice place = stub_part_place(layout, *row->image, &part);
+        if (stored == NULL || place.size != stub_part_bytes(*stored).size) return STATUS_CORRUPT;
+        memcpy((uint8_t *)place.data, stub_part_bytes(*stored).data, place.size);
     }
-    if (whole.size > 0) row->change->after = whole;
-    return whole.size > 0 && lacks_part ? STATUS_CORRUPT : STATUS_OK;
+    return STATUS_OK;
+}
+
+/* ---- tables without a primary key: a binary heap, which sorts in bounded steps ---- */
+
+static bool keyless_precedes(const struct logged_change *a, const struct logged_change *b) {
+    const uint64_t a_id = a->table->definition->id, b_id = b->table->definition->id;
+    return a_id != b_id ? a_id < b_id : slice_compare(a->op.key, b->op.key) < 0;
+}
+
+static void keyless_push(struct changes *changes, const struct logged_change *logged) {
+    struct logged_change **heap = changes->keyless =
+        array_grow(changes->arena, changes->keyless, changes->keyless_count,
+                   &changes->keyless_capacity, sizeof *heap);
+    size_t at = changes->keyless_count++;
+    for (; at > 0 && keyless_precedes(logged, heap[(at - 1) / 2]); at = (at - 1) / 2)
+        heap[at] = heap[(at - 1) / 2];
+    heap[at] = arena_new(changes->arena, struct logged_change);
+    *heap[at] = *logged;
+}
+
+static const struct logged_change *keyless_pop(struct changes *changes) {
+    struct logged_change **heap = changes->keyless;
+    const size_t count = --changes->keyless_count;
+    struct logged_change *first = heap[0], *last = heap[count];
+    size_t at = 0;
+    for (size_t child = 1; child < count; at = child, child = 2 * at + 1) {
+        child += child + 1 < count && keyless_precedes(heap[child + 1], heap[child]);
+        if (!keyless_precedes(heap[child], last)) break;
+        heap[at] = heap[child];
+    }
+    heap[at] = last;
+    return first;
 }
 
 /* ---- rows ---- */
@@ -119,31 +159,41 @@ struct render_table *changes_render_table(struct stream_table *table) {
     return table->rendered;
 }
 
-static void changes_add(struct changes *changes, const struct record_op *op, struct slice before) {
-    if (op->kind != RECORD_OP_PUT && before.size == 0) return;
-    struct stream_table *table = stream_schema_find(changes->schema, op->table_id);
-    if (table == NULL) return;
-    if (row_is_part(op->row)) {
-        changes_note_part(changes, op);
-        return;
-    }
+static void changes_add(struct changes *changes, const struct logged_change *logged) {
     struct render_change *change = &changes->list[changes->count++];
-    *change = (struct render_change){changes_render_table(table), before, op->row};
-    if (!row_is_stub(op->row)) return;
-    struct long_row *row = arena_new(changes->arena, struct long_row);
-    *row = (struct long_row){changes->long_rows, change, op->table_id, op->key};
-    changes->long_rows = row;
+    *change =
+        (struct render_change){changes_render_table(logged->table), logged->before, logged->op.row};
+    changes_note_image(changes, logged, &change->before);
+    changes_note_image(changes, logged, &change->after);
+}
+
+static void changes_take(struct changes *changes, const struct record_op *op, struct slice before) {
+    if (op->kind != RECORD_OP_PUT && op->kind != RECORD_OP_BEFORE && before.size == 0) return;
+    const struct logged_change logged = {stream_schema_find(changes->schema, op->table_id), *op,
+                                         before};
+    if (logged.table == NULL) return;
+    if (row_is_part(op->row))
+        changes_note_part(changes, op);
+    else if (table_row_id_column(logged.table->definition) >= 0)
+        keyless_push(changes, &logged);
+    else
+        changes_add(changes, &logged);
 }
 
 enum status changes_step(struct changes *changes) {
     struct record_op op;
     struct slice before;
-    for (uint32_t count = 0; op_next_with_before(&changes->cursor, &op, &before);) {
-        changes_add(changes, &op, before);
+    uint32_t count = 0;
+    while (op_next_with_before(&changes->cursor, &op, &before)) {
+        changes_take(changes, &op, before);
+        if (++count == STEP_OPS_MAX) return STATUS_BUSY;
+    }
+    while (changes->keyless_count > 0) {
+        changes_add(changes, keyless_pop(changes));
         if (++count == STEP_OPS_MAX) return STATUS_BUSY;
     }
     const struct long_row *row = changes->long_rows;
-    if (row == NULL || changes->parts.count == 0) return STATUS_OK;
+    if (row == NULL) return STATUS_OK;
     changes->long_rows = row->next;
     return long_row_expand(changes, row) == STATUS_OK ? STATUS_BUSY : STATUS_CORRUPT;
 }

@@ -3,7 +3,8 @@
  * A shard logs each row of a transaction once, with its last value, and a bucket does not move
  * while a transaction uses it (E5). The operations are therefore the net changes already. This
  * module pairs them with their before-images, drops those of tables that are not in the stream, and
- * puts long rows together again.
+ * puts long rows together again. It sorts the rows of a table without a primary key by their row
+ * ids, so that a replica inserts them in the order in which the source has them.
  */
 #ifndef BINLOG_STREAM_CHANGES_H
 #define BINLOG_STREAM_CHANGES_H
@@ -20,6 +21,7 @@ struct op_cursor {
     struct reader reader;
 };
 
+struct logged_change;
 struct long_row;
 
 struct changes {
@@ -30,8 +32,10 @@ struct changes {
     struct stream_schema *schema;
     struct arena *arena;
     struct op_cursor cursor;
-    struct slice_map parts;     /* The parts of long values, by their table id and key. */
-    struct long_row *long_rows; /* The after-images that are still stubs. */
+    struct slice_map parts;         /* The parts of long values, by their table id and key. */
+    struct long_row *long_rows;     /* The images that are still stubs. */
+    struct logged_change **keyless; /* The changes that are still to be sorted. */
+    uint32_t keyless_count, keyless_capacity;
 };
 
 /* The result lives in `arena`, and borrows from the transaction and from the schema. */

@@ -127,9 +127,10 @@ static enum status free_keys_in(struct replacer *replacer, uint32_t index) {
     if (status == STATUS_OK) status = expiry_collect(scan, replacer->arena, &deletes);
     if (status != STATUS_OK || deletes.count == 0) return status;
     replacer->replaced_count += deletes.count;
-    return send_and_note(
-        replacer,
-        &(struct write_spec){.table = spec.table, .writes = deletes.items, .count = deletes.count});
+    return send_and_note(replacer, &(struct write_spec){.table = spec.table,
+                                                        .writes = deletes.items,
+                                                        .count = deletes.count,
+                                                        .restater = replacer->spec->restater});
 }
 
 /* A unique index that ALTER TABLE is still adding refuses no write (WRITE-9), and neither does one

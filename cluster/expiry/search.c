@@ -22,7 +22,8 @@ struct scan_spec expiry_scan_spec(const struct table *table, const struct expiry
     return (struct scan_spec){.table = table,
                               .position_kind = POSITION_RANGES,
                               .lock_mode = LOCK_EXCLUSIVE,
-                              .takes_stubs = table->definition->shadow == NULL,
+                              .takes_stubs = table->definition->shadow == NULL &&
+                                             !table_is_partly_recorded(table->definition),
                               .expiry = filter};
 }
 

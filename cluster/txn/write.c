@@ -41,6 +41,8 @@
  *   (WRITE-13) A locking read makes no leader check (T10), so a deposed primary may return a row
  *       whose index entries are gone from the other shards. A write that finds no row therefore
  *       checks the transaction's primaries, and reports an abort if one has been replaced.
+ *   (WRITE-14) Old rows that lack VIRTUAL values for the binlog are first restated with them, in a
+ *       batch of their own (S3a).
  */
 #include "base/grow.h"
 #include "cluster/cluster_private.h"
@@ -141,6 +143,7 @@ struct write_batch {
      * because InnoDB reports a duplicate key first (WRITE-8). */
     bool checks_entries;
     bool omits_entries;    /* Uncommitted unique indexes get no new entries (WRITE-9). */
+    bool restates;         /* WRITE-14 */
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */
     /* Some row is too long even after its long values are moved out, because the key lists of its
@@ -488,6 +491,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .lock_round = batch->lock_round,
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .cache_bytes_max = batch->cache.bytes_max,
+        .restates = batch->restates,
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
     };
@@ -837,6 +841,49 @@ static enum status batch_write(struct write_batch *batch) {
     }
 }
 
+/* Takes a batch of which only the transaction, the writes, the arena and `restates` are set. */
+static enum status batch_run(struct write_batch *batch) {
+    struct txn *txn = batch->txn;
+    const struct write_spec *spec = batch->spec;
+    batch->entry = schema_table_of(spec->table);
+    batch->write_end = spec->count;
+    batch->locked_at = UINT32_MAX;
+    batch->statement_first = batch->statement = txn_next_batch(txn);
+    batch->cache = batch_leave_cache(txn, spec);
+    txn_note_write_map(txn);
+    const enum status status = batch_write(batch);
+    route_map_release(batch->map);
+    if (status == STATUS_OK && !batch->restates) txn->rows_written += spec->count;
+    /* A killed batch may have been written in part, and has not been undone yet. */
+    if (status != STATUS_OK) row_cache_forget_table(txn, spec->table);
+    return status;
+}
+
+/* WRITE-14. The values may be far longer than their rows, so they are sent in pieces. */
+static enum status restate_old_rows(struct txn *txn, const struct write_spec *spec,
+                                    struct arena *arena) {
+    struct row_write *writes = arena_array(arena, struct row_write, spec->count);
+    const struct arena_mark mark = arena_mark(arena);
+    enum status status = STATUS_OK;
+    for (uint32_t at = 0; at < spec->count && status == STATUS_OK;) {
+        struct write_spec piece = {.table = spec->table, .writes = writes};
+        for (size_t bytes = 0; at < spec->count && bytes < GROUP_BYTES_MAX; at++) {
+            if (spec->writes[at].kind == ROW_INSERT) continue;
+            struct row_write write = {.kind = ROW_UPDATE, .old_row = spec->writes[at].old_row};
+            status = spec->restater->restate(spec->restater, write.old_row, arena, &write.row);
+            if (status != STATUS_OK) return status;
+            if (write.row.size > 0) writes[piece.count++] = write;
+            bytes += write.row.size;
+        }
+        if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED; /* The restater may yield. */
+        if (piece.count > 0)
+            status = batch_run(&(struct write_batch){
+                .txn = txn, .spec = &piece, .arena = arena, .restates = true});
+        arena_release(arena, &mark);
+    }
+    return status;
+}
+
 enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     expiry_validate(txn); /* The write may also commit (WRITE-3). */
     if (txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
@@ -844,23 +891,15 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
     enum status status = txn_check_writable(spec->table);
-    if (status != STATUS_OK) return status;
-    if (deferred_write_try(txn, spec, arena)) return STATUS_OK;
-    struct write_batch batch = {.txn = txn,
-                                .spec = spec,
-                                .entry = schema_table_of(spec->table),
-                                .arena = arena,
-                                .write_end = spec->count,
-                                .locked_at = UINT32_MAX,
-                                .statement = txn_next_batch(txn)};
-    batch.statement_first = batch.statement;
-    batch.cache = batch_leave_cache(txn, spec);
-    txn_note_write_map(txn);
-    status = batch_write(&batch);
-    route_map_release(batch.map);
-    if (status == STATUS_OK) txn->rows_written += spec->count;
-    /* A killed batch may have been written in part, and has not been undone yet. */
-    if (status != STATUS_OK) row_cache_forget_table(txn, spec->table);
+    const uint32_t statement_first = txn_coming_batch(txn);
+    if (status == STATUS_OK && spec->restater != NULL) {
+        status = restate_old_rows(txn, spec, arena);
+        expiry_validate(txn);
+        if (status == STATUS_OK && txn->phase != TXN_PHASE_OPEN) return STATUS_ABORTED;
+    }
+    if (status == STATUS_OK && !deferred_write_try(txn, spec, arena))
+        status = batch_run(&(struct write_batch){.txn = txn, .spec = spec, .arena = arena});
+    if (status != STATUS_OK && spec->restater != NULL) txn_undo_from(txn, statement_first);
     return status;
 }
 

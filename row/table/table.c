@@ -55,6 +55,18 @@ int32_t table_auto_increment_column(const struct table_definition *table) {
     return find_option(table, COLUMN_AUTO_INCREMENT);
 }
 
+bool table_has_expressions(const struct table_definition *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (table->columns[i].options & COLUMN_GENERATED) return true;
+    return table->check_count > 0;
+}
+
+bool table_is_partly_recorded(const struct table_definition *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (table->columns[i].options & COLUMN_PARTLY_RECORDED) return true;
+    return false;
+}
+
 bool table_has_virtual(const struct table_definition *table) {
     for (uint32_t i = 0; i < table->column_count; i++)
         if (column_is_virtual(&table->columns[i])) return true;

@@ -53,7 +53,7 @@ enum column_option {
     COLUMN_GENERATED_VIRTUAL = 16,
     COLUMN_INVISIBLE = 32,
     /* A VIRTUAL column that is newer than some rows. Those have its absent_value in place of a
-     * recorded value, which the binlog must not show. */
+     * recorded value, so a writer computes it for the binlog (S3a). */
     COLUMN_PARTLY_RECORDED = 128,
 };
 #define COLUMN_GENERATED (COLUMN_GENERATED_STORED | COLUMN_GENERATED_VIRTUAL)
@@ -501,6 +501,10 @@ int32_t table_follow_column(const struct table_definition *before, struct slice 
 /* Returns the position of the AUTO_INCREMENT column, or -1. */
 int32_t table_auto_increment_column(const struct table_definition *table);
 bool table_has_virtual(const struct table_definition *table);
+/* Returns whether the table has a generated column, hidden or not, or a CHECK constraint. */
+bool table_has_expressions(const struct table_definition *table);
+/* Returns whether a column has COLUMN_PARTLY_RECORDED. */
+bool table_is_partly_recorded(const struct table_definition *table);
 /* Returns whether the column is part of an index or chooses the partition. */
 bool table_column_is_keyed(const struct table_definition *table, uint32_t column);
 /* Returns whether the column is VIRTUAL, and no key depends on the value that a row records. */

@@ -11,6 +11,7 @@
 #include "sim/workload/source_model.h"
 #include "sim/workload/variant_client.h"
 
+#define TWICE          SLICE_LITERAL("twice")
 #define TABLE_MAPS_MAX 64 /* in one transaction of the workloads */
 
 struct model_cell {
@@ -39,7 +40,8 @@ static uint64_t decimal_hash(const struct value *value) {
 }
 
 uint64_t binlog_model_cell_hash(struct slice column_name, const struct value *value) {
-    if (variant_column_is_virtual(column_name)) return 0;
+    /* The stored rows may lack VIRTUAL values, so twice_check has to verify those. */
+    if (variant_column_is_virtual(column_name) || slice_equal(column_name, TWICE)) return 0;
     uint64_t hash = value->kind; /* Values of other kinds are not compared. */
     if (value->kind == VALUE_DECIMAL) hash = decimal_hash(value);
     if (value->kind == VALUE_INT || value->kind == VALUE_UINT) hash = hash_u64(value->u);
@@ -211,65 +213,56 @@ static uint64_t image_key(const struct binlog_table *map, const struct binlog_ce
     return key;
 }
 
-/* Returns the row of an image. A long value that the image lacks comes from `known`, and the result
- * is NULL if that does not have it. */
-static struct model_row *row_of_image(struct binlog_model *model, const struct binlog_table *map,
-                                      const struct binlog_cell *image,
-                                      const struct model_row *known) {
+/* Checks the VIRTUAL column of shop.draft, whose columns are id, n, body and perhaps twice. */
+static void twice_check(struct binlog_model *model, const struct model_table *table,
+                        const struct binlog_cell *image) {
+    if (value_is_null(&image[3].value) || image[3].value.i != 2 * image[1].value.i)
+        model_fail(model, table, "an image has a wrong value in a VIRTUAL column");
+}
+
+/* Returns the row of an image, and checks BINLOG-MODEL-6. */
+static struct model_row *row_of_image(struct binlog_model *model, const struct model_table *table,
+                                      const struct binlog_table *map,
+                                      const struct binlog_cell *image) {
     struct model_row *row = arena_new(&model->model_arena, struct model_row);
     row->cells = arena_array(&model->model_arena, struct model_cell, map->column_count);
     for (; row->cell_count < map->column_count; row->cell_count++) {
         const struct slice name = map->columns[row->cell_count].name;
         const struct binlog_cell *given = &image[row->cell_count];
         struct model_cell *cell = &row->cells[row->cell_count];
-        cell->name = hash_bytes(name);
-        if (variant_column_is_virtual(name)) continue; /* A replica computes it. */
-        if (given->kind == BINLOG_CELL_VALUE) {
-            cell->hash = binlog_model_cell_hash(name, &given->value);
-            if (slice_equal(name, SLICE_LITERAL("owner")) && !value_is_null(&given->value) &&
-                slice_equal(map->database, SLICE_LITERAL("shop")))
-                row->owner = cell->hash;
-            continue;
-        }
-        for (uint32_t i = 0; known != NULL && i < known->cell_count; i++)
-            if (known->cells[i].name == cell->name) cell->hash = known->cells[i].hash;
-        if (cell->hash == 0) return NULL;
+        *cell = (struct model_cell){hash_bytes(name), binlog_model_cell_hash(name, &given->value)};
+        if (given->kind != BINLOG_CELL_VALUE) model_fail(model, table, "an image lacks a column");
+        if (!slice_equal(map->database, SLICE_LITERAL("shop"))) continue;
+        if (slice_equal(name, TWICE)) twice_check(model, table, image);
+        if (slice_equal(name, SLICE_LITERAL("owner")) && !value_is_null(&given->value))
+            row->owner = cell->hash;
     }
     return row;
 }
 
-/* Removes the row of a before-image and returns it, or NULL if some of its values are unknown. */
-static const struct model_row *table_remove(struct binlog_model *model, struct model_table *table,
-                                            const struct binlog_table *map,
-                                            const struct binlog_cell *image) {
+static void table_remove(struct binlog_model *model, struct model_table *table,
+                         const struct binlog_table *map, const struct binlog_cell *image) {
     const bool has_key = map->key_part_count > 0;
     const uint64_t key = image_key(map, image);
     const struct model_row *known = has_key ? map_find(&table->rows, key) : NULL;
-    const struct model_row *row = row_of_image(model, map, image, known);
+    const struct model_row *row = row_of_image(model, table, map, image);
     if (known != NULL ? known->cell_count == 0 : has_key && table->is_whole)
         model_fail(model, table, "the row of a before-image does not exist");
-    else if (known != NULL && (row == NULL || row_hash(row) != row_hash(known)))
+    else if (known != NULL && row_hash(row) != row_hash(known))
         model_fail(model, table, "a before-image differs from the row");
     if (has_key) map_put(&table->rows, key, arena_new(&model->model_arena, struct model_row));
-    table->has_checksum &= row != NULL;
-    if (row == NULL) return NULL;
     map_remove(&table->owners, row->owner);
     table->row_count--;
     table->checksum -= row_hash(row);
-    return row;
 }
 
 static void table_insert(struct binlog_model *model, struct model_table *table,
-                         const struct binlog_table *map, const struct binlog_cell *image,
-                         const struct model_row *replaced) {
+                         const struct binlog_table *map, const struct binlog_cell *image) {
     const uint64_t key = image_key(map, image);
-    struct model_row *row = row_of_image(model, map, image, replaced);
+    struct model_row *row = row_of_image(model, table, map, image);
     const struct model_row *known = map_remove(&table->rows, key);
     if (known != NULL && known->cell_count > 0)
         model_fail(model, table, "an after-image has the primary key of another row");
-    if (row == NULL && table->has_checksum)
-        model_fail(model, table, "an after-image lacks a value that the row did not have before");
-    if (row == NULL) return;
     if (map->key_part_count > 0) map_put(&table->rows, key, row);
     if (row->owner != 0 && map_put(&table->owners, row->owner, row) != NULL)
         model_fail(model, table, "an after-image has the unique key of another row");
@@ -307,9 +300,8 @@ static void model_apply_rows(struct binlog_model *model, struct table_maps *maps
     struct binlog_row row;
     enum status status;
     while ((status = binlog_rows_next(&rows, map, &model->txn_arena, &row)) == STATUS_OK) {
-        const struct model_row *replaced =
-            row.before == NULL ? NULL : table_remove(model, table, map, row.before);
-        if (row.after != NULL) table_insert(model, table, map, row.after, replaced);
+        if (row.before != NULL) table_remove(model, table, map, row.before);
+        if (row.after != NULL) table_insert(model, table, map, row.after);
         if (row.after != NULL && slice_equal(table->name, SLICE_LITERAL("errand")))
             errand_check(model, table, row.after);
         if (row.after != NULL && slice_equal(table->database, SLICE_LITERAL("followed")) &&
@@ -354,7 +346,7 @@ static bool model_apply_event(struct binlog_model *model, struct table_maps *map
             model_fail(model, NULL, "a table map cannot be decoded");
     } else if (binlog_is_rows(type)) {
         model_apply_rows(model, maps, event->rows);
-    } else if (type != BINLOG_XID) {
+    } else if (type != BINLOG_XID && type != BINLOG_IGNORABLE) {
         model_fail(model, NULL, "the transaction does not end before the next event");
     }
     return type == BINLOG_QUERY || type == BINLOG_XID;

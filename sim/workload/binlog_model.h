@@ -18,6 +18,8 @@
  *   (BINLOG-MODEL-4) An errand follows the one that was acknowledged before it began (S1).
  *   (BINLOG-MODEL-5) The cluster's own GTIDs rise by one, and so do those of the modelled source.
  *       Each transaction of that source has exactly its own journal entry or its statement (S9).
+ *   (BINLOG-MODEL-6) Every image has every column. A VIRTUAL column has the value of its
+ *       expression, also in a row that is older than the column (S3a).
  */
 #ifndef SIM_WORKLOAD_BINLOG_MODEL_H
 #define SIM_WORKLOAD_BINLOG_MODEL_H

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "cluster/binlog/client.h"
 #include "cluster/dictionary.h"
 #include "cluster/expiry/expiry.h"
 #include "cluster/read.h"
@@ -17,10 +18,13 @@
 #define PULSE_PAUSE_US_MAX   40000
 #define ID_END               12
 #define ERRANDS              5
+#define DRAFT_ID_END         4
+#define LONG_BODY_BYTES      17000 /* Such a value is stored in parts. */
 #define OWNER_END            16
 
 #define SEAT_COLUMNS   "(id INT PRIMARY KEY, owner INT, n INT, UNIQUE KEY (owner))"
 #define ERRAND_COLUMNS "(id INT PRIMARY KEY, number INT, previous INT)"
+#define DRAFT_COLUMNS  "(id INT PRIMARY KEY, n INT, body TEXT)"
 #define TICKET_COLUMNS "(id INT PRIMARY KEY, n INT) PARTITION BY HASH (id) PARTITIONS 2"
 
 static uint32_t some_number(struct sql_client *client, uint32_t end) {
@@ -35,6 +39,7 @@ static void make_tables(struct sql_client *client) {
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.seat " SEAT_COLUMNS) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.ticket " TICKET_COLUMNS) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.visit (n INT)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.draft " DRAFT_COLUMNS) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.errand " ERRAND_COLUMNS) &&
         sql_run(&answer, "CREATE TABLE IF NOT EXISTS shop.pulse (id INT PRIMARY KEY, mark TEXT)");
 }
@@ -56,11 +61,26 @@ static bool swap_owners(struct sql_client_answer *answer) {
            sql_run(answer, "UPDATE seat SET owner = %ld WHERE id = %u", high_owner, low);
 }
 
+/* The first draft has a long value, and the migrator adds and drops a VIRTUAL column. */
+static bool write_draft(struct sql_client_answer *answer, uint32_t n) {
+    /* Only a writer that knows of the binlog restates its rows (S3a). */
+    if (cluster_binlog(answer->sql_client->options.common.cluster) == NULL) return true;
+    const uint32_t id = some_number(answer->sql_client, DRAFT_ID_END);
+    switch (random_below(&answer->sql_client->random, 4)) {
+    case 0: return sql_run(answer, "UPDATE draft SET n = %u WHERE id = %u", n, id);
+    case 1: return sql_run(answer, "DELETE FROM draft WHERE id = %u", id);
+    default:
+        return sql_run(answer,
+                       "REPLACE INTO draft (id, n, body) VALUES (%u, %u, LPAD(%u, %u, 'x'))", id, n,
+                       n, id == 1 ? LONG_BODY_BYTES : 4);
+    }
+}
+
 static bool write_something(struct sql_client_answer *answer) {
     struct sql_client *client = answer->sql_client;
     const uint32_t id = some_number(client, ID_END), other = some_number(client, ID_END);
     const uint32_t owner = some_number(client, OWNER_END), n = some_number(client, 1000);
-    switch (random_below(&client->random, 10)) {
+    switch (random_below(&client->random, 12)) {
     case 0:
         return sql_run(answer, "UPDATE seat SET n = n + 1 WHERE id BETWEEN %u AND %u", id, other);
     case 1: return sql_run(answer, "UPDATE seat SET owner = %u WHERE id = %u", owner, id);
@@ -69,6 +89,8 @@ static bool write_something(struct sql_client_answer *answer) {
     case 4: return sql_run(answer, "REPLACE INTO ticket (id, n) VALUES (%u, %u)", id, n);
     case 5: return sql_run(answer, "INSERT INTO visit VALUES (%u), (%u)", id, id);
     case 6: return sql_run(answer, "DELETE FROM visit WHERE n BETWEEN %u AND %u", id, other);
+    case 7:
+    case 8: return write_draft(answer, n);
     default:
         return sql_run(answer, "REPLACE INTO seat (id, owner, n) VALUES (%u, %u, %u)", id, owner,
                        n);
@@ -107,7 +129,7 @@ static void migrator_turn(struct sql_client *client) {
                                           "MODIFY n INT",      "DROP COLUMN extra"};
     struct sql_client_answer answer = sql_answer_new(client);
     const char *table = random_chance(&client->random, 0.6) ? "seat" : "ticket";
-    const uint64_t choice = random_below(&client->random, ARRAY_COUNT(changes) + 6);
+    const uint64_t choice = random_below(&client->random, ARRAY_COUNT(changes) + 10);
     if (choice < ARRAY_COUNT(changes))
         (void)sql_run(&answer, "ALTER TABLE shop.%s %s", table, changes[choice]);
     else if (choice < ARRAY_COUNT(changes) + 3)
@@ -115,6 +137,9 @@ static void migrator_turn(struct sql_client *client) {
                       some_number(client, 1000), choice % 2 == 0 ? " FIRST" : "");
     else if (choice < ARRAY_COUNT(changes) + 5)
         (void)sql_run(&answer, "TRUNCATE TABLE shop.%s", table);
+    else if (choice < ARRAY_COUNT(changes) + 9)
+        (void)(sql_run(&answer, "ALTER TABLE shop.draft ADD twice INT AS (n * 2)") ||
+               sql_run(&answer, "ALTER TABLE shop.draft DROP twice"));
     else
         client->has_tables = !sql_run(&answer, "DROP TABLE shop.%s", table);
     client->options.common.history->changes += answer.error == 0;

@@ -39,15 +39,26 @@ void dml_batch_open(struct dml_batch *batch, struct execution *execution,
                                 .first_row = 1};
 }
 
+static struct dml_logging *logging_of(struct dml_batch *batch) {
+    if (batch->logging == NULL) batch->logging = dml_logging_open(batch->execution, batch->table);
+    return batch->logging;
+}
+
+static void add_to_journal(struct dml_batch *batch, const struct row_write *write,
+                           struct binlog_journal *journal) {
+    const struct slice before = journal->has_all_writes && write->kind != ROW_INSERT
+                                    ? dml_logging_before(logging_of(batch), write->old_row)
+                                    : write->old_row;
+    journal_add_write(journal, (uint32_t)batch->table->definition->id, before, write->row);
+}
+
 void dml_batch_add(struct dml_batch *batch, const struct row_write *write) {
     batch->writes = array_grow(batch->execution->arena, batch->writes, batch->count,
                                &batch->capacity, sizeof *batch->writes);
     batch->writes[batch->count++] = *write;
     batch->bytes += write->row.size + write->old_row.size;
     struct binlog_journal *journal = batch->execution->context->journal;
-    if (journal != NULL)
-        journal_add_write(journal, (uint32_t)batch->table->definition->id, write->old_row,
-                          write->row);
+    if (journal != NULL) add_to_journal(batch, write, journal);
 }
 
 /* Returns whether a row of `size` bytes certainly fills a batch by itself. The factor of two leaves
@@ -78,8 +89,7 @@ enum status dml_encode_row(struct execution *execution, const struct table *tabl
     if (status != STATUS_OK || row_out->size <= BINLOG_ROW_BYTES_SAFE ||
         !dml_is_in_binlog(execution, table))
         return status;
-    const char *refusal =
-        binlog_row_refusal(table->definition, values, row_out->size, execution->context->waiter);
+    const char *refusal = binlog_row_refusal(table->definition, values, execution->context->waiter);
     if (refusal == NULL) return STATUS_OK;
     return diagnostics_error(execution->eval->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE, refusal);
 }
@@ -240,8 +250,10 @@ static void batch_count(const struct dml_batch *batch, const struct write_spec *
                                               waited_us * counts[i] / spec->count});
 }
 
-static enum status batch_write(struct dml_batch *batch, const struct write_spec *spec,
+static enum status batch_write(struct dml_batch *batch, struct write_spec *spec,
                                struct arena *arena) {
+    const enum status prepared = dml_logging_prepare(logging_of(batch), spec);
+    if (prepared != STATUS_OK) return prepared;
     if (batch->table->definition->shadow != NULL && batch->mirror == NULL)
         batch->mirror = dml_mirror_open(batch->execution, batch->table);
     const struct dml_sending sending = {batch->execution->context->txn, batch->foreign_keys, arena,

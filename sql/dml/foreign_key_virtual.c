@@ -28,15 +28,8 @@ static void checks_select(struct bound_checks *checks, const uint8_t *changed) {
 static enum status virtuals_open(struct execution *execution,
                                  const struct resolved_foreign_key *constraint,
                                  struct child_virtuals **out) {
-    const struct eval_context *eval = execution->eval;
     struct arena *arena = execution->arena;
-    const struct bind_input input = {
-        .arena = arena,
-        .diagnostics = eval->diagnostics,
-        .sql_mode = execution->context->sql_mode,
-        .connection_collation = eval->connection_collation,
-        .quotient_places_more = (int8_t)(eval->division_scale_increment - DECIMAL_DIV_INCREMENT),
-        .waiter = eval->waiter};
+    const struct bind_input input = dml_bind_input(execution);
     struct child_virtuals *virtuals = arena_new(arena, struct child_virtuals);
     virtuals->changed = arena_alloc_zeroed(arena, constraint->child->definition->column_count);
     for (uint16_t i = 0; i < constraint->foreign_key->part_count; i++)

@@ -303,8 +303,8 @@ enum status image_make(struct image_maker *maker, struct slice row, struct arena
                        struct slice *image_out) {
     enum status status = image_compute(maker, row, arena, image_out);
     if (status == STATUS_OK && maker->is_in_binlog && image_out->size > BINLOG_ROW_BYTES_SAFE) {
-        const char *refusal = binlog_row_refusal(maker->shadow.base->definition, maker->values,
-                                                 image_out->size, maker->eval.waiter);
+        const char *refusal =
+            binlog_row_refusal(maker->shadow.base->definition, maker->values, maker->eval.waiter);
         if (refusal != NULL)
             status =
                 diagnostics_error(maker->eval.diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE, refusal);

@@ -9,6 +9,8 @@ sources = files(
     'foreign_key_virtual.c',
     'image.c',
     'insert.c',
+    'locator.c',
+    'logging.c',
     'mirror.c',
     'modify.c',
     'partition.c',

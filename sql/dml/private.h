@@ -7,6 +7,7 @@
 #include "sql/dml/dml.h"
 #include "sql/exec/spill.h"
 
+struct bind_input;
 struct table_io;
 
 MUST_USE enum status dml_insert(struct execution *execution, struct exec_result *result);
@@ -53,6 +54,14 @@ MUST_USE enum status dml_generate(struct execution *execution,
                                   const struct table_definition *definition,
                                   const struct bound_generated *generated, enum dml_null on_null,
                                   struct value *values);
+/* Returns the statement's settings, for binding expressions that its plan does not have. */
+struct bind_input dml_bind_input(const struct execution *execution);
+/* Returns whether the value may only stand for one that its row does not record. */
+static inline bool dml_is_unrecorded(const struct column_definition *column,
+                                     const struct value *value) {
+    return (column->options & COLUMN_PARTLY_RECORDED) != 0 &&
+           row_values_identical(value, &column->absent_value);
+}
 /* Decodes a whole row of a target into `values`, and computes its VIRTUAL columns. */
 MUST_USE enum status dml_decode(struct execution *execution, const struct bound_table *target,
                                 struct slice row, struct value *values);
@@ -158,6 +167,18 @@ MUST_USE enum status dml_fire(struct execution *execution, const struct trigger_
 MUST_USE enum status dml_fire_write(struct execution *execution, const struct bound_table *target,
                                     enum ast_trigger_time time, const struct row_write *write);
 
+/* ---- tables with expressions, while the binlog is on (dml/logging.c) ---- */
+
+/* Gives the transaction the session's state, and warns if that is not enough for a MySQL replica.
+ * Returns NULL if the table's writes need no such work. The other functions accept NULL. */
+struct dml_logging *dml_logging_open(struct execution *execution, const struct table *table);
+/* Returns whether the changed rows must pass dml_logging_prepare, which rules out pushdown. */
+bool dml_logging_needs_rows(const struct dml_logging *logging);
+/* Returns an old row with the VIRTUAL values that it lacks. It is valid until the next call. */
+struct slice dml_logging_before(struct dml_logging *logging, struct slice row);
+/* Checks the writes before they are sent, and sets spec->restater. */
+MUST_USE enum status dml_logging_prepare(struct dml_logging *logging, struct write_spec *spec);
+
 /* ---- batches of writes (dml/batch.c) ---- */
 
 enum dml_duplicate { DUPLICATE_ERROR, DUPLICATE_IGNORE };
@@ -172,6 +193,7 @@ struct dml_batch {
     uint32_t found_by; /* The index for which the writes are counted, or IO_NO_INDEX. */
     struct dml_foreign_keys *foreign_keys;
     struct dml_mirror *mirror; /* Set at the first write to a table that has a shadow table. */
+    struct dml_logging *logging;
     enum dml_duplicate on_duplicate;
     /* If not NULL, this is called after a duplicate in `index`. It may give the writes from `at` on
      * new keys and return OK, so that they are retried. It returns END to leave them unchanged. */

@@ -61,11 +61,13 @@ static enum status delete_rows(struct execution *execution, const struct table *
     const struct exec_context *context = execution->context;
     struct dml_sending sending = {.txn = context->txn, .arena = execution->arena};
     if (table->definition->shadow != NULL) sending.mirror = dml_mirror_open(execution, table);
-    const struct write_spec spec = {.table = table,
-                                    .writes = deletes->items,
-                                    .count = deletes->count,
-                                    .extent = context->statement_extent ? WRITE_WHOLE_STATEMENT
-                                                                        : WRITE_PART};
+    struct write_spec spec = {.table = table,
+                              .writes = deletes->items,
+                              .count = deletes->count,
+                              .extent =
+                                  context->statement_extent ? WRITE_WHOLE_STATEMENT : WRITE_PART};
+    const enum status status = dml_logging_prepare(dml_logging_open(execution, table), &spec);
+    if (status != STATUS_OK) return status;
     return kind == PURGE_IN_BACKGROUND ? send_unblocked(&sending, spec, deletes)
                                        : dml_send(&sending, &spec);
 }

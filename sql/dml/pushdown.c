@@ -123,7 +123,8 @@ static bool can_push_down(struct execution *execution, const struct plan_modify 
     if (plan->change == NULL || !is_strict || dml_has_triggers(execution)) return false;
     if (!dates_are_stored_alike(execution->eval, target)) return false;
     if (may_exceed_binlog(execution, target)) return false;
-    return !plan->change->assigns_parent_index || !assigns_referenced(execution, target);
+    if (plan->change->assigns_parent_index && assigns_referenced(execution, target)) return false;
+    return !dml_logging_needs_rows(dml_logging_open(execution, target->table->base));
 }
 
 /* The shards read and write in one request, whose time counts for the writes if there are any. */

@@ -16,7 +16,10 @@
  *   (REPLAY-4) In a table with a time to live, this cluster's purge may be ahead of the source's
  *       changes. The deletion of a missing row is therefore skipped. The update of one inserts the
  *       row again, if the image has all columns.
+ *   (REPLAY-5) A value that fits its column is stored as it is, also in a generated or hidden
+ *       column. Only the values that the events lack are computed.
  */
+#include "binlog/format/hidden.h"
 #include "cluster/counters.h"
 #include "row/table/invisible_key.h"
 #include "row/type/temporal.h"
@@ -34,7 +37,10 @@ struct replayer {
     const struct replay *replay;
     uint32_t next_event;
     struct binlog_rows rows; /* The rest of the event that is being read. */
-    struct slice map_body;   /* The table map that `source` was decoded from. */
+    struct hidden_reader hidden_rows;
+    struct hidden_columns hidden;
+    struct locator *locator;
+    struct slice map_body; /* The table map that `source` was decoded from. */
     struct binlog_table source;
     uint32_t column_count; /* The leading columns that both tables have. */
     struct arena *map_arena;
@@ -112,11 +118,13 @@ static enum status convert_image(struct replayer *replayer, struct binlog_cell *
         const struct column_type *type = &replayer->table->definition->columns[i].type;
         const struct value given = cells[i].value;
         if (cells[i].kind != BINLOG_CELL_VALUE || value_is_null(&given)) continue;
-        enum status status =
-            value_convert(&given, type, &options, replayer->arena, &cells[i].value);
-        /* 0 is the empty string that an ENUM stores for a bad value in non-strict mode. */
-        bool is_empty_member = type->kind == COLUMN_ENUM && given.u == 0;
-        if (status != STATUS_OK && !is_empty_member) return report_mismatch(replayer, i);
+        if (value_fits(&given, type)) { /* REPLAY-5 */
+            if (given.kind == VALUE_STRING) cells[i].value.collation = type->collation;
+            if (column_kind_is_temporal(type->kind)) cells[i].value.scale = type->scale;
+        } else if (value_convert(&given, type, &options, replayer->arena, &cells[i].value) !=
+                   STATUS_OK) {
+            return report_mismatch(replayer, i);
+        }
     }
     return STATUS_OK;
 }
@@ -134,6 +142,7 @@ static enum status reach_rows(struct replayer *replayer) {
         enum status status = use_map(replayer, event->table_map);
         if (status != STATUS_OK) return status;
         replayer->rows = event->rows;
+        replayer->hidden_rows = hidden_reader_of(event->hidden);
     }
     return STATUS_OK;
 }
@@ -157,6 +166,10 @@ static enum status read_change(struct replayer *replayer) {
     if (status == STATUS_OK && change.kind != ROW_DELETE)
         status = convert_image(replayer, change.images.after);
     if (status != STATUS_OK) return status;
+    change.hidden = arena_array(replayer->arena, struct binlog_cell, replayer->hidden.count);
+    status =
+        hidden_read_row(&replayer->hidden_rows, &replayer->hidden, replayer->arena, change.hidden);
+    if (status != STATUS_OK) return report_undecoded(replayer, status);
     replayer->rows = rest;
     replayer->changes[replayer->count++] = change;
     const bool may_insert = change.kind == ROW_UPDATE && table_expires(replayer->table->definition);
@@ -168,7 +181,8 @@ static enum status read_segment(struct replayer *replayer) {
     arena_reset(replayer->arena);
     exec_free_temporaries(replayer->execution);
     replayer->count = replayer->insert_count = 0;
-    replayer->finder = (struct finder){.table = replayer->table, .arena = replayer->arena};
+    replayer->finder = (struct finder){
+        .table = replayer->table, .arena = replayer->arena, .locator = replayer->locator};
     enum status status;
     do status = read_change(replayer);
     while (status == STATUS_OK && replayer->count < replayer->count_max &&
@@ -235,23 +249,53 @@ static void note_counter(struct replayer *replayer) {
         replayer->counter_max = MAX(replayer->counter_max, used);
 }
 
-/* Computes the generated columns whose values the image lacks. The others depend on the settings of
- * the source's session, which the event does not have. */
-static enum status generate_missing(struct replayer *replayer, const struct row_change *change) {
-    const struct table_definition *table = replayer->table->definition;
-    struct bound_generated missing = replayer->plan->generated;
-    if (missing.all_count == 0) return STATUS_OK;
-    missing.columns = arena_array(replayer->arena, struct bound_assignment, missing.all_count);
-    missing.count = 0;
-    for (uint32_t i = 0; i < missing.all_count; i++) {
-        const uint32_t column = missing.all[i].column;
-        bool is_given = column < change->column_count &&
-                        change->images.after[column].kind != BINLOG_CELL_ABSENT &&
-                        !table_column_is_unkeyed_virtual(table, column) &&
-                        value_fits(&replayer->values[column], &table->columns[column].type);
-        if (!is_given) missing.columns[missing.count++] = missing.all[i];
+/* Takes the source's value of a generated column, if the events have one (REPLAY-5). */
+static bool take_generated(struct replayer *replayer, const struct row_change *change,
+                           uint32_t place) {
+    const struct column_definition *column = &replayer->table->definition->columns[place];
+    struct value *value = &replayer->values[place];
+    bool is_given =
+        place < change->column_count && change->images.after[place].kind != BINLOG_CELL_ABSENT;
+    for (uint32_t i = 0; i < replayer->hidden.count && !is_given; i++) {
+        is_given =
+            replayer->hidden.columns[i] == place && change->hidden[i].kind == BINLOG_CELL_VALUE;
+        if (is_given) *value = change->hidden[i].value;
     }
-    return dml_generate(replayer->execution, table, &missing, DML_NULL_ZERO, replayer->values);
+    /* MySQL leaves a STORED column out of a partial image if it has not computed it again. */
+    is_given |= change->kind == ROW_UPDATE && place < change->column_count &&
+                (column->options & COLUMN_GENERATED_STORED) != 0;
+    return is_given && value_fits(value, &column->type) && !dml_is_unrecorded(column, value);
+}
+
+static enum status generate_column(struct replayer *replayer, const struct bound_assignment *set) {
+    const struct table_definition *table = replayer->table->definition;
+    const struct column_definition *column = &table->columns[set->column];
+    struct execution *execution = replayer->execution;
+    struct value *value = &replayer->values[set->column];
+    if (!table_column_is_unkeyed_virtual(table, set->column))
+        return dml_compute(execution, column, DML_NULL_ZERO, set->value, value);
+    /* The source may have added the column without checking its rows. */
+    if (exec_virtual_quietly(execution->eval, column, set->value, value) != STATUS_OK)
+        *value =
+            column_type_is_nullable(&column->type) ? value_null() : column_type_zero(&column->type);
+    return STATUS_OK;
+}
+
+static enum status generate_missing(struct replayer *replayer, const struct row_change *change) {
+    const struct bound_generated *generated = &replayer->plan->generated;
+    struct value *slots = replayer->execution->slots;
+    const uint32_t input_count = generated->row_slot == UINT32_MAX
+                                     ? 0
+                                     : table_visible_column_count(replayer->table->definition);
+    for (uint32_t i = 0; i < input_count; i++) slots[generated->row_slot + i] = replayer->values[i];
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < generated->all_count && status == STATUS_OK; i++) {
+        const uint32_t place = generated->all[i].column;
+        if (take_generated(replayer, change, place)) continue;
+        status = generate_column(replayer, &generated->all[i]);
+        if (place < input_count) slots[generated->row_slot + place] = replayer->values[place];
+    }
+    return status;
 }
 
 static enum status compute_row(struct replayer *replayer, const struct row_change *change,
@@ -333,16 +377,28 @@ static enum status enter_step(struct replayer *replayer, uint32_t step) {
     return status;
 }
 
+/* Applies the changes from *at_io on. It stops at one whose row needs a wider search. */
+static enum status apply_changes(struct replayer *replayer, uint32_t *at_io) {
+    struct finder *finder = &replayer->finder;
+    enum status status = finder_fetch(finder, replayer->execution, replayer->changes + *at_io,
+                                      replayer->count - *at_io);
+    for (; *at_io < replayer->count && status == STATUS_OK; ++*at_io) {
+        struct row_change *change = &replayer->changes[*at_io];
+        if (change->kind != ROW_INSERT && change->sought->rows == NULL && finder_widen(finder))
+            break;
+        status = enter_step(replayer, change->step);
+        if (status == STATUS_OK) status = add_write(replayer, change);
+    }
+    if (status != STATUS_OK) return status;
+    finder_finish(finder);
+    return dml_batch_send(&replayer->batch, WRITE_PART);
+}
+
 static enum status apply_segment(struct replayer *replayer) {
     enum status status = draw_row_ids(replayer);
-    if (status == STATUS_OK)
-        status = finder_fetch(&replayer->finder, replayer->execution, replayer->changes,
-                              replayer->count);
-    for (uint32_t i = 0; i < replayer->count && status == STATUS_OK; i++) {
-        status = enter_step(replayer, replayer->changes[i].step);
-        if (status == STATUS_OK) status = add_write(replayer, &replayer->changes[i]);
-    }
-    return status == STATUS_OK ? dml_batch_send(&replayer->batch, WRITE_PART) : status;
+    for (uint32_t at = 0; at < replayer->count && status == STATUS_OK;)
+        status = apply_changes(replayer, &at);
+    return status;
 }
 
 static enum status replayer_open(struct replayer *replayer, struct execution *execution) {
@@ -354,6 +410,10 @@ static enum status replayer_open(struct replayer *replayer, struct execution *ex
     replayer->map_arena = exec_arena_open(execution);
     replayer->arena = exec_arena_open(execution);
     replayer->values = arena_array(execution->arena, struct value, table->definition->column_count);
+    replayer->hidden = hidden_columns_of(table->definition, execution->arena);
+    if (table_row_id_column(table->definition) >= 0)
+        replayer->locator = locators_get(replayer->replay->locators, table->definition->id,
+                                         table->definition->schema_version);
     dml_batch_open(&replayer->batch, execution, table);
     replayer->batch.arena = replayer->arena;
     replayer->batch.foreign_keys = dml_foreign_keys_open(execution, table, NULL);
@@ -384,6 +444,7 @@ enum status dml_replay(struct exec_context *context, const struct replay *replay
     context->fire = NULL;
     context->journal = replay->journal;
     journal_rewind(replay->journal);
+    context->eval->packet_bytes_max = BINLOG_EVENT_BYTES_MAX; /* The source has applied its own. */
     context->checks_foreign_keys = replay->follows_foreign_keys;
     enum status status = execution_open(&execution, context);
     if (status == STATUS_OK) status = run(&execution, replay);

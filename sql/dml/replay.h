@@ -4,12 +4,14 @@
 
 #include "binlog/format/journal.h"
 #include "binlog/format/rows.h"
+#include "sql/dml/locator.h"
 #include "sql/exec/exec.h"
 
 struct replay_event {
     struct slice table_map; /* The body of the Table_map that describes the images. */
     struct binlog_rows rows;
-    uint32_t step; /* The place of its transaction in the journal. */
+    uint32_t step;       /* The place of its transaction in the journal. */
+    struct slice hidden; /* The body of the event with their hidden values, or empty. */
 };
 
 /* Row events of one table, in the source's order. */
@@ -19,6 +21,7 @@ struct replay {
     /* Foreign keys are enforced and their actions run, because MySQL does not log cascades. */
     bool follows_foreign_keys;
     struct binlog_journal *journal; /* Receives every write, also those of actions. */
+    struct locators *locators;
 };
 
 /* Applies the events in place of the rows of context->plan, which must be a REPLACE that lists no

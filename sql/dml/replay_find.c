@@ -3,17 +3,29 @@
  * The choice of the index is that of MySQL's replica. The primary key or a unique index without
  * NULLs identifies a row by itself. Otherwise all columns of the image are compared, and the
  * candidates come from any other index, or from one scan of the whole table for the whole segment
- * (MySQL's HASH_SCAN).
+ * (MySQL's HASH_SCAN). When those searches become expensive, a locator replaces them (locator.h).
  *
  *   (REPLAY-FIND-1) Two rows have the same identity exactly if a before-image cannot tell them
  *       apart. Changing either of them then gives the same table.
  *   (REPLAY-FIND-2) All segments belong to one statement, but each must see the writes of the
  *       earlier ones. Otherwise it would take a row that has been changed for one of its equals.
  *   (REPLAY-FIND-3) A VIRTUAL column is neither compared nor searched. It follows from the other
- *       columns, and a restore may have computed it with other settings than the source's writer.
+ *       columns, and the load of a dump may have computed it with other settings than the source's
+ *       writer.
+ *   (REPLAY-FIND-4) A dump loses the sign of -0 and the SQL types inside a document. Both count for
+ *       the identity until a row is missing, and are ignored in that table from then on.
  */
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
 #include "base/yielding_sort.h"
+#include "cluster/cluster.h"
+#include "cluster/statistics.h"
 #include "sql/dml/replay_private.h"
+
+/* Searches that have passed over fewer rows are not worth a locator. */
+#define PASSED_ROWS_MIN 10000
 
 /* ---- the choice of the index ---- */
 
@@ -62,18 +74,25 @@ bool finder_suits(const struct finder *finder, const struct row_change *change) 
 
 /* ---- identities ---- */
 
+static bool is_exact(const struct finder *finder) { /* REPLAY-FIND-4 */
+    return finder->locator != NULL && !finder->locator->is_inexact;
+}
+
 /* Strings are compared as bytes and not by their collation. Otherwise a change of 'a' could hit the
- * row 'A'. A document is compared as text, because equal ones may be stored differently. */
-static void identity_append(const struct column_type *type, const struct value *value,
+ * row 'A'. */
+static void identity_append(const struct finder *finder, uint32_t column, const struct value *value,
                             struct buffer *out) {
+    const struct column_type *type = &finder->table->definition->columns[column].type;
     if (value_is_null(value) || (value->kind != VALUE_STRING && value->kind != VALUE_JSON)) {
-        buffer_append_byte(out, 0);
+        const bool is_real = value->kind == VALUE_FLOAT || value->kind == VALUE_DOUBLE;
+        buffer_append_byte(out, is_real && is_exact(finder) && signbit(value->d) ? 2 : 0);
         /* A value that does not fit its column is in no row, and neither is this identity. */
         if (key_append_value(type, value, 0, out) != STATUS_OK) buffer_append_byte(out, 0xff);
         return;
     }
-    struct slice bytes =
-        value->kind == VALUE_JSON ? value_text_typed(value, type, out->arena) : value_slice(value);
+    struct slice bytes = value->kind == VALUE_JSON && !is_exact(finder)
+                             ? value_text_typed(value, type, out->arena)
+                             : value_slice(value);
     uint8_t head[5] = {1};
     store_le32(head + 1, (uint32_t)bytes.size);
     buffer_append(out, slice_of(head, sizeof head));
@@ -88,7 +107,7 @@ static struct slice identity_of_row(const struct finder *finder, struct slice ro
     for (uint32_t i = 0; !finder->is_unique && i < table->definition->column_count; i++) {
         if (!finder->is_compared[i]) continue;
         const struct value value = row_value(table->layout, row, i, arena);
-        identity_append(&table->definition->columns[i].type, &value, &identity);
+        identity_append(finder, i, &value, &identity);
     }
     return buffer_slice(&identity);
 }
@@ -108,8 +127,7 @@ static enum status sought_of(const struct finder *finder, const struct row_chang
         if (status != STATUS_OK) return status;
     }
     for (uint32_t i = 0; !finder->is_unique && i < table->column_count; i++)
-        if (finder->is_compared[i])
-            identity_append(&table->columns[i].type, &cells[i].value, &identity);
+        if (finder->is_compared[i]) identity_append(finder, i, &cells[i].value, &identity);
     sought->key = buffer_slice(&key);
     sought->identity = finder->is_unique ? sought->key : buffer_slice(&identity);
     return STATUS_OK;
@@ -133,17 +151,91 @@ static void sought_push(struct finder *finder, struct sought_row *sought,
                         const struct found_row *row) {
     struct found_row *found = arena_new(finder->arena, struct found_row);
     *found = *row;
-    found->next = sought->rows;
-    sought->rows = found;
+    *(sought->rows == NULL ? &sought->rows : &sought->last->next) = found;
+    sought->last = found;
+}
+
+/* ---- the locator ---- */
+
+static bool has_hints(const struct finder *finder) {
+    return finder->locator != NULL && finder->locator->is_compared != NULL;
+}
+
+static struct slice compared_columns(const struct finder *finder) {
+    return slice_of(finder->is_compared, finder->table->definition->column_count);
+}
+
+static bool hint_add(struct finder *finder, struct slice identity, struct slice row) {
+    const uint32_t column = (uint32_t)table_row_id_column(finder->table->definition);
+    return locator_add(finder->locator, hash_bytes(identity),
+                       row_value(finder->table->layout, row, column, NULL).u);
 }
 
 void finder_offer(struct finder *finder, struct slice row) {
-    if (finder->count == 0) return;
+    if (finder->count == 0 && !has_hints(finder)) return;
+    if (finder->is_compared == NULL) finder->is_compared = finder->locator->is_compared;
     const struct arena_mark mark = arena_mark(finder->arena);
-    struct sought_row *sought = sought_find(finder, identity_of_row(finder, row, finder->arena));
+    const struct slice identity = identity_of_row(finder, row, finder->arena);
+    struct sought_row *sought = sought_find(finder, identity);
+    if (sought == NULL && has_hints(finder)) hint_add(finder, identity, row);
     arena_release(finder->arena, &mark);
     if (sought != NULL)
         sought_push(finder, sought, &(struct found_row){.bytes = row, .is_written = true});
+}
+
+bool finder_widen(struct finder *finder) {
+    if (finder->is_unique || !(finder->has_used_hints || is_exact(finder))) return false;
+    if (!finder->has_used_hints) finder->locator->is_inexact = true;
+    locator_clear(finder->locator);
+    return true;
+}
+
+void finder_finish(struct finder *finder) {
+    for (uint32_t i = 0; i < finder->count && has_hints(finder); i++)
+        for (const struct found_row *row = finder->sought[i]->rows; row != NULL; row = row->next)
+            hint_add(finder, finder->sought[i]->identity, row->bytes);
+}
+
+static int compare_row_ids(const void *a, const void *b) {
+    const uint64_t first = *(const uint64_t *)a, second = *(const uint64_t *)b;
+    return (first > second) - (first < second);
+}
+
+static enum status set_hinted_positions(struct finder *finder, struct scan_spec *spec) {
+    uint64_t *row_ids = arena_array(finder->arena, uint64_t, finder->missing_count);
+    struct buffer positions = buffer_of(finder->arena), key = positions;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < finder->count; i++)
+        count += locator_take(finder->locator, hash_bytes(finder->sought[i]->identity),
+                              finder->sought[i]->missing_count, row_ids + count);
+    qsort(row_ids, count, sizeof *row_ids, compare_row_ids);
+    for (uint32_t i = 0; i < count; i++, key.size = 0) {
+        if (i > 0 && row_ids[i] == row_ids[i - 1]) continue;
+        const struct value row_id = value_of_uint(row_ids[i]);
+        const enum status status = key_of_values(finder->table->index_keys[0], &row_id, 1, &key);
+        if (status != STATUS_OK) return status;
+        scan_add_point(&positions, buffer_slice(&key));
+        spec->position_count++;
+    }
+    spec->positions = buffer_slice(&positions);
+    return STATUS_OK;
+}
+
+/* Decides whether the segment uses the locator, fills it, or does neither (LOCATOR-2). */
+static void locator_prepare(struct finder *finder, struct cluster *cluster) {
+    struct locator *locator = finder->locator;
+    const struct slice compared = compared_columns(finder);
+    if (has_hints(finder) &&
+        (finder->is_unique || memcmp(locator->is_compared, compared.data, compared.size) != 0))
+        locator_clear(locator);
+    finder->has_used_hints = has_hints(finder);
+    if (locator == NULL || finder->is_unique || finder->has_used_hints ||
+        locator->passed_count < cluster_batch_rows(cluster, PASSED_ROWS_MIN))
+        return;
+    const struct table_statistics *statistics = cluster_statistics(cluster, finder->table);
+    if (statistics != NULL && locator->passed_count < statistics->rows) return;
+    locator_begin(locator, compared);
+    finder->index = FINDER_NO_INDEX;
 }
 
 /* ---- reading ---- */
@@ -173,6 +265,8 @@ static enum status collect(struct finder *finder, struct row_change *changes, ui
     }
     enum status status = yielding_sort(&sort);
     finder->sought = arena_array(finder->arena, struct sought_row *, sort.count);
+    finder->count = 0;
+    finder->missing_count = sort.count;
     for (uint32_t i = 0; i < sort.count && status == STATUS_OK; i++) {
         struct row_change *change = &changes[(const struct row_change *)sort.items[i] - changes];
         struct sought_row *last = finder->count == 0 ? NULL : finder->sought[finder->count - 1];
@@ -211,15 +305,26 @@ static enum status set_positions(const struct finder *finder, struct scan_spec *
     return status;
 }
 
-/* Keeps the row if a change needs it. Returns whether it did. */
-static bool keep(struct finder *finder, struct slice row) {
+/* Keeps the row if a change needs it. Returns whether the scan should go on. */
+static bool take_row(struct finder *finder, struct slice row) {
     const struct arena_mark mark = arena_mark(finder->arena);
-    struct sought_row *sought = sought_find(finder, identity_of_row(finder, row, finder->arena));
+    const struct slice identity = identity_of_row(finder, row, finder->arena);
+    struct sought_row *sought = sought_find(finder, identity);
+    const bool is_needed = sought != NULL && sought->missing_count > 0;
+    const bool is_filling = has_hints(finder) && !finder->has_used_hints;
+    const bool is_full = is_filling && !is_needed && !hint_add(finder, identity, row);
     arena_release(finder->arena, &mark);
-    if (sought == NULL || sought->missing_count == 0) return false;
-    sought->missing_count--;
-    sought_push(finder, sought, &(struct found_row){.bytes = arena_copy(finder->arena, row)});
-    return true;
+    /* If only some rows fit, those that follow the present changes are the most useful. */
+    if (is_full && finder->missing_count > 0)
+        locator_begin(finder->locator, compared_columns(finder));
+    if (is_needed) {
+        sought->missing_count--;
+        finder->missing_count--;
+        sought_push(finder, sought, &(struct found_row){.bytes = arena_copy(finder->arena, row)});
+    } else if (finder->locator != NULL) {
+        finder->locator->passed_count++;
+    }
+    return finder->missing_count > 0 || finder->is_unique || (has_hints(finder) && !is_full);
 }
 
 static enum status read_rows(struct finder *finder, struct execution *execution,
@@ -228,8 +333,7 @@ static enum status read_rows(struct finder *finder, struct execution *execution,
     enum status status;
     while ((status = scan_next(scan, &batch)) == STATUS_OK)
         for (uint32_t i = 0; i < batch.count; i++) {
-            if (!keep(finder, batch.rows[i].bytes) && !finder->is_unique)
-                scan_reject(scan, &batch.rows[i]);
+            if (!take_row(finder, batch.rows[i].bytes)) return STATUS_OK;
             status = exec_yield(execution);
             if (status != STATUS_OK) return status;
         }
@@ -239,17 +343,23 @@ static enum status read_rows(struct finder *finder, struct execution *execution,
 enum status finder_fetch(struct finder *finder, struct execution *execution,
                          struct row_change *changes, uint32_t count) {
     if (finder->is_compared == NULL) return STATUS_OK; /* The segment only inserts. */
+    locator_prepare(finder, execution->context->cluster);
+    const bool has_points = finder->is_unique || finder->has_used_hints;
+    const bool has_index = finder->index != FINDER_NO_INDEX && !finder->has_used_hints;
     struct scan_spec spec = {.table = finder->table,
-                             .index = finder->index == FINDER_NO_INDEX ? 0 : finder->index,
-                             .position_kind = finder->is_unique ? POSITION_POINTS : POSITION_RANGES,
+                             .index = has_index ? finder->index : 0,
+                             .position_kind = has_points ? POSITION_POINTS : POSITION_RANGES,
                              .lock_mode = LOCK_EXCLUSIVE,
-                             .counting = finder->index == FINDER_NO_INDEX ? SCAN_COUNTS_FOR_TABLE
-                                                                          : SCAN_COUNTS_FOR_INDEX,
-                             .sees_statement = !finder->is_unique, /* REPLAY-FIND-2 */
-                             .rejects_rows = !finder->is_unique};
+                             /* Equal rows then come by their row ids, as in InnoDB. */
+                             .order = finder->is_unique ? SCAN_ANY_ORDER : SCAN_INDEX_ORDER,
+                             .counting = has_index ? SCAN_COUNTS_FOR_INDEX : SCAN_COUNTS_FOR_TABLE,
+                             .sees_statement = !has_points}; /* REPLAY-FIND-2 */
     struct scan *scan;
     enum status status = collect(finder, changes, count);
-    if (status == STATUS_OK) status = set_positions(finder, &spec);
+    if (status == STATUS_OK)
+        status = finder->has_used_hints ? set_hinted_positions(finder, &spec)
+                                        : set_positions(finder, &spec);
+    if (status == STATUS_OK && spec.position_count == 0) return STATUS_OK;
     if (status == STATUS_OK)
         status = scan_open(execution->context->txn, &spec, execution->eval->arena, &scan);
     if (status != STATUS_OK) return exec_report_failure(execution, status);

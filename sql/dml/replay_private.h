@@ -15,8 +15,8 @@ struct found_row {
 /* The rows that equal one before-image. A table without a key may have several. */
 struct sought_row {
     struct slice identity;
-    struct slice key; /* In the finder's index. */
-    struct found_row *rows;
+    struct slice key;              /* In the finder's index. */
+    struct found_row *rows, *last; /* A queue, so that the oldest of equal rows changes first. */
     uint32_t missing_count; /* The rows that the changes need and that have not been read yet. */
 };
 
@@ -26,7 +26,8 @@ struct row_change {
     uint32_t column_count;
     uint32_t step; /* That of its event. */
     struct binlog_row images;
-    struct sought_row *sought; /* NULL for an insert. */
+    struct binlog_cell *hidden; /* The after-image's cells for the table's hidden_columns. */
+    struct sought_row *sought;  /* NULL for an insert. */
 };
 
 #define FINDER_NO_INDEX UINT32_MAX
@@ -40,6 +41,9 @@ struct finder {
     struct arena *arena;
     struct sought_row **sought; /* Sorted by identity, once finder_fetch has returned. */
     uint32_t count;
+    uint32_t missing_count;  /* The sum over all of `sought`. */
+    struct locator *locator; /* NULL if the table has a primary key. */
+    bool has_used_hints;     /* finder_fetch has read only the rows that the locator named. */
 };
 
 /* Chooses the index for before-images that have the columns of `change`. */
@@ -51,5 +55,9 @@ MUST_USE enum status finder_fetch(struct finder *finder, struct execution *execu
                                   struct row_change *changes, uint32_t count);
 /* Offers a row that the segment has written to its later changes. */
 void finder_offer(struct finder *finder, struct slice row);
+/* Is called when a row is missing. Returns whether another finder_fetch may find it. */
+bool finder_widen(struct finder *finder);
+/* Returns the rows that no change has taken to the locator. */
+void finder_finish(struct finder *finder);
 
 #endif

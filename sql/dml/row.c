@@ -15,6 +15,7 @@
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
+#include "sql/bind/bind.h"
 #include "sql/dml/copy.h"
 #include "sql/expr/geometry/geometry.h"
 #include "sql/expr/node.h"
@@ -492,6 +493,17 @@ enum status dml_default(struct execution *execution, const struct column_definit
 }
 
 /* ---- generated columns ---- */
+
+struct bind_input dml_bind_input(const struct execution *execution) {
+    const struct eval_context *eval = execution->eval;
+    return (struct bind_input){.arena = execution->arena,
+                               .diagnostics = eval->diagnostics,
+                               .sql_mode = execution->context->sql_mode,
+                               .connection_collation = eval->connection_collation,
+                               .quotient_places_more =
+                                   (int8_t)(eval->division_scale_increment - DECIMAL_DIV_INCREMENT),
+                               .waiter = eval->waiter};
+}
 
 enum status dml_generate(struct execution *execution, const struct table_definition *definition,
                          const struct bound_generated *generated, enum dml_null on_null,

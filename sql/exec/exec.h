@@ -97,6 +97,8 @@ struct exec_context {
     /* Returns whether the account has any privilege on the table. Error messages reveal details of
      * other tables only if it has. */
     bool (*may_see)(void *session, const struct table_definition *table);
+    /* Returns the session's settings for the binlog (S4b). */
+    struct session_state (*state_of)(void *session);
     uint64_t auto_increment_increment, auto_increment_offset;
     uint8_t no_auto_value_on_zero;
     uint64_t insert_id;      /* the first AUTO_INCREMENT value, from SET insert_id; 0 if unset */

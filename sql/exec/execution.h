@@ -215,6 +215,10 @@ MUST_USE enum status exec_load_row(struct execution *execution, const struct pla
 MUST_USE enum status exec_virtual_unchecked(struct eval_context *eval,
                                             const struct column_definition *column,
                                             const struct expr *expr, struct value *out);
+/* Works like exec_virtual_unchecked, but reports no error if the expression has no value. */
+MUST_USE enum status exec_virtual_quietly(struct eval_context *eval,
+                                          const struct column_definition *column,
+                                          const struct expr *expr, struct value *out);
 /* These two compute the VIRTUAL columns of a table whose `virtuals` is not NULL. The first fills
  * the slots of those that the statement reads. The second fills those without a key in `values`,
  * which is a whole row of a table that the statement writes (VIRTUAL-COLUMN-2). */

@@ -61,10 +61,8 @@ static enum status compute(struct eval_context *eval, const struct column_defini
     return STATUS_OK;
 }
 
-/* Works like compute outside strict mode, and reports neither warnings nor errors. */
-static enum status compute_quietly(struct eval_context *eval,
-                                   const struct column_definition *column, const struct expr *expr,
-                                   struct value *out) {
+enum status exec_virtual_quietly(struct eval_context *eval, const struct column_definition *column,
+                                 const struct expr *expr, struct value *out) {
     struct diagnostics *own = eval->diagnostics, ignored;
     const uint32_t mode = eval->mode;
     diagnostics_open(&ignored, eval->arena, 0);
@@ -79,7 +77,7 @@ static enum status compute_quietly(struct eval_context *eval,
 enum status exec_virtual_unchecked(struct eval_context *eval,
                                    const struct column_definition *column, const struct expr *expr,
                                    struct value *out) {
-    enum status status = compute_quietly(eval, column, expr, out);
+    enum status status = exec_virtual_quietly(eval, column, expr, out);
     /* The expression has no value at all. A second evaluation reports the reason. */
     return status == STATUS_OK ? STATUS_OK : compute(eval, column, expr, out);
 }
@@ -118,7 +116,7 @@ enum status exec_virtuals_values(struct execution *execution, const struct bound
         struct eval_context *eval = execution->eval;
         struct value value;
         enum status status =
-            compute_quietly(eval, &definition->columns[i], virtuals->values[i], &value);
+            exec_virtual_quietly(eval, &definition->columns[i], virtuals->values[i], &value);
         if (arena_over_budget(eval->arena)) return diagnostics_over_budget(eval->diagnostics);
         if (status == STATUS_CANCELLED) return exec_report_failure(execution, status);
         /* If the expression fails, the recorded value stays, so the row can be repaired. */

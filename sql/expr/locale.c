@@ -28,6 +28,14 @@ const struct locale *locale_find(struct slice name) {
     return NULL;
 }
 
+uint16_t locale_number(const struct locale *locale) {
+    return locale == NULL ? 0 : (uint16_t)(locale - locales);
+}
+
+const struct locale *locale_of_number(uint32_t number) {
+    return number < ARRAY_COUNT(locales) ? &locales[number] : NULL;
+}
+
 const char *locale_title(const struct locale *locale) { return locale->name; }
 
 struct slice locale_name(const struct locale *locale, enum locale_names names, uint32_t index) {

@@ -36,6 +36,9 @@ const struct locale *locale_find(struct slice name);
 struct slice locale_name(const struct locale *locale, enum locale_names names, uint32_t index);
 /* Returns the locale's name as MySQL spells it, such as "de_AT". */
 const char *locale_title(const struct locale *locale);
+/* These convert between a locale and its number in MySQL's binlog. An unknown number gives NULL. */
+uint16_t locale_number(const struct locale *locale);
+const struct locale *locale_of_number(uint32_t number);
 enum number_style locale_number_style(const struct locale *locale);
 
 #endif

@@ -19,6 +19,7 @@
  */
 #include "sql/query/private.h"
 
+#include "binlog/format/session_state.h"
 #include "sql/catalog/limit.h"
 #include "sql/catalog/privilege.h"
 #include "sql/dml/copy.h"
@@ -73,6 +74,16 @@ static bool may_see(void *session, const struct table_definition *table) {
            privilege_sees_definition(session, table->database, table->name);
 }
 
+static struct session_state state_of(void *context) {
+    struct session *session = context;
+    const struct settings *settings = session->settings;
+    const struct value zone = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
+    /* The zone SYSTEM is UTC in Tessera, but need not be on the consumer. */
+    return (struct session_state){settings->sql_mode, locale_number(settings->locale),
+                                  settings->zone == NULL ? SLICE_LITERAL("+00:00")
+                                                         : value_slice(&zone)};
+}
+
 static void exec_context_fill(const struct attempt *attempt, struct eval_context *eval,
                               struct exec_context *context) {
     struct session *session = attempt->session;
@@ -112,6 +123,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .checks_foreign_keys = settings->checks_foreign_keys,
         .explains_shards = settings->explains_shards,
         .may_see = may_see,
+        .state_of = state_of,
         .auto_increment_increment = settings->auto_increment_increment,
         .auto_increment_offset = settings->auto_increment_offset,
         .no_auto_value_on_zero = (settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0 ||

@@ -544,8 +544,10 @@ enum status settings_put(struct session *session, enum variable variable,
     bool is_numbered =
         is_number && (is_charset_variable(variable) || is_collation_variable(variable) ||
                       variable == VARIABLE_default_collation_for_utf8mb4);
-    /* mysqlbinlog also numbers the locale. Only MySQL's first, the default, is known here. */
-    if (is_number && variable == VARIABLE_lc_time_names && given->u == 0) named = text_of("en_US");
+    if (is_number && variable == VARIABLE_lc_time_names && given->u <= UINT16_MAX) {
+        const struct locale *locale = locale_of_number((uint32_t)given->u);
+        if (locale != NULL) named = text_of(locale_title(locale));
+    }
     enum status status = is_numbered ? name_of_number(session, variable, given, &named) : STATUS_OK;
     if (status == STATUS_OK)
         status = variable_accept(variable, &named, arena, session->frame->diagnostics, &value);

@@ -478,6 +478,7 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
     if (status != STATUS_OK) return status;
     version_set_pending(version_at(fragment_memory(fragment), parts->version), write->writer,
                         write->statement);
+    if (write->restates) version_set_flag(version_at(memory, parts->version), VERSION_RESTATES);
     if (!parts->replaces && (!parts->is_new_row || make.is_tombstone))
         status = garbage_take(fragment->owner, note_need, &parts->garbage);
     if (status != STATUS_OK) return status;

@@ -210,6 +210,7 @@ struct fragment_write {
     struct slice *replaced_out;
     /* Whether the writer has no lock on this key, which only a piece of a long row allows. */
     bool lacks_lock;
+    bool restates; /* The version gets VERSION_RESTATES. */
 };
 /* Adds a pending version to a row. Returns DUPLICATE for an INSERT of an existing row, and
  * NOT_FOUND for an UPDATE or DELETE of a missing one, judged by the newest version including the
@@ -226,12 +227,15 @@ struct fragment_written {
     struct slice key;
     struct slice row; /* empty when is_delete */
     bool is_delete;
-    const struct version *below; /* the row's newest committed version, or NULL */
+    const struct version *newest; /* the pending version that has `row` */
 };
 /* Returns the committed row that the write replaces or deletes (S3). It is empty if there is none,
- * and also for an entry of a unique or global index or a piece of a long row, which no binlog
- * shows. */
+ * and also for an entry of a unique or global index or a piece of a long row. If the writer has
+ * restated the row, the result is that version (S3a). */
 struct slice fragment_written_before(const struct fragment_written *written);
+/* Returns a part of that row, even if the writer has deleted it. The part of a dropped column may
+ * be gone, and is then empty. */
+struct slice fragment_written_part(const struct fragment_written *written, struct slice part_key);
 struct fragment_written_cursor {
     uint32_t chunk, index; /* both 0 at the start */
 };
@@ -244,7 +248,7 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
 struct fragment_pending {
     uint32_t table_id, statement;
     struct slice key, row;
-    bool is_delete;
+    bool is_delete, restates;
 };
 /* Lists all write_count pending versions of an ACTIVE writer in `arena`, in the order of the
  * writes. Unlike fragment_written_next, it includes those that later statements have replaced. */

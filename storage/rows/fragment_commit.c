@@ -16,6 +16,7 @@
  *   - Both run incrementally. Readers decide visibility from the transaction's state, so they
  *     cannot observe the progress.
  */
+#include "base/hash.h"
 #include "base/map.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
@@ -76,17 +77,36 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             .key = row_key(row_at(fragments->memory, entry->row)),
             .row = version_row(newest),
             .is_delete = is_delete,
-            .below = below,
+            .newest = newest,
         };
         return true;
     }
 }
 
+static bool version_restates(const struct version *version) {
+    return (version_flags_of(version) & VERSION_RESTATES) != 0;
+}
+
 struct slice fragment_written_before(const struct fragment_written *written) {
-    const struct version *below = written->below;
-    if (below == NULL || version_is_tombstone(below)) return SLICE_EMPTY;
     if (written->fragment->schema->is_index_table) return SLICE_EMPTY;
-    return row_is_part(version_row(below)) ? SLICE_EMPTY : version_row(below);
+    const struct version *first = written->newest, *below = first;
+    while (version_is_pending(below)) {
+        if (version_older(below) == MEMORY_NONE) return SLICE_EMPTY;
+        first = below;
+        below = version_at(fragment_memory(written->fragment), version_older(first));
+    }
+    if (version_is_tombstone(below) || row_is_part(version_row(below))) return SLICE_EMPTY;
+    return version_row(version_restates(first) ? first : below);
+}
+
+/* A part never changes (STUB-3), so any version other than a tombstone has its bytes. */
+struct slice fragment_written_part(const struct fragment_written *written, struct slice part_key) {
+    const struct memory *memory = fragment_memory(written->fragment);
+    const uint32_t row = fragment_row_find(written->fragment, part_key, hash_bytes(part_key));
+    uint32_t at = row == MEMORY_NONE ? MEMORY_NONE : row_at(memory, row)->newest;
+    while (at != MEMORY_NONE && version_is_tombstone(version_at(memory, at)))
+        at = version_older(version_at(memory, at));
+    return at == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, at));
 }
 
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
@@ -113,7 +133,8 @@ struct fragment_pending *fragment_pending_of(const struct fragments *fragments, 
                                             .statement = entry->statement,
                                             .key = row_key(row_at(fragments->memory, entry->row)),
                                             .row = version_row(version),
-                                            .is_delete = version_is_tombstone(version)};
+                                            .is_delete = version_is_tombstone(version),
+                                            .restates = version_restates(version)};
     }
     map_close(&next);
     return list;

@@ -101,12 +101,12 @@ void version_set_older(struct version *version, uint32_t older) {
 }
 
 void version_set_flag(struct version *version, enum version_flags flag) {
-    CHECK(flag == VERSION_TOMBSTONE || flag == VERSION_SAME_KEYS);
+    CHECK(flag != VERSION_PENDING);
     version->high |= (uint64_t)flag << VERSION_FLAGS_SHIFT;
 }
 
 void version_clear_flag(struct version *version, enum version_flags flag) {
-    CHECK(flag == VERSION_TOMBSTONE || flag == VERSION_SAME_KEYS);
+    CHECK(flag != VERSION_PENDING);
     version->high &= ~((uint64_t)flag << VERSION_FLAGS_SHIFT);
 }
 

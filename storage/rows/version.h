@@ -143,6 +143,7 @@ enum version_flags {
     VERSION_PENDING = 1,   /* the header holds writer and statement, not timestamp and position */
     VERSION_TOMBSTONE = 2, /* this version deletes the row and has no bytes */
     VERSION_SAME_KEYS = 4, /* all secondary index keys equal those of the next older version */
+    VERSION_RESTATES = 8,  /* if pending: it only adds VIRTUAL values to the older one (S3a) */
 };
 
 /* One version of a row. The 128 bits in `low` and `high` hold these fields, with widths in bits:

@@ -10,7 +10,7 @@
  *     RANGE        u32 round, u32 table, u32 index, u8 covers rows, and twice: u8 side, key
  *     LOCK         u32 round, u32 table, u64 hash, u8 mode, u16 history
  *     ROUND        u32 its current lock round
- *     VERSION      u32 request, u32 table, u8 is a delete, key, row
+ *     VERSION      u32 request, u32 table, u8 enum version_flags, key, row
  *     ENDED        u32 incarnation, u64 number
  *
  * A round numbers the locks that were taken without waiting and can be released together. ENDED
@@ -137,7 +137,8 @@ static void put_versions(struct buffer *out, const struct shard *shard,
     for (uint64_t i = 0; i < count; i++) {
         put_entry(out, ENTRY_VERSION, versions[i].statement);
         pack_u32(out, versions[i].table_id);
-        buffer_append_byte(out, versions[i].is_delete);
+        buffer_append_byte(out, (versions[i].is_delete ? VERSION_TOMBSTONE : 0) |
+                                    (versions[i].restates ? VERSION_RESTATES : 0));
         put_bytes(out, versions[i].key);
         put_bytes(out, versions[i].row);
     }
@@ -397,7 +398,7 @@ static bool version_is_valid(const struct shard_table *table, const struct fragm
 static enum status restore_version(struct shard *shard, struct shard_txn *txn,
                                    uint32_t request_number, struct reader *in) {
     uint32_t table_id = reader_u32(in);
-    enum write_kind kind = reader_u8(in) != 0 ? WRITE_DELETE : WRITE_PUT;
+    const uint8_t flags = reader_u8(in);
     const struct slice key = reader_slice32(in), row = reader_slice32(in);
     if (txn == NULL || in->failed) return STATUS_OK;
     if (request_number < MAX(shard->carried->current_request, 1u) ||
@@ -407,7 +408,8 @@ static enum status restore_version(struct shard *shard, struct shard_txn *txn,
     struct shard_table *table = schema_find(&shard->schema, table_id);
     if (table == NULL) return STATUS_OK; /* The table has been dropped. */
     struct fragment_write write = {.key = fragment_key_of(key),
-                                   .kind = kind,
+                                   .kind = flags & VERSION_TOMBSTONE ? WRITE_DELETE : WRITE_PUT,
+                                   .restates = (flags & VERSION_RESTATES) != 0,
                                    .row = row,
                                    .writer = txn->slot,
                                    .statement = request_number,

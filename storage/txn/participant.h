@@ -111,9 +111,10 @@ struct shard_txn {
     /* the changes of a prepared transaction that needed several log records, or NULL */
     struct chain *chain;
     struct fragment_written_cursor logged; /* how many of its writes are already logged */
-    bool is_before_logged;   /* whether the before-image of its next write is logged too (S3) */
-    struct slice annotation; /* the part of its annotation that is not logged yet (S9) */
-    uint32_t locks_logged;   /* how many of its locks are logged, as a cursor for lock_held_next */
+    bool is_before_logged; /* whether the before-image of its next write is logged too (S3) */
+    uint16_t before_parts_logged; /* the number of that image's parts that are logged */
+    struct slice annotation;      /* the part of its annotation that is not logged yet (S9) */
+    uint32_t locks_logged; /* how many of its locks are logged, as a cursor for lock_held_next */
     /* how many of its range locks are logged, as a cursor for range_held_next */
     uint32_t ranges_logged;
     /* How many of its log records a new primary has turned back into row versions and locks. */

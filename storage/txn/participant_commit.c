@@ -28,6 +28,7 @@
  */
 #include "base/hash.h"
 #include "base/planted.h"
+#include "row/format/stub.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/range_lock.h"
 #include "storage/system/system_shard.h"
@@ -92,6 +93,25 @@ static enum status txn_add_annotation(struct shard_txn *txn, struct part_ops *pa
     return STATUS_OK;
 }
 
+/* Adds the long values of a before-image that are not logged yet. */
+static enum status txn_add_before_parts(struct shard_txn *txn,
+                                        const struct fragment_written *written, struct slice before,
+                                        struct part_ops *part) {
+    const struct stub stub = stub_open(before);
+    struct buffer key = buffer_of(part->ops.arena);
+    uint16_t count = 0;
+    for (struct stub_part piece = {0}; stub_next_part(&stub, &piece); key.size = 0) {
+        if (++count <= txn->before_parts_logged) continue;
+        stub_part_key(&stub, written->key, &piece, &key);
+        const struct record_op op = {written->table_id, RECORD_OP_BEFORE, buffer_slice(&key),
+                                     fragment_written_part(written, buffer_slice(&key))};
+        const enum status status = row_is_part(op.row) ? part_ops_add(part, &op) : STATUS_OK;
+        if (status != STATUS_OK) return status;
+        txn->before_parts_logged = count;
+    }
+    return STATUS_OK;
+}
+
 /* Adds the row that a write replaces, for the binlog (S3). The two rows together may exceed a
  * record, so the write itself may follow in the next one. */
 static enum status txn_add_before(const struct shard *shard, struct shard_txn *txn,
@@ -101,7 +121,9 @@ static enum status txn_add_before(const struct shard *shard, struct shard_txn *t
                                  .row = fragment_written_before(written)};
     if (op.row.size == 0 || txn->is_before_logged) return STATUS_OK;
     if (PLANTED(OMIT_BEFORE_IMAGE) && shard->log.appended % 16 == 0) return STATUS_OK;
-    enum status status = part_ops_add(part, &op);
+    enum status status =
+        row_is_stub(op.row) ? txn_add_before_parts(txn, written, op.row, part) : STATUS_OK;
+    if (status == STATUS_OK) status = part_ops_add(part, &op);
     txn->is_before_logged = status == STATUS_OK;
     return status;
 }
@@ -122,6 +144,7 @@ static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
         if (status != STATUS_OK) return status;
         txn->logged = cursor;
         txn->is_before_logged = false;
+        txn->before_parts_logged = 0;
         struct lock_name name = {written.table_id, hash_bytes(written.key)};
         if (txn->is_for_prepare) lock_note_written(shard->locks, name, txn->slot);
     }

@@ -213,8 +213,9 @@ static enum status write_row(struct run *run, struct shard_table *table,
     struct slice replaced = SLICE_EMPTY;
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
+    /* A restated row may precede a delete, which has to work when the store is full. */
+    const bool uses_reserve = write.kind == WRITE_DELETE || write.restates || run_is_deferred(run);
     if (run->shard->store->disks.is_any_full) {
-        const bool uses_reserve = write.kind == WRITE_DELETE || run_is_deferred(run);
         enum disk_level refusing = uses_reserve ? DISK_EXHAUSTED : DISK_SHORT;
         enum status room =
             replica_check_disks(run->shard, refusing, &run->message->header, run->out);
@@ -222,7 +223,7 @@ static enum status write_row(struct run *run, struct shard_table *table,
     }
     write.replaced_out = &replaced;
     enum status status = fragment_write(table->fragment, &write);
-    if (status == STATUS_FULL && run_is_deferred(run)) {
+    if (status == STATUS_FULL && uses_reserve) {
         write.need = MEMORY_SHRINK;
         status = fragment_write(table->fragment, &write);
     }
@@ -253,6 +254,7 @@ static enum status write_op(struct run *run, struct shard_table *table,
         .row = op->row,
         .writer = run->txn->slot,
         .statement = run->message->write.request_number,
+        .restates = run->message->write.restates,
     };
     return write_row(run, table, write);
 }

@@ -4,6 +4,7 @@
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
     'binlog/expiry_replica': [],
+    'binlog/images': [],
     'binlog/schedule': ['extended'],
     'binlog/statements': [],
     'binlog/source': [],

@@ -354,8 +354,8 @@ def rows_without_a_key_are_found(cluster, port):
 def impossible_rows_are_refused(cluster):
     with connect(cluster.port) as connection:
         run(connection, "CREATE TABLE refused (j JSON, b LONGBLOB)")
-        for values in ("JSON_OBJECT(REPEAT('k', 65536), 1), NULL", f"NULL, REPEAT('b', {LONG_BYTES})"):
-            expect(error_of(connection, f"INSERT INTO refused VALUES ({values})") == ER_BINLOG_LOGGING_IMPOSSIBLE, values)
+        long_key = "INSERT INTO refused VALUES (JSON_OBJECT(REPEAT('k', 65536), 1), NULL)"
+        expect(error_of(connection, long_key) == ER_BINLOG_LOGGING_IMPOSSIBLE, long_key)
         run(connection, "INSERT INTO refused VALUES (JSON_OBJECT(REPEAT('k', 65535), REPEAT('v', 70000)), NULL)")
 
 

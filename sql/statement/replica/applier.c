@@ -16,6 +16,7 @@
  *   (APPLIER-3) Row events outside a transaction are applied as they are. The output of mysqlbinlog
  *       has such BINLOG statements between its own BEGIN and COMMIT.
  */
+#include "binlog/format/hidden.h"
 #include "binlog/format/unpacker.h"
 #include "cluster/cluster.h"
 #include "sql/catalog/binlog.h"
@@ -180,18 +181,19 @@ static enum status on_ddl(struct applier *applier, const struct binlog_event *ev
     return status;
 }
 
-static enum status on_first_query(struct applier *applier, const struct binlog_event *event) {
+static enum status on_first_query(struct applier *applier, const struct binlog_event *event,
+                                  struct slice bytes) {
     const struct slice text = event->query.text;
     bool skips = applier->machine.state == SKIPS_OPENED;
     struct slice xid;
     if (begins_with(text, "XA START ", &xid)) {
         if (!skips) xa_store_begin(applier, xid);
         machine_move(&applier->machine, skips ? SKIPS_ROWS : XA);
-        return STATUS_OK;
+        return skips ? STATUS_OK : xa_store_event(applier, event, bytes);
     }
     if (slice_equal(text, SLICE_LITERAL("BEGIN"))) {
         machine_move(&applier->machine, skips ? SKIPS_ROWS : ROWS);
-        return STATUS_OK;
+        return skips ? STATUS_OK : rows_feed(applier, event);
     }
     if (skips) return end_transaction(applier);
     enum status status =
@@ -212,12 +214,13 @@ static enum status on_savepoint(struct applier *applier, struct slice text) {
     return ddl_run_savepoint(applier, text);
 }
 
-static enum status on_query(struct applier *applier, const struct binlog_event *event) {
+static enum status on_query(struct applier *applier, const struct binlog_event *event,
+                            struct slice bytes) {
     const struct slice text = event->query.text;
     enum applier_state state = applier->machine.state;
     struct slice rest;
     if (state == BETWEEN) return refuse(applier, "a statement has no Gtid event");
-    if (state == OPENED || state == SKIPS_OPENED) return on_first_query(applier, event);
+    if (state == OPENED || state == SKIPS_OPENED) return on_first_query(applier, event, bytes);
     bool commits = slice_equal(text, SLICE_LITERAL("COMMIT"));
     bool rolls_back = slice_equal(text, SLICE_LITERAL("ROLLBACK"));
     if (state == SKIPS_ROWS) return commits || rolls_back ? end_transaction(applier) : STATUS_OK;
@@ -270,9 +273,10 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
                             struct slice bytes) {
     uint8_t type = event->header.type;
     if (binlog_is_gtid(type)) return on_gtid(applier, event);
-    if (binlog_is_rows(type) || type == BINLOG_TABLE_MAP) return on_rows(applier, event, bytes);
+    if (binlog_is_rows(type) || type == BINLOG_TABLE_MAP || hidden_is_event(event))
+        return on_rows(applier, event, bytes);
     switch ((int)type) {
-    case BINLOG_QUERY: return on_query(applier, event);
+    case BINLOG_QUERY: return on_query(applier, event, bytes);
     case BINLOG_XID: return on_xid(applier);
     case BINLOG_XA_PREPARE: return on_xa_prepare(applier, event);
     case BINLOG_FORMAT_DESCRIPTION:

@@ -13,6 +13,7 @@
 struct row_group {
     struct ast_name table;
     bool has_foreign_keys; /* The table is the parent or the child of a foreign key. */
+    struct slice state;    /* The source's session state, if the table has generated columns. */
     struct replay replay;
 };
 
@@ -24,6 +25,8 @@ struct pending_rows {
     size_t bytes;
     struct arena map_arena; /* The table maps of the source's current statement. */
     struct map maps;
+    struct buffer hidden; /* The hidden values of the next rows event. */
+    struct locators locators;
 };
 
 /* The local transaction. */
@@ -82,7 +85,8 @@ void rows_open(struct applier *applier);
 void rows_close(struct applier *applier);
 /* Drops the pending rows and the table maps. */
 void rows_forget(struct applier *applier);
-/* Takes a Table_map or a rows event. It may apply what is pending. */
+/* Takes the Query event that begins a transaction, a Table_map, hidden values or a rows event. It
+ * may apply what is pending. */
 MUST_USE enum status rows_feed(struct applier *applier, const struct binlog_event *event);
 MUST_USE enum status rows_apply(struct applier *applier);
 

@@ -9,13 +9,18 @@
  *       such an action runs with foreign keys enforced, and no event of a table with foreign keys
  *       passes it in either direction. All other events need no check, because the source has made
  *       it on the same rows.
+ *   (ROWS-3) MySQL's events lack the values of functional key parts. A group of a table with
+ *       generated columns therefore has one session state of the source, and runs with it.
  */
 #include "base/grow.h"
 #include "base/planted.h"
+#include "binlog/format/hidden.h"
+#include "binlog/format/session_state.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/common/quote.h"
 #include "sql/query/query.h"
+#include "sql/session/server.h"
 #include "sql/statement/replica/applier_private.h"
 
 #define PENDING_BYTES_MAX MIB
@@ -33,12 +38,15 @@ void rows_open(struct applier *applier) {
     arena_open(&applier->rows.arena, source, 0);
     arena_open(&applier->rows.map_arena, source, 0);
     map_open(&applier->rows.maps, source);
+    applier->rows.hidden = buffer_of(&applier->arena);
+    locators_open(&applier->rows.locators, source, applier->session->server->statement_bytes_max);
 }
 
 void rows_close(struct applier *applier) {
     arena_close(&applier->rows.arena);
     arena_close(&applier->rows.map_arena);
     map_close(&applier->rows.maps);
+    locators_close(&applier->rows.locators);
 }
 
 static void forget_groups(struct pending_rows *rows) {
@@ -50,6 +58,7 @@ static void forget_groups(struct pending_rows *rows) {
 static void forget_maps(struct pending_rows *rows) {
     arena_reset(&rows->map_arena);
     map_close(&rows->maps);
+    rows->hidden.size = 0;
 }
 
 void rows_forget(struct applier *applier) {
@@ -78,18 +87,45 @@ static enum status run_group(struct session *session, const struct row_group *gr
     return query_run(session, &query);
 }
 
+/* A variable of the session that has another value while a group runs. */
+struct group_setting {
+    enum variable variable;
+    bool is_changed;
+    struct value value;
+};
+
+/* Sets the variable to setting->value, which then has the earlier one. */
+static enum status setting_swap(struct session *session, struct group_setting *setting) {
+    if (!setting->is_changed) return STATUS_OK;
+    const struct value value = setting->value;
+    const struct value earlier = settings_read(session, AST_SCOPE_SESSION, setting->variable);
+    setting->value = value_copy(&earlier, session->frame->arena);
+    return settings_put(session, setting->variable, &value);
+}
+
 static enum status apply_group(struct session *session, const struct row_group *group) {
-    const struct value on = value_of_int(1), off = value_of_int(0);
-    /* The variable decides whether the statement pins the tables that its actions reach. */
-    bool turns_on = group->replay.follows_foreign_keys && !session->settings->checks_foreign_keys;
+    const struct session_state state = session_state_decode(group->state);
+    struct group_setting settings[] = {
+        /* This decides whether the statement pins the tables that its actions reach. */
+        {VARIABLE_foreign_key_checks,
+         group->replay.follows_foreign_keys && !session->settings->checks_foreign_keys,
+         value_of_int(1)},
+        {VARIABLE_sql_mode, group->state.size > 0, /* Tessera refuses this one mode. */
+         value_of_uint(state.sql_mode & ~SQL_MODE_PAD_CHAR_TO_FULL_LENGTH)},
+        {VARIABLE_lc_time_names, group->state.size > 0, value_of_uint(state.time_names)},
+        {VARIABLE_time_zone, state.time_zone.size > 0,
+         value_of_string(state.time_zone, COLLATION_DEFAULT)},
+    };
     struct answer answer = {0};
     struct frame *frame = frame_push(session);
     frame_take_arena(session);
     frame->answer = &answer;
-    enum status status =
-        turns_on ? settings_put(session, VARIABLE_foreign_key_checks, &on) : STATUS_OK;
+    enum status status = STATUS_OK;
+    size_t count = 0;
+    while (count < ARRAY_COUNT(settings) && status == STATUS_OK)
+        status = setting_swap(session, &settings[count++]);
     if (status == STATUS_OK) status = run_group(session, group);
-    if (turns_on) (void)!settings_put(session, VARIABLE_foreign_key_checks, &off);
+    while (count > 0) (void)!setting_swap(session, &settings[--count]);
     frame_pop(session);
     journal_keep_writes(group->replay.journal);
     return status;
@@ -129,7 +165,10 @@ static struct row_group *group_find(const struct pending_rows *rows,
         bool follows = group->replay.follows_foreign_keys;
         if (slice_equal(group->table.object, wanted->table.object) &&
             slice_equal(group->table.schema, wanted->table.schema))
-            return follows == wanted->replay.follows_foreign_keys ? group : NULL;
+            return follows == wanted->replay.follows_foreign_keys &&
+                           slice_equal(group->state, wanted->state)
+                       ? group
+                       : NULL;
         bool are_related = group->has_foreign_keys && wanted->has_foreign_keys;
         if (are_related && (follows || wanted->replay.follows_foreign_keys)) return NULL;
     }
@@ -141,15 +180,20 @@ static struct row_group *group_of(struct applier *applier, const struct table_ma
     struct pending_rows *rows = &applier->rows;
     const struct schema *schema = applier->session->schema;
     const struct table *table = schema_table(schema, map->table.schema, map->table.object);
-    struct row_group wanted = {.table = map->table, .replay.journal = &applier->batch.journal};
+    struct row_group wanted = {.table = map->table,
+                               .replay.journal = &applier->batch.journal,
+                               .replay.locators = &rows->locators};
     if (table != NULL) { /* Otherwise the group's statement reports the missing table. */
         wanted.has_foreign_keys = table->definition->foreign_key_count + table->child_key_count > 0;
         wanted.replay.follows_foreign_keys = may_cause_action(schema, table, event);
+        if (table_has_expressions(table->definition) || wanted.replay.follows_foreign_keys)
+            wanted.state = applier->batch.step.session_state; /* ROWS-3 */
     }
     struct row_group *group = group_find(rows, &wanted);
     if (group != NULL) return group;
     wanted.table.schema = arena_copy(&rows->arena, wanted.table.schema);
     wanted.table.object = arena_copy(&rows->arena, wanted.table.object);
+    wanted.state = arena_copy(&rows->arena, wanted.state);
     rows->groups =
         array_grow(&rows->arena, rows->groups, rows->count, &rows->capacity, sizeof wanted);
     rows->groups[rows->count] = wanted;
@@ -162,17 +206,20 @@ static void keep_event(struct applier *applier, const struct table_map *map,
     struct replay *replay = &group_of(applier, map, rows)->replay;
     struct slice body =
         replay->count > 0 ? replay->events[replay->count - 1].table_map : SLICE_EMPTY;
-    struct replay_event event = {slice_equal(body, map->body) ? body : arena_copy(arena, map->body),
-                                 *rows,
-                                 PLANTED(MERGE_BATCH) ? 0 : applier->batch.journal.step_count};
+    struct replay_event event = {
+        .table_map = slice_equal(body, map->body) ? body : arena_copy(arena, map->body),
+        .rows = *rows,
+        .step = PLANTED(MERGE_BATCH) ? 0 : applier->batch.journal.step_count,
+        .hidden = arena_copy(arena, buffer_slice(&applier->rows.hidden))};
     event.rows.before_columns = arena_copy(arena, rows->before_columns);
     event.rows.after_columns = arena_copy(arena, rows->after_columns);
-    event.rows.images = arena_copy(arena, rows->images);
+    /* A longer event is applied before rows_feed returns. */
+    if (rows->images.size < PENDING_BYTES_MAX) event.rows.images = arena_copy(arena, rows->images);
     replay->events =
         array_grow(arena, replay->events, replay->count, &replay->capacity, sizeof event);
     replay->events[replay->count++] = event;
-    applier->rows.bytes += rows->images.size + sizeof event;
-    applier->batch.bytes += rows->images.size + sizeof event;
+    applier->rows.bytes += rows->images.size + event.hidden.size + sizeof event;
+    applier->batch.bytes += rows->images.size + event.hidden.size + sizeof event;
     applier->batch.rows_event_count++;
 }
 
@@ -191,14 +238,32 @@ static enum status take_map(struct applier *applier, const struct binlog_event *
     return STATUS_OK;
 }
 
+static enum status take_state(struct applier *applier, const struct binlog_query *begin) {
+    const struct session_state state = {begin->sql_mode, begin->time_names, begin->time_zone};
+    struct buffer encoded = buffer_of(&applier->batch.arena);
+    session_state_encode(&state, &encoded);
+    batch_set_session_state(applier, buffer_slice(&encoded));
+    return STATUS_OK;
+}
+
+static enum status take_hidden(struct pending_rows *rows, struct slice body) {
+    rows->hidden.size = 0;
+    buffer_append(&rows->hidden, body);
+    return STATUS_OK;
+}
+
 enum status rows_feed(struct applier *applier, const struct binlog_event *event) {
     struct pending_rows *rows = &applier->rows;
     if (event->header.type == BINLOG_TABLE_MAP) return take_map(applier, event);
+    if (event->header.type == BINLOG_QUERY) return take_state(applier, &event->query);
+    if (hidden_is_event(event)) return take_hidden(rows, event->body);
+    if (!binlog_is_rows(event->header.type)) return report_corrupt(applier);
     if (event->rows.images.size > 0) {
         const struct table_map *map = map_find(&rows->maps, event->rows.table_id + 1);
         if (map == NULL) return report_corrupt(applier);
         if (map->is_applied) keep_event(applier, map, &event->rows);
     }
+    rows->hidden.size = 0;
     if (event->rows.flags & BINLOG_ROWS_STATEMENT_END) forget_maps(rows);
     bool is_full = rows->bytes >= PENDING_BYTES_MAX || rows->count >= GROUP_COUNT_MAX;
     return is_full ? rows_apply(applier) : STATUS_OK;

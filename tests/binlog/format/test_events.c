@@ -331,11 +331,11 @@ Test(events, a_row_is_refused_if_its_event_could_exceed_a_gibibyte) {
         "c", (struct column_type){.kind = COLUMN_LONGTEXT, .collation = COLLATION_DEFAULT});
     const struct table_definition table = {
         .column_count = 1, .columns = &column, .indexes = &primary};
-    struct value value = {.kind = VALUE_STRING, .size = 990 * MIB};
-    cr_assert_null(binlog_row_refusal(&table, &value, value.size, NULL));
-    value.size = 1000 * MIB;
-    cr_assert_not_null(binlog_row_refusal(&table, &value, value.size, NULL));
+    struct value value = {.kind = VALUE_STRING, .size = 1020 * MIB};
+    cr_assert_null(binlog_row_refusal(&table, &value, NULL));
+    value.size = 1024 * MIB;
+    cr_assert_not_null(binlog_row_refusal(&table, &value, NULL));
     column.type.collation = UTF32_GENERAL_CI;
-    value.size = 250 * MIB;
-    cr_assert_not_null(binlog_row_refusal(&table, &value, value.size, NULL));
+    value.size = 256 * MIB;
+    cr_assert_not_null(binlog_row_refusal(&table, &value, NULL));
 }

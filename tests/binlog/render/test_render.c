@@ -3,7 +3,6 @@
 
 #include "binlog/format/rows.h"
 #include "binlog/render/render.h"
-#include "row/format/stub.h"
 #include "tests/base/chunks.h"
 #include "tests/row/tables.h"
 
@@ -61,11 +60,6 @@ static struct slice row_of(struct scene *s, int64_t id, int64_t u, size_t size, 
     return row;
 }
 
-static struct slice stub_of(struct scene *s, struct slice row) {
-    const struct stub_options options = {&s->definition, render_table_layout(s->table), 1, 5000};
-    return stub_of_row(&options, row, &s->arena);
-}
-
 static enum status render_all(struct scene *s, const struct render_change *changes, size_t count,
                               struct buffer *out) {
     const struct render_txn txn = {.origin.gtid = {{.tag = "blue"}, 9},
@@ -83,14 +77,12 @@ static enum status render_all(struct scene *s, const struct render_change *chang
     return status;
 }
 
-/* Prints an image as "(id,u,size of body)", with "-" for a column that it lacks. */
+/* Prints an image as "(id,u,size of body)". */
 static void print_image(const struct binlog_cell *cells, struct buffer *text) {
     if (cells == NULL) return;
-    buffer_printf(text, "(%d,", (int)cells[0].value.i);
-    if (cells[1].kind == BINLOG_CELL_ABSENT) buffer_printf(text, "-,");
-    if (cells[1].kind != BINLOG_CELL_ABSENT) buffer_printf(text, "%d,", (int)cells[1].value.i);
-    if (cells[2].kind == BINLOG_CELL_ABSENT) buffer_printf(text, "-)");
-    if (cells[2].kind != BINLOG_CELL_ABSENT) buffer_printf(text, "%u)", cells[2].value.size);
+    for (int i = 0; i < 3; i++) cr_assert_eq(cells[i].kind, BINLOG_CELL_VALUE);
+    buffer_printf(text, "(%d,%d,%u)", (int)cells[0].value.i, (int)cells[1].value.i,
+                  cells[2].value.size);
 }
 
 static void print_rows(struct binlog_rows *rows, const struct binlog_table *table,
@@ -163,31 +155,6 @@ Test(render, a_transaction_without_a_visible_change_has_no_events) {
     cr_assert_eq(render_all(&s, changes, 2, &out), STATUS_END);
     cr_assert_eq(render_all(&s, changes, 3, &out), STATUS_CORRUPT);
     cr_assert_eq(out.size, 0);
-    scene_close(&s);
-}
-
-Test(render, a_long_value_appears_only_where_it_was_written) {
-    struct scene s;
-    scene_open(&s);
-    const struct slice stub = stub_of(&s, row_of(&s, 1, 10, 20000, 0));
-    const struct render_change changes[] = {
-        {s.table, stub, row_of(&s, 1, 10, 20000, 0)},
-        {s.table, row_of(&s, 2, 20, 1, 0), row_of(&s, 2, 20, 2, 0)},
-        {s.table, stub_of(&s, row_of(&s, 3, 30, 20000, 0)), SLICE_EMPTY},
-        {s.table, stub, stub}};
-    cr_assert_str_eq(rendered(&s, changes, 4), "D(3,30,-)U(1,10,-)(1,10,20000)U(2,20,1)(2,20,2)");
-    scene_close(&s);
-}
-
-Test(render, a_virtual_column_is_missing_only_from_rows_that_do_not_record_it) {
-    struct scene s;
-    scene_open(&s);
-    s.columns[1].options = COLUMN_GENERATED_VIRTUAL | COLUMN_PARTLY_RECORDED;
-    s.columns[1].absent_value = value_of_int(0);
-    s.definition.index_count = 1;
-    s.table = render_table_open(&s.definition, &s.arena);
-    const struct render_change change = {s.table, row_of(&s, 1, 0, 1, 0), row_of(&s, 1, 10, 2, 0)};
-    cr_assert_str_eq(rendered(&s, &change, 1), "U(1,-,1)(1,10,2)");
     scene_close(&s);
 }
 

@@ -1,0 +1,266 @@
+/* logging.c: the work that the binlog adds to the writes of a table with expressions.
+ *
+ * Shards and stream nodes evaluate no SQL, so the writer supplies all that depends on a generated
+ * column or a CHECK constraint.
+ *
+ *   (LOGGING-1) A row that is older than a VIRTUAL column has no value for it. The writer computes
+ *       one for the before-image (S3a). If the expression fails, the column keeps its absent value.
+ *   (LOGGING-2) A transaction has one session state, that of its first write to such a table. It
+ *       gets a time zone only if an expression may need one, because a replica stops at the name of
+ *       a zone that it does not know (S4b).
+ *   (LOGGING-3) A MySQL replica evaluates all expressions of a changed row under that state. The
+ *       statement warns if the replica could get other values in this way, or none.
+ */
+#include "base/planted.h"
+#include "binlog/format/session_state.h"
+#include "cluster/transaction.h"
+#include "row/format/stub.h"
+#include "sql/bind/bind.h"
+#include "sql/common/sql_mode.h"
+#include "sql/dml/private.h"
+
+/* The modes that change the value of an expression, and not only its warnings. */
+#define VALUE_MODES                                                                                \
+    (SQL_MODE_NO_UNSIGNED_SUBTRACTION | SQL_MODE_ALLOW_INVALID_DATES |                             \
+     SQL_MODE_TIME_TRUNCATE_FRACTIONAL)
+#define AES_128_KEY_BYTES 16
+
+struct dml_logging {
+    struct row_restater restater;
+    struct execution *execution;
+    const struct table *table;
+    bool is_partly_recorded;
+    bool checks_rows; /* LOGGING-3 depends on the rows, and the statement has not warned yet. */
+    /* The table's expressions, which a DELETE or a cascade does not have in its plan. They are
+     * bound for the first old row. */
+    struct bound_row bound;
+    struct value *slots;
+    struct arena *row_arena;
+};
+
+/* ---- the settings that expressions read ---- */
+
+static bool text_mentions(struct slice text, struct slice word) {
+    for (size_t at = 0; at + word.size <= text.size; at++)
+        if (slice_equal_nocase(slice_part(text, at, word.size), word)) return true;
+    return false;
+}
+
+/* Searches the stored texts of the expressions, which saves each statement their parsing. A match
+ * inside a name or a literal costs at most a needless check or warning. */
+static bool table_mentions(const struct table_definition *table, const char *word) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if ((table->columns[i].options & COLUMN_GENERATED) != 0 &&
+            text_mentions(table->columns[i].default_text, slice_of_text(word)))
+            return true;
+    for (uint32_t i = 0; i < table->check_count; i++)
+        if (text_mentions(table->checks[i].text, slice_of_text(word))) return true;
+    return false;
+}
+
+static bool reads_zone(const struct table_definition *table, struct arena *arena) {
+    enum { SEARCHES_MAX = 8 };
+    for (uint32_t i = 0, search_count = 0; i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
+        /* A string with an offset is converted to the session's zone. */
+        if ((column->options & COLUMN_GENERATED) != 0 && column_kind_is_temporal(column->type.kind))
+            return true;
+        if (column->type.kind != COLUMN_TIMESTAMP) continue;
+        const char *name = arena_text(arena, column->name);
+        if (++search_count > SEARCHES_MAX || strchr(name, '`') != NULL ||
+            table_mentions(table, name))
+            return true;
+    }
+    return table_mentions(table, "unix") || table_mentions(table, " as date");
+}
+
+static bool reads_locale(const struct table_definition *table) {
+    return table_mentions(table, "name(") || table_mentions(table, "date_format(") ||
+           table_mentions(table, "from_unixtime(");
+}
+
+/* Returns the name of a setting that the expressions read and that no event has, or NULL. */
+static const char *unlogged_setting(const struct table_definition *table,
+                                    const struct eval_context *eval) {
+    if (eval->division_scale_increment != DECIMAL_DIV_INCREMENT && table_mentions(table, "/"))
+        return "div_precision_increment";
+    if (eval->week_format != 0 && table_mentions(table, "week")) return "default_week_format";
+    const bool is_usual = eval->cipher_mode == 0 && eval->cipher_key_bytes == AES_128_KEY_BYTES;
+    return !is_usual && table_mentions(table, "aes_") ? "block_encryption_mode" : NULL;
+}
+
+static void warn(struct dml_logging *logging, const char *reason) {
+    struct eval_context *eval = logging->execution->eval;
+    logging->checks_rows = false;
+    diagnostics_warn_text(eval->diagnostics, ER_BINLOG_UNSAFE_STATEMENT,
+                          "The binlog has the rows of '%s', but a MySQL replica cannot evaluate "
+                          "their expressions alike, because of %s",
+                          arena_text(eval->arena, logging->table->definition->name), reason);
+}
+
+/* LOGGING-2 */
+static void note_state(struct dml_logging *logging) {
+    const struct exec_context *context = logging->execution->context;
+    const struct table_definition *table = logging->table->definition;
+    struct eval_context *eval = logging->execution->eval;
+    const struct slice noted = txn_session_state(context->txn);
+    struct session_state own = context->state_of(eval->session);
+    if (!reads_zone(table, eval->arena)) own.time_zone = SLICE_EMPTY;
+    struct session_state state = noted.size > 0 ? session_state_decode(noted) : own;
+    if (state.time_zone.size == 0) state.time_zone = own.time_zone;
+    const bool needs_locale = reads_locale(table);
+    logging->checks_rows = logging->is_partly_recorded || own.time_zone.size > 0 || needs_locale;
+    const char *reason = unlogged_setting(table, eval);
+    if ((own.time_zone.size > 0 && !slice_equal(own.time_zone, state.time_zone)) ||
+        (needs_locale && own.time_names != state.time_names) ||
+        ((own.sql_mode ^ state.sql_mode) & VALUE_MODES) != 0)
+        reason = "a change of the session's settings inside the transaction";
+    if (reason != NULL) warn(logging, reason);
+    struct buffer encoded = buffer_of(eval->arena);
+    session_state_encode(&state, &encoded);
+    if (!slice_equal(buffer_slice(&encoded), noted))
+        txn_set_session_state(context->txn, buffer_slice(&encoded));
+}
+
+/* ---- evaluating a stored row again ---- */
+
+struct evaluation {
+    struct value *values;
+    bool has_added;   /* A VIRTUAL column has got a value that the row does not record. */
+    bool key_differs; /* The value of a STORED or keyed column is not the recorded one. */
+    bool has_failed;  /* An expression has no value, or a CHECK constraint is false. */
+};
+
+static enum status expressions_open(struct dml_logging *logging) {
+    struct execution *execution = logging->execution;
+    const struct bind_input input = dml_bind_input(execution);
+    const enum status status = bind_row_of_table(&input, logging->table, NULL, &logging->bound);
+    if (status != STATUS_OK) return status;
+    logging->slots = arena_array(execution->arena, struct value, logging->bound.slot_count + 1);
+    return STATUS_OK;
+}
+
+static void evaluate_columns(const struct dml_logging *logging, struct eval_context *eval,
+                             struct evaluation *result) {
+    const struct table_definition *table = logging->table->definition;
+    const struct bound_generated *generated = &logging->bound.generated;
+    const uint32_t input_count =
+        generated->row_slot == UINT32_MAX ? 0 : table_visible_column_count(table);
+    for (uint32_t i = 0; i < input_count; i++)
+        eval->slots[generated->row_slot + i] = result->values[i];
+    for (uint32_t i = 0; i < generated->all_count; i++) {
+        const uint32_t place = generated->all[i].column;
+        const struct column_definition *column = &table->columns[place];
+        struct value *recorded = &result->values[place], value;
+        /* The hidden columns of this kind are key lists, which other key parts complete. */
+        if ((column->options & COLUMN_HIDDEN) != 0 && column_kind_is_blob(column->type.kind))
+            continue;
+        if (exec_virtual_quietly(eval, column, generated->all[i].value, &value) != STATUS_OK) {
+            result->has_failed = true;
+        } else if (!row_values_identical(&value, recorded)) {
+            const bool is_added = dml_is_unrecorded(column, recorded);
+            result->key_differs |= !table_column_is_unkeyed_virtual(table, place);
+            result->has_added |= is_added;
+            if (is_added) *recorded = value;
+            if (place < input_count) eval->slots[generated->row_slot + place] = value;
+        }
+    }
+}
+
+static void evaluate_checks(const struct bound_checks *checks, struct eval_context *eval,
+                            struct evaluation *result) {
+    for (uint32_t i = 0; i < checks->all_count; i++) {
+        const struct bound_check *check = &checks->items[i];
+        int truth;
+        if (check->definition->state != CONSTRAINT_PUBLIC) continue;
+        for (uint32_t c = 0; c < check->column_count; c++)
+            eval->slots[checks->row_slot + check->columns[c]] = result->values[check->columns[c]];
+        result->has_failed |= expr_truth(check->condition, eval, &truth) != STATUS_OK || truth == 0;
+    }
+}
+
+/* The result is valid until the next call. */
+static enum status evaluate(struct dml_logging *logging, struct slice row,
+                            struct evaluation *result_out) {
+    const struct row_layout *layout = logging->table->layout;
+    const enum status status = logging->slots == NULL ? expressions_open(logging) : STATUS_OK;
+    if (status != STATUS_OK) return status;
+    struct eval_context eval = *logging->execution->eval;
+    struct diagnostics ignored;
+    arena_reset(logging->row_arena);
+    diagnostics_open(&ignored, logging->row_arena, 0);
+    eval.diagnostics = &ignored;
+    eval.arena = logging->row_arena;
+    eval.slots = logging->slots;
+    eval.in_sets = NULL; /* Those belong to the IN lists of the statement. */
+    eval.mode &= ~(uint32_t)EVAL_STRICT;
+    *result_out =
+        (struct evaluation){.values = arena_array(eval.arena, struct value, layout->column_count)};
+    row_values(layout, row, eval.arena, result_out->values);
+    evaluate_columns(logging, &eval, result_out);
+    evaluate_checks(&logging->bound.checks, &eval, result_out);
+    if (arena_over_budget(eval.arena))
+        return diagnostics_over_budget(logging->execution->eval->diagnostics);
+    waiter_count(eval.waiter, row.size + eval.arena->used_bytes / 8);
+    return waiter_must_stop(eval.waiter) ? STATUS_CANCELLED : STATUS_OK;
+}
+
+/* LOGGING-1 */
+static enum status restate(struct row_restater *restater, struct slice row, struct arena *arena,
+                           struct slice *row_out) {
+    struct dml_logging *logging = CONTAINER_OF(restater, struct dml_logging, restater);
+    struct evaluation result;
+    *row_out = SLICE_EMPTY;
+    const enum status status = evaluate(logging, row, &result);
+    if (status != STATUS_OK || !result.has_added || PLANTED(SKIP_RESTATING)) return status;
+    return dml_encode(logging->execution, logging->table->layout, result.values, arena, row_out);
+}
+
+/* LOGGING-3. A replica needs the keys of the old row to remove its index entries. */
+static enum status check_write(struct dml_logging *logging, const struct row_write *write) {
+    struct evaluation old = {0}, new = {0};
+    if (write->kind == ROW_INSERT || row_is_stub(write->old_row)) return STATUS_OK;
+    enum status status = evaluate(logging, write->old_row, &old);
+    if (status == STATUS_OK && write->kind == ROW_UPDATE)
+        status = evaluate(logging, write->row, &new);
+    if (status == STATUS_OK && (old.key_differs || new.key_differs || new.has_failed))
+        warn(logging, "a row that was written under other settings, or before the expression");
+    return status;
+}
+
+/* ---- the writes of a statement ---- */
+
+struct dml_logging *dml_logging_open(struct execution *execution, const struct table *table) {
+    if (!dml_is_in_binlog(execution, table) || !table_has_expressions(table->definition))
+        return NULL;
+    struct dml_logging *logging = arena_new(execution->arena, struct dml_logging);
+    *logging =
+        (struct dml_logging){.restater = {restate},
+                             .execution = execution,
+                             .table = table,
+                             .is_partly_recorded = table_is_partly_recorded(table->definition)};
+    note_state(logging);
+    if (dml_logging_needs_rows(logging)) logging->row_arena = exec_arena_open(execution);
+    return logging;
+}
+
+bool dml_logging_needs_rows(const struct dml_logging *logging) {
+    return logging != NULL && (logging->is_partly_recorded || logging->checks_rows);
+}
+
+/* A failure needs no report here, because it recurs when the write restates the row. */
+struct slice dml_logging_before(struct dml_logging *logging, struct slice row) {
+    struct slice restated;
+    if (logging == NULL || !logging->is_partly_recorded) return row;
+    const enum status status = restate(&logging->restater, row, logging->row_arena, &restated);
+    return status == STATUS_OK && restated.size > 0 ? restated : row;
+}
+
+enum status dml_logging_prepare(struct dml_logging *logging, struct write_spec *spec) {
+    enum status status = STATUS_OK;
+    if (logging == NULL) return STATUS_OK;
+    if (logging->is_partly_recorded) spec->restater = &logging->restater;
+    for (uint32_t i = 0; i < spec->count && logging->checks_rows && status == STATUS_OK; i++)
+        status = check_write(logging, &spec->writes[i]);
+    return status;
+}
