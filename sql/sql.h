@@ -60,6 +60,8 @@ struct sql_server_options {
     enum status (*password_check)(void *context, struct slice plugin, struct slice password,
                                   struct slice stored);
     void *password_context;
+    /* Fills memory with secret random bytes. If it is NULL, RANDOM PASSWORD is not supported. */
+    void (*entropy_fill)(void *memory, size_t size);
     /* Loads the certificate for clients again. Returns NULL, or the cause of a failure. If this
      * pointer is NULL, ALTER INSTANCE RELOAD TLS is not supported. */
     const char *(*tls_reload)(void *context);

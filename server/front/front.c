@@ -372,6 +372,7 @@ static struct sql_server *front_open_server(struct front *front) {
         .zone_bytes = zone_read,
         .password_make = password_make,
         .password_check = password_check,
+        .entropy_fill = entropy_fill,
         .tls_reload = front_reload_tls,
         .tls_context = front,
         .clock_ns = clock_monotonic_ns,

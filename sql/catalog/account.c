@@ -15,7 +15,7 @@
 #include "base/hash.h"
 #include "cluster/dictionary.h"
 #include "row/text/collation.h"
-#include "sql/catalog/privilege.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
 
 struct account_list {
@@ -54,6 +54,13 @@ static void put_role(struct buffer *out, const struct account_role *role) {
     buffer_append_byte(out, role->flags);
 }
 
+static void put_named(struct buffer *out, const struct named_grant *grant) {
+    buffer_append_byte(out, grant->kind);
+    buffer_append_sized32(out, grant->name);
+    buffer_append_sized32(out, grant->host);
+    buffer_append_le64(out, grant->privileges);
+}
+
 void account_encode(const struct account *account, struct buffer *out) {
     const struct slice texts[] = {account->user,   account->host,    account->plugin,
                                   account->stored, account->comment, account->attribute};
@@ -63,6 +70,8 @@ void account_encode(const struct account *account, struct buffer *out) {
     buffer_append_byte(out, account->is_expired);
     buffer_append_byte(out, account->is_role);
     buffer_append_byte(out, account->tls);
+    for (uint32_t i = 0; i < ACCOUNT_TLS_TEXT_COUNT; i++)
+        buffer_append_sized32(out, account->tls_texts[i]);
     buffer_append_le64(out, account->global);
     buffer_append_le64(out, account->database_count);
     for (uint32_t i = 0; i < account->database_count; i++) {
@@ -75,6 +84,8 @@ void account_encode(const struct account *account, struct buffer *out) {
     for (uint32_t i = 0; i < account->routine_count; i++) put_routine(out, &account->routines[i]);
     buffer_append_le64(out, account->role_count);
     for (uint32_t i = 0; i < account->role_count; i++) put_role(out, &account->roles[i]);
+    buffer_append_le64(out, account->named_count);
+    for (uint32_t i = 0; i < account->named_count; i++) put_named(out, &account->named[i]);
     for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++)
         buffer_append_le64(out, account->numbers[i]);
     buffer_append_sized32(out, account->second);
@@ -134,6 +145,18 @@ static void take_roles(struct reader *reader, struct arena *arena, struct accoun
     }
 }
 
+static void take_named(struct reader *reader, struct arena *arena, struct account *out) {
+    out->named_count = take_count(reader, 17);
+    out->named = arena_array(arena, struct named_grant, out->named_count);
+    for (uint32_t i = 0; i < out->named_count; i++) {
+        struct named_grant *grant = &out->named[i];
+        grant->kind = reader_u8(reader);
+        grant->name = take_slice(reader, arena);
+        grant->host = take_slice(reader, arena);
+        grant->privileges = reader_u64(reader);
+    }
+}
+
 /* Reads the numeric attributes and the password history. */
 static void take_policy(struct reader *reader, struct arena *arena, struct account *out) {
     for (uint32_t i = 0; i < ACCOUNT_NUMBER_COUNT; i++) out->numbers[i] = reader_u64(reader);
@@ -157,6 +180,8 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     out->is_expired = reader_u8(&reader);
     out->is_role = reader_u8(&reader);
     out->tls = reader_u8(&reader);
+    for (uint32_t i = 0; i < ACCOUNT_TLS_TEXT_COUNT; i++)
+        out->tls_texts[i] = take_slice(&reader, arena);
     out->global = reader_u64(&reader);
     out->database_count = take_count(&reader, 12);
     out->databases = arena_array(arena, struct account_database, out->database_count);
@@ -169,6 +194,7 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     for (uint32_t i = 0; i < out->table_count; i++) take_table(&reader, arena, &out->tables[i]);
     take_routines(&reader, arena, out);
     take_roles(&reader, arena, out);
+    take_named(&reader, arena, out);
     take_policy(&reader, arena, out);
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
@@ -197,6 +223,12 @@ uint64_t account_grantable(const struct account *account) {
 void account_set_grantable(struct account *account, uint64_t privileges) {
     account->numbers[ACCOUNT_GRANT_EXCEPTIONS] =
         (grantable_by_default(account) ^ privileges) & account->global & PRIVILEGES_DYNAMIC;
+}
+
+bool account_is_verifiable(const struct account *account) {
+    return account->tls <= ACCOUNT_TLS_ANY &&
+           (slice_equal(account->plugin, SLICE_LITERAL("caching_sha2_password")) ||
+            slice_equal(account->plugin, SLICE_LITERAL("mysql_native_password")));
 }
 
 struct account *account_copy(const struct account *account, struct arena *arena) {
@@ -310,8 +342,23 @@ static void add_table(struct account *account, const struct account_table *from,
             from->columns[i].privileges;
 }
 
+/* A privilege stays revoked in a database only if neither account has it there. */
+static void add_named(struct account *account, const struct account *from, struct arena *arena) {
+    for (uint32_t i = 0; i < from->named_count; i++) {
+        struct named_grant grant = from->named[i];
+        if (grant.kind == NAMED_RESTRICTION)
+            grant.privileges &= ~named_grant_unrestricted(account, &grant.name);
+        if (grant.kind != NAMED_PROXY) named_grant_add(account, &grant, arena);
+    }
+    for (uint32_t i = 0; i < account->named_count; i++)
+        if (account->named[i].kind == NAMED_RESTRICTION)
+            account->named[i].privileges &=
+                ~named_grant_unrestricted(from, &account->named[i].name);
+}
+
 void account_add(struct account *account, const struct account *from, struct arena *arena) {
     uint64_t grantable = account_grantable(account) | account_grantable(from);
+    add_named(account, from, arena);
     account->global |= from->global;
     account_set_grantable(account, grantable);
     for (uint32_t i = 0; i < from->database_count; i++)
@@ -335,6 +382,10 @@ void account_tidy(struct account *account) {
     for (uint32_t i = 0; i < account->role_count; i++)
         if (account->roles[i].flags != 0) account->roles[kept++] = account->roles[i];
     account->role_count = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < account->named_count; i++)
+        if (account->named[i].privileges != 0) account->named[kept++] = account->named[i];
+    account->named_count = kept;
     kept = 0;
     for (uint32_t i = 0; i < account->routine_count; i++)
         if (account->routines[i].privileges != 0) account->routines[kept++] = account->routines[i];

@@ -11,11 +11,14 @@
 #include "base/arena.h"
 #include "base/status.h"
 
+struct named_grant;
 struct schema;
 
 #define ACCOUNT_PREFIX SLICE_LITERAL("account/")
 
-enum account_tls { ACCOUNT_TLS_NONE, ACCOUNT_TLS_ANY, ACCOUNT_TLS_X509 };
+enum account_tls { ACCOUNT_TLS_NONE, ACCOUNT_TLS_ANY, ACCOUNT_TLS_X509, ACCOUNT_TLS_SPECIFIED };
+/* What ACCOUNT_TLS_SPECIFIED demands, in the order of the columns of mysql.user. */
+enum { ACCOUNT_CIPHER, ACCOUNT_ISSUER, ACCOUNT_SUBJECT, ACCOUNT_TLS_TEXT_COUNT };
 
 struct account_database {
     struct slice pattern; /* A database name, with %, _ and \ as in LIKE. */
@@ -87,13 +90,15 @@ struct account {
     struct slice plugin, stored;
     uint8_t is_locked, is_expired, is_role;
     uint8_t tls; /* enum account_tls */
+    struct slice tls_texts[ACCOUNT_TLS_TEXT_COUNT];
     struct slice comment, attribute;
     uint64_t global;
     struct account_database *databases;
     struct account_table *tables;
     struct account_routine *routines;
     struct account_role *roles;
-    uint32_t database_count, table_count, routine_count, role_count;
+    struct named_grant *named; /* See named_grant.h. */
+    uint32_t database_count, table_count, routine_count, role_count, named_count;
     uint64_t numbers[ACCOUNT_NUMBER_COUNT];
     struct slice second; /* The hash of the secondary password (RETAIN CURRENT PASSWORD). */
     /* The password history, oldest first, including the current one. */
@@ -108,6 +113,10 @@ struct account {
 static inline uint64_t account_id(const struct account *account) {
     return account->numbers[ACCOUNT_ID] | 1;
 }
+
+/* Returns whether Tessera can check what the account demands of a login. If it cannot, because the
+ * account has another plugin or needs a client certificate, every login is refused. */
+bool account_is_verifiable(const struct account *account);
 
 struct account_list;
 struct account_list *account_list_open(struct arena *arena, struct chunk_source *source);

@@ -9,7 +9,7 @@
 
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/privilege.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/role.h"
 
 enum account_audience { SEES_OWN, SEES_REGULAR, SEES_ALL };
@@ -81,10 +81,11 @@ static enum status row_of_user(struct info_row *row, const struct account *accou
     info_text(row, account->user);
     for (uint32_t i = 0; i <= PRIVILEGE_PLACE_CREATE_TABLESPACE; i++)
         put_flag(row, (account->global >> i & 1) != 0);
-    info_literal(row, account->tls == ACCOUNT_TLS_ANY    ? "ANY"
-                      : account->tls == ACCOUNT_TLS_X509 ? "X509"
-                                                         : "");
-    for (uint32_t i = 0; i < 3; i++) info_literal(row, "");
+    info_literal(row, account->tls == ACCOUNT_TLS_ANY         ? "ANY"
+                      : account->tls == ACCOUNT_TLS_X509      ? "X509"
+                      : account->tls == ACCOUNT_TLS_SPECIFIED ? "SPECIFIED"
+                                                              : "");
+    for (uint32_t i = 0; i < ACCOUNT_TLS_TEXT_COUNT; i++) info_text(row, account->tls_texts[i]);
     for (uint32_t i = ACCOUNT_QUERIES; i <= ACCOUNT_USER_CONNECTIONS; i++)
         info_uint(row, account->numbers[i]);
     info_text(row, account->plugin);
@@ -194,12 +195,13 @@ enum status info_mysql_tables_priv(struct info_row *row) {
 
 static enum status rows_of_global_grants(struct info_row *row, const struct account *account) {
     enum status status = STATUS_OK;
-    for (uint32_t i = PRIVILEGE_STATIC_COUNT; i < PRIVILEGE_COUNT && status == STATUS_OK; i++) {
-        if ((account->global >> i & 1) == 0) continue;
+    const struct named_grant *grants;
+    const uint32_t count = named_grant_list_dynamic(account, row->arena, &grants);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
         info_text(row, account->user);
         info_text(row, account->host);
-        info_literal(row, privilege_info((enum privilege_place)i)->text);
-        put_flag(row, account_grantable(account) >> i & 1);
+        info_text(row, grants[i].name);
+        put_flag(row, grants[i].privileges & PRIVILEGE(GRANT));
         status = info_emit(row);
     }
     return status;
@@ -207,6 +209,27 @@ static enum status rows_of_global_grants(struct info_row *row, const struct acco
 
 enum status info_mysql_global_grants(struct info_row *row) {
     return info_each_account(row, rows_of_global_grants);
+}
+
+static enum status rows_of_proxies(struct info_row *row, const struct account *account) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < account->named_count && status == STATUS_OK; i++) {
+        const struct named_grant *grant = &account->named[i];
+        if (grant->kind != NAMED_PROXY) continue;
+        info_text(row, account->host);
+        info_text(row, account->user);
+        info_text(row, grant->host);
+        info_text(row, grant->name);
+        info_int(row, (grant->privileges & PRIVILEGE(GRANT)) != 0);
+        info_literal(row, "");
+        info_null(row);
+        status = info_emit(row);
+    }
+    return status;
+}
+
+enum status info_mysql_proxies_priv(struct info_row *row) {
+    return info_each_account(row, rows_of_proxies);
 }
 
 /* ---- information_schema ---- */
@@ -232,16 +255,13 @@ static enum status rows_of_place(struct info_row *row, const struct grant_place 
     enum status status = STATUS_OK;
     struct slice who = grantee(row, place->account);
     for (uint32_t i = 0; i <= PRIVILEGE_COUNT && status == STATUS_OK; i++) {
-        bool is_usage = i == PRIVILEGE_COUNT && (privileges & ~PRIVILEGES_DYNAMIC) == 0;
+        bool is_usage = i == PRIVILEGE_COUNT && privileges == 0;
         if (!is_usage && (i == PRIVILEGE_COUNT || (privileges >> i & 1) == 0)) continue;
         info_text(row, who);
         info_literal(row, "def");
         for (uint32_t n = 0; n < place->name_count; n++) info_text(row, place->names[n]);
         info_literal(row, is_usage ? "USAGE" : privilege_info((enum privilege_place)i)->text);
-        bool is_grantable = (PRIVILEGES_DYNAMIC >> i & 1) != 0
-                                ? (account_grantable(place->account) >> i & 1) != 0
-                                : place->is_grantable;
-        info_literal(row, is_grantable ? "YES" : "NO");
+        info_literal(row, place->is_grantable ? "YES" : "NO");
         status = info_emit(row);
     }
     return status;
@@ -249,9 +269,19 @@ static enum status rows_of_place(struct info_row *row, const struct grant_place 
 
 static enum status rows_of_user(struct info_row *row, const struct account *account) {
     const struct grant_place place = {.account = account,
-                                      .privileges = account->global,
+                                      .privileges = account->global & ~PRIVILEGES_DYNAMIC,
                                       .is_grantable = (account->global & PRIVILEGE(GRANT)) != 0};
-    return rows_of_place(row, &place);
+    const struct named_grant *grants;
+    const uint32_t count = named_grant_list_dynamic(account, row->arena, &grants);
+    enum status status = rows_of_place(row, &place);
+    for (uint32_t i = 0; i < count && status == STATUS_OK; i++) {
+        info_text(row, grantee(row, account));
+        info_literal(row, "def");
+        info_text(row, grants[i].name);
+        info_literal(row, (grants[i].privileges & PRIVILEGE(GRANT)) != 0 ? "YES" : "NO");
+        status = info_emit(row);
+    }
+    return status;
 }
 
 enum status info_user_privileges(struct info_row *row) { return each_grantee(row, rows_of_user); }

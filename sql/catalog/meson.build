@@ -12,6 +12,7 @@ sources = files(
     'event.c',
     'event_change.c',
     'event_run.c',
+    'named_grant.c',
     'replica_state.c',
     'sql_peer.c',
     'blocker.c',

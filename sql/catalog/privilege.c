@@ -9,6 +9,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/database_pattern.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/role.h"
 
 #define P(name, text, levels) {text, levels},
@@ -53,10 +54,23 @@ static struct holders holders_of(struct session *session) {
     return role_holders_of_principal(session);
 }
 
+/* Returns the global privileges that apply in a database, or in all if `database` is NULL. */
+static uint64_t global_in(const struct holders *holders, const struct slice *database) {
+    uint64_t held = 0;
+    for (uint32_t i = 0; i < holders->count; i++)
+        held |= named_grant_unrestricted(holders->items[i], database);
+    return held;
+}
+
 uint64_t privilege_global(struct session *session) {
     const struct holders holders = holders_of(session);
+    return global_in(&holders, NULL);
+}
+
+uint64_t privilege_named(struct session *session, const struct named_grant *key) {
+    const struct holders holders = holders_of(session);
     uint64_t held = 0;
-    for (uint32_t i = 0; i < holders.count; i++) held |= holders.items[i]->global;
+    for (uint32_t i = 0; i < holders.count; i++) held |= named_grant_held(holders.items[i], key);
     return held;
 }
 
@@ -113,11 +127,8 @@ static uint64_t best_grant_with_roles(const struct holders *holders, struct slic
 
 static uint64_t matching_privileges(const struct holders *holders, struct slice name,
                                     database_matcher *matches) {
-    if (holders->count == 1)
-        return holders->items[0]->global | best_grant(holders->items[0], name, matches);
-    uint64_t held = best_grant_with_roles(holders, name, matches);
-    for (uint32_t i = 0; i < holders->count; i++) held |= holders->items[i]->global;
-    return held;
+    return holders->count == 1 ? best_grant(holders->items[0], name, matches)
+                               : best_grant_with_roles(holders, name, matches);
 }
 
 static bool matches_name(struct slice pattern, struct slice database) {
@@ -125,12 +136,13 @@ static bool matches_name(struct slice pattern, struct slice database) {
 }
 
 static uint64_t database_privileges(const struct holders *holders, struct slice database) {
-    return matching_privileges(holders, database, matches_name);
+    return global_in(holders, &database) | matching_privileges(holders, database, matches_name);
 }
 
 uint64_t privilege_pattern(struct session *session, struct slice pattern) {
     const struct holders holders = holders_of(session);
-    return matching_privileges(&holders, pattern, database_pattern_covers);
+    return global_in(&holders, NULL) |
+           matching_privileges(&holders, pattern, database_pattern_covers);
 }
 
 uint64_t privilege_database(struct session *session, struct slice database) {
@@ -430,9 +442,7 @@ static enum status check_access(struct session *session, const struct bound_acce
     if (is_plain)
         return privilege_check_table(session, access->privileges, access->schema, access->table);
     const struct holders holders = holders_of(session);
-    uint64_t global = 0;
-    for (uint32_t i = 0; i < holders.count; i++) global |= holders.items[i]->global;
-    if ((access->privileges & ~global) == 0) return STATUS_OK;
+    if ((access->privileges & ~global_in(&holders, NULL)) == 0) return STATUS_OK;
     const struct lack lack = lack_of(&holders, access);
     return lack.privileges == 0 ? STATUS_OK : refuse(session, &lack, access->table);
 }

@@ -16,6 +16,7 @@ struct arena;
 struct ast_name;
 struct bound_access;
 struct bound_statement;
+struct named_grant;
 struct session;
 struct table_definition;
 
@@ -54,7 +55,7 @@ enum privilege_place privilege_find(struct slice text);
 uint64_t privilege_of_level(enum privilege_level level);
 
 /* These return the principal's privileges globally, on a database and on a table. Each level
- * includes the levels above it. */
+ * includes the levels above it. A privilege that is revoked in some database is not global. */
 uint64_t privilege_global(struct session *session);
 uint64_t privilege_database(struct session *session, struct slice database);
 uint64_t privilege_table(struct session *session, struct slice database, struct slice table);
@@ -64,6 +65,8 @@ uint64_t privilege_column(struct session *session, struct slice database, struct
                           struct slice column);
 /* Returns the dynamic privileges that the principal holds WITH GRANT OPTION. */
 uint64_t privilege_grantable(struct session *session);
+/* Returns named_grant_held for the principal and its active roles. */
+uint64_t privilege_named(struct session *session, const struct named_grant *key);
 /* Returns the privileges that the principal holds on every database that the pattern of a GRANT
  * matches. */
 uint64_t privilege_pattern(struct session *session, struct slice pattern);

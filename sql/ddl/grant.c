@@ -8,13 +8,14 @@
 #include "cluster/table.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/definer.h"
-#include "sql/catalog/privilege.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/user.h"
 
 struct grant {
     struct session *session;
+    const struct ast_statement *statement;
     const struct ast_grant *ast;
     enum privilege_level level;
     /* The object of the grant. For a routine, `table` holds the routine's name. */
@@ -24,14 +25,15 @@ struct grant {
      * not included. */
     uint64_t privileges;
     bool revokes, everything;
+    bool has_named; /* The statement names a dynamic privilege that has no bit. */
 };
 
 /* ---- resolving and checking the statement ---- */
 
 static enum status level_of(struct grant *grant) {
     const struct ast_grant *ast = grant->ast;
-    struct diagnostics *diagnostics = grant->session->frame->diagnostics;
     switch (ast->level) {
+    case AST_GRANT_PROXY:
     case AST_GRANT_GLOBAL: grant->level = PRIVILEGE_GLOBAL; return STATUS_OK;
     case AST_GRANT_DATABASE:
         grant->level = PRIVILEGE_DATABASE;
@@ -47,7 +49,6 @@ static enum status level_of(struct grant *grant) {
         grant->table = ast->object.object;
         return catalog_database(grant->session, ast->object.schema, &grant->database);
     case AST_GRANT_ROLE: break; /* role_grant_run handles roles. */
-    case AST_GRANT_PROXY: return diagnostics_unsupported(diagnostics, "GRANT PROXY");
     }
     UNREACHABLE();
 }
@@ -79,6 +80,13 @@ static enum status privileges_of(struct grant *grant) {
         if (is_stored_user(grant, privilege)) {
             /* The grant option would belong to that privilege alone. */
             if (ast->privileges.count == 1) return STATUS_OK;
+            continue;
+        }
+        if (grant_named_is_dynamic(session, privilege)) {
+            if (grant->level != PRIVILEGE_GLOBAL)
+                return diagnostics_error(session->frame->diagnostics, ER_ILLEGAL_PRIVILEGE_LEVEL,
+                                         session_text(session, privilege->name));
+            grant->has_named = true;
             continue;
         }
         enum privilege_place place = privilege_find(privilege->name);
@@ -117,7 +125,7 @@ static const char *denied_command(uint64_t missing) {
 
 static bool names_only_dynamic(const struct grant *grant) {
     uint64_t named = grant->privileges & ~(grant->ast->with_grant ? PRIVILEGE(GRANT) : 0);
-    return named != 0 && (named & ~PRIVILEGES_DYNAMIC) == 0;
+    return (named != 0 || grant->has_named) && (named & ~PRIVILEGES_DYNAMIC) == 0;
 }
 
 static enum status check_global_grantor(const struct grant *grant) {
@@ -125,13 +133,16 @@ static enum status check_global_grantor(const struct grant *grant) {
     uint64_t needed = grant->privileges & ~PRIVILEGES_DYNAMIC;
     if (!names_only_dynamic(grant)) needed |= PRIVILEGE(GRANT);
     if ((needed & ~privilege_global(session)) != 0) return privilege_refuse_account(session);
-    if ((grant->privileges & PRIVILEGES_DYNAMIC & ~privilege_grantable(session)) == 0)
+    if ((grant->privileges & PRIVILEGES_DYNAMIC & ~privilege_grantable(session)) == 0 &&
+        grant_named_may_grant(session, grant->ast))
         return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_SPECIFIC_ACCESS_DENIED_ERROR,
                              "GRANT OPTION");
 }
 
 static enum status check_grantor(const struct grant *grant) {
+    if (grant->ast->level == AST_GRANT_PROXY)
+        return grant_named_check_proxy(grant->session, grant->ast);
     if (grant->level == PRIVILEGE_GLOBAL) return check_global_grantor(grant);
     struct session *session = grant->session;
     struct arena *arena = session->frame->arena;
@@ -237,6 +248,18 @@ static enum status check_routine(const struct grant *grant) {
                              arena_text(session->frame->arena, grant->table));
 }
 
+static enum status check_names(const struct grant *grant) {
+    const struct ast_set_role *as = grant->ast->grantor;
+    struct diagnostics *diagnostics = grant->session->frame->diagnostics;
+    if (as != NULL && grant->level != PRIVILEGE_GLOBAL)
+        return diagnostics_error(diagnostics, ER_UNSUPPORTED_USE_OF_GRANT_AS);
+    if (as != NULL && user_find(grant->session, &as->accounts.items[0]) == NULL)
+        return diagnostics_error(diagnostics, ER_UKNOWN_AUTH_ID_OR_ACCESS_DENIED_FOR_GRANT_AS);
+    enum status status = check_table(grant);
+    if (status == STATUS_OK) status = check_columns(grant);
+    return status == STATUS_OK ? check_routine(grant) : status;
+}
+
 /* ---- changing one account ---- */
 
 enum grant_direction { GRANT_GIVES, GRANT_REVOKES };
@@ -270,11 +293,33 @@ static void change_columns(const struct grant *grant, struct account_table *tabl
 static void change_global(const struct grant *grant, struct account *account) {
     uint64_t privileges = grant->privileges, grantable = account_grantable(account);
     if (names_only_dynamic(grant)) privileges &= ~PRIVILEGE(GRANT);
+    grant_named_change_global(grant->session, grant->statement, privileges, account);
     change(&account->global, privileges, grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
     if ((grant->privileges & PRIVILEGE(GRANT)) != 0)
         change(&grantable, grant->ast->with_grant ? privileges : account->global,
                grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
     account_set_grantable(account, grantable);
+}
+
+/* Applies a GRANT or REVOKE on a database. A source accepts the REVOKE of a privilege that is held
+ * only globally as a partial revoke, and a later GRANT lifts that. Without partial_revokes, ALL and
+ * IF EXISTS let the source accept such a statement too, so those cases must not restrict the
+ * account. */
+static void change_database(const struct grant *grant, struct account *account) {
+    struct arena *arena = grant->session->frame->arena;
+    uint64_t *held = &account_database_of(account, grant->database, arena)->privileges;
+    struct named_grant restriction = {NAMED_RESTRICTION, grant->database, SLICE_EMPTY,
+                                      grant->privileges};
+    if (!grant->revokes) {
+        *held |= grant->privileges & ~named_grant_held(account, &restriction);
+        named_grant_remove(account, &restriction);
+        return;
+    }
+    restriction.privileges &= account->global & ~*held;
+    if (session_follows_binlog(grant->session) && !grant->ast->if_exists &&
+        !(grant->ast->is_all && *held != 0))
+        named_grant_add(account, &restriction, arena);
+    *held &= ~grant->privileges;
 }
 
 static void apply(const struct grant *grant, struct account *account) {
@@ -283,14 +328,16 @@ static void apply(const struct grant *grant, struct account *account) {
         account->global = 0;
         account_set_grantable(account, 0);
         account->database_count = account->table_count = account->routine_count = 0;
+        for (uint32_t i = 0; i < account->named_count; i++)
+            if (account->named[i].kind != NAMED_PROXY) account->named[i].privileges = 0;
         return; /* REVOKE ALL does not revoke roles. */
     }
-    if (grant->level == PRIVILEGE_GLOBAL) {
+    if (grant->ast->level == AST_GRANT_PROXY) {
+        grant_named_change_proxy(grant->session, grant->statement, account);
+    } else if (grant->level == PRIVILEGE_GLOBAL) {
         change_global(grant, account);
     } else if (grant->level == PRIVILEGE_DATABASE) {
-        struct account_database *database = account_database_of(account, grant->database, arena);
-        change(&database->privileges, grant->privileges,
-               grant->revokes ? GRANT_REVOKES : GRANT_GIVES);
+        change_database(grant, account);
     } else if (grant->level == PRIVILEGE_ROUTINE) {
         struct account_routine *routine =
             account_routine_of(account, grant->database, grant->kind, grant->table, arena);
@@ -323,6 +370,9 @@ static bool holds_columns(const struct grant *grant, struct account_table *table
 static bool holds_revoked(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
     uint64_t held;
+    if (session_follows_binlog(grant->session)) return true;
+    if (grant->ast->level == AST_GRANT_PROXY)
+        return grant_named_holds_proxy(grant->session, grant->ast, account);
     if (grant->level == PRIVILEGE_GLOBAL || grant->everything) return true;
     if (grant->level == PRIVILEGE_DATABASE) {
         held = account_database_of(account, grant->database, arena)->privileges;
@@ -388,6 +438,7 @@ bool grant_revokes_everything(const struct ast_statement *statement) {
 static enum status grant_of(struct session *session, const struct ast_statement *statement,
                             struct grant *grant) {
     *grant = (struct grant){.session = session,
+                            .statement = statement,
                             .ast = statement->grant,
                             .revokes = statement->kind == AST_REVOKE,
                             .everything = grant_revokes_everything(statement)};
@@ -414,9 +465,8 @@ static enum status collect_grants(struct user_changes *changes,
     const struct ast_accounts *accounts = &statement->grant->accounts;
     struct grant grant;
     enum status status = grant_of(session, statement, &grant);
-    if (status == STATUS_OK) status = check_table(&grant);
-    if (status == STATUS_OK) status = check_columns(&grant);
-    if (status == STATUS_OK) status = check_routine(&grant);
+    /* A source may have objects that are filtered out here, or that only MySQL has. */
+    if (status == STATUS_OK && !session_follows_binlog(session)) status = check_names(&grant);
     for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++) {
         status = user_check_lengths(session, &accounts->items[i]);
         if (status == STATUS_OK && i > 0) status = user_yield(session);
@@ -442,7 +492,14 @@ void grant_routine_to_creator(struct user_changes *changes, struct slice databas
                                 .table = name,
                                 .kind = kind,
                                 .privileges = PRIVILEGE(EXECUTE) | PRIVILEGE(ALTER_ROUTINE)};
+    /* MySQL does not log this grant, so a channel derives it from the privileges of the invoker. */
+    struct frame *frame = changes->session->frame;
+    struct principal *own = frame->principal;
+    struct principal invoker = {
+        .kind = PRINCIPAL_DEFINER, .account = own->account, .arena = frame->arena};
+    if (changes->session->is_applier) frame->principal = &invoker;
     if ((grant.privileges & ~held_by_grantor(&grant)) != 0) change_account(changes, &grant, &self);
+    frame->principal = own;
 }
 
 void grant_forget_routine(struct user_changes *changes, struct slice database, uint8_t kind,

@@ -3,7 +3,7 @@
  * Both print an account as the statements that would create it again. grant.c runs GRANT and
  * REVOKE.
  */
-#include "sql/catalog/privilege.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
@@ -58,42 +58,31 @@ static enum status send_line(struct session *session, struct buffer *out,
     return answer_row(session, &row, 1);
 }
 
-static enum privilege_place first_by_name(uint64_t privileges) {
-    enum privilege_place first = (enum privilege_place)__builtin_ctzll(privileges);
-    for (enum privilege_place place = first; place < PRIVILEGE_COUNT; place++)
-        if ((privileges >> place & 1) != 0 &&
-            strcmp(privilege_info(place)->text, privilege_info(first)->text) < 0)
-            first = place;
-    return first;
-}
-
+/* Sends the dynamic privileges whose GRANT OPTION equals `option`. */
 static enum status send_dynamic(struct session *session, const struct account *account,
-                                uint64_t privileges, uint64_t option) {
+                                uint64_t option) {
     struct buffer line = buffer_of(session->frame->arena);
-    if (privileges == 0) return STATUS_OK;
-    buffer_append(&line, SLICE_LITERAL("GRANT "));
-    while (privileges != 0) {
-        enum privilege_place place = first_by_name(privileges);
-        privileges &= ~((uint64_t)1 << place);
-        buffer_printf(&line, "%s%s", privilege_info(place)->text, privileges != 0 ? "," : "");
+    const struct named_grant *grants;
+    const uint32_t count = named_grant_list_dynamic(account, line.arena, &grants);
+    for (uint32_t i = 0; i < count; i++) {
+        if ((grants[i].privileges & PRIVILEGE(GRANT)) != option) continue;
+        buffer_append_text(&line, line.size == 0 ? "GRANT " : ",");
+        buffer_append(&line, grants[i].name);
     }
+    if (line.size == 0) return STATUS_OK;
     buffer_append(&line, SLICE_LITERAL(" ON *.*"));
     return send_line(session, &line, account, option);
 }
 
 static enum status send_global(struct session *session, const struct account *account) {
-    uint64_t grantable = account_grantable(account);
     struct buffer line = buffer_of(session->frame->arena);
     buffer_append(&line, SLICE_LITERAL("GRANT "));
     /* MySQL lists the global privileges one by one and never prints ALL PRIVILEGES for them. */
     put_names(&line, account->global & ~PRIVILEGES_DYNAMIC, 0);
     buffer_append(&line, SLICE_LITERAL(" ON *.*"));
     enum status status = send_line(session, &line, account, account->global);
-    if (status == STATUS_OK)
-        status =
-            send_dynamic(session, account, account->global & PRIVILEGES_DYNAMIC & ~grantable, 0);
-    return status == STATUS_OK ? send_dynamic(session, account, grantable, PRIVILEGE(GRANT))
-                               : status;
+    if (status == STATUS_OK) status = send_dynamic(session, account, 0);
+    return status == STATUS_OK ? send_dynamic(session, account, PRIVILEGE(GRANT)) : status;
 }
 
 static enum status send_database(struct session *session, const struct account *account,
@@ -133,6 +122,30 @@ static enum status send_routine(struct session *session, const struct account *a
     buffer_append_byte(&line, '.');
     session_quote_name(session, &line, routine->name);
     return send_line(session, &line, account, routine->privileges);
+}
+
+static enum status send_restriction(struct session *session, const struct account *account,
+                                    const struct named_grant *grant) {
+    struct buffer line = buffer_of(session->frame->arena);
+    if (grant->kind != NAMED_RESTRICTION || grant->privileges == 0) return STATUS_OK;
+    buffer_append(&line, SLICE_LITERAL("REVOKE "));
+    put_names(&line, grant->privileges, 0);
+    if ((grant->privileges & PRIVILEGE(GRANT)) != 0) buffer_append_text(&line, ", GRANT OPTION");
+    buffer_append(&line, SLICE_LITERAL(" ON "));
+    session_quote_name(session, &line, grant->name);
+    buffer_append(&line, SLICE_LITERAL(".* FROM "));
+    role_put_name(&line, account->user, account->host);
+    struct value row = value_of_system_text(buffer_slice(&line));
+    return answer_row(session, &row, 1);
+}
+
+static enum status send_proxy(struct session *session, const struct account *account,
+                              const struct named_grant *grant) {
+    struct buffer line = buffer_of(session->frame->arena);
+    if (grant->kind != NAMED_PROXY) return STATUS_OK;
+    buffer_append(&line, SLICE_LITERAL("GRANT PROXY ON "));
+    role_put_name(&line, grant->name, grant->host);
+    return send_line(session, &line, account, grant->privileges);
 }
 
 static enum status send_roles(struct session *session, const struct account *account,
@@ -179,10 +192,14 @@ enum status grant_send_privileges(struct session *session, const struct account 
     enum status status = send_global(session, account);
     for (uint32_t i = 0; i < account->database_count && status == STATUS_OK; i++)
         status = send_database(session, account, &account->databases[i]);
+    for (uint32_t i = 0; i < account->named_count && status == STATUS_OK; i++)
+        status = send_restriction(session, account, &account->named[i]);
     for (uint32_t i = 0; i < account->table_count && status == STATUS_OK; i++)
         status = send_table(session, account, &account->tables[i]);
     for (uint32_t i = 0; i < account->routine_count && status == STATUS_OK; i++)
         status = send_routine(session, account, &account->routines[i]);
+    for (uint32_t i = 0; i < account->named_count && status == STATUS_OK; i++)
+        status = send_proxy(session, account, &account->named[i]);
     return status;
 }
 
@@ -216,6 +233,17 @@ static void put_default_roles(struct buffer *out, const struct account *account)
         buffer_append_text(out, before);
         role_put_name(out, account->roles[i].user, account->roles[i].host);
         before = ",";
+    }
+}
+
+static void put_tls(struct buffer *out, const struct account *account) {
+    static const char *const kinds[] = {" NONE", " SSL", " X509"};
+    static const char *const words[ACCOUNT_TLS_TEXT_COUNT] = {" CIPHER ", " ISSUER ", " SUBJECT "};
+    buffer_printf(out, " REQUIRE%s", account->tls < ARRAY_COUNT(kinds) ? kinds[account->tls] : "");
+    for (uint32_t i = ACCOUNT_TLS_TEXT_COUNT; i-- > 0;) {
+        if (account->tls_texts[i].size == 0) continue;
+        buffer_append_text(out, words[i]);
+        put_text(out, account->tls_texts[i]);
     }
 }
 
@@ -291,7 +319,7 @@ struct slice grant_create_user_text(struct session *session, const struct accoun
                  (held & PRIVILEGE(SELECT)) != 0 ? account->stored : SLICE_LITERAL("<secret>"));
     }
     put_default_roles(&out, account);
-    buffer_printf(&out, " REQUIRE %s", account->tls == ACCOUNT_TLS_ANY ? "SSL" : "NONE");
+    put_tls(&out, account);
     put_limits(&out, account);
     put_policies(&out, account);
     return buffer_slice(&out);

@@ -19,6 +19,7 @@ sources = files(
     'full_text.c',
     'drop.c',
     'grant.c',
+    'grant_named.c',
     'grant_show.c',
     'index.c',
     'invisible_key.c',

@@ -8,6 +8,7 @@
  *       after each one, and an account keeps at most PASSWORD_PAST_MAX old passwords.
  */
 #include "base/codec/hex.h"
+#include "base/grow.h"
 #include "base/wait.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/user.h"
@@ -134,12 +135,69 @@ static void remember(struct session *session, struct account *account) {
     account->past_count = kept;
 }
 
+/* ---- RANDOM PASSWORD ---- */
+
+struct generated_password {
+    struct value values[4]; /* The row of the reply. */
+};
+
+enum status password_generate(struct user_changes *changes, const struct account *account,
+                              struct ast_user_spec *spec_io) {
+    /* There are 64 letters, so a random byte chooses each with the same probability. */
+    static const char letters[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._";
+    struct session *session = changes->session;
+    struct arena *arena = session->frame->arena;
+    if (spec_io->password_kind != AST_PASSWORD_RANDOM) return STATUS_OK;
+    if (session->server->options.entropy_fill == NULL)
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "RANDOM PASSWORD on a server without a source of entropy");
+    const size_t size =
+        settings_read(session, AST_SCOPE_SESSION, VARIABLE_generated_random_password_length).u;
+    uint8_t *text = arena_alloc(arena, size);
+    session->server->options.entropy_fill(text, size);
+    for (size_t i = 0; i < size; i++) text[i] = (uint8_t)letters[text[i] % (sizeof letters - 1)];
+    spec_io->password_kind = AST_PASSWORD_TEXT;
+    spec_io->password = slice_of(text, size);
+    changes->generated = array_grow(arena, changes->generated, changes->generated_count,
+                                    &changes->generated_capacity, sizeof *changes->generated);
+    changes->generated[changes->generated_count++] = (struct generated_password){
+        {value_of_system_text(account->user), value_of_system_text(account->host),
+         value_of_system_text(spec_io->password), value_of_uint(1)}};
+    return STATUS_OK;
+}
+
+enum status password_send_generated(const struct user_changes *changes) {
+    const struct column_type text = column_type_varchar(255, COLLATION_UTF8MB3_GENERAL_CI);
+    const struct result_column columns[] = {
+        {.name = SLICE_LITERAL("user"), .type = text},
+        {.name = SLICE_LITERAL("host"), .type = text},
+        {.name = SLICE_LITERAL("generated password"), .type = text},
+        {.name = SLICE_LITERAL("auth_factor"), .type = column_type_bigint(COLUMN_UNSIGNED)}};
+    enum status status = STATUS_OK;
+    if (changes->generated_count > 0)
+        answer_columns(changes->session, columns, ARRAY_COUNT(columns));
+    for (uint32_t i = 0; i < changes->generated_count && status == STATUS_OK; i++)
+        status = answer_row(changes->session, changes->generated[i].values, ARRAY_COUNT(columns));
+    return status;
+}
+
 /* ---- setting a password ---- */
+
+static bool is_known(struct slice plugin) {
+    return slice_equal(plugin, PLUGIN_SHA2) || slice_equal(plugin, PLUGIN_NATIVE);
+}
+
+static enum status refuse_plugin(struct session *session, struct slice plugin) {
+    return diagnostics_error(session->frame->diagnostics, ER_PLUGIN_IS_NOT_LOADED,
+                             session_text(session, plugin));
+}
 
 static enum status make(struct session *session, struct account *account, struct slice password) {
     const struct sql_server_options *options = &session->server->options;
     account->stored = SLICE_EMPTY;
     if (password.size == 0) return STATUS_OK;
+    if (!is_known(account->plugin)) return refuse_plugin(session, account->plugin);
     if (options->password_make == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "passwords on a server without password hashing");
@@ -153,7 +211,7 @@ static enum status make(struct session *session, struct account *account, struct
  * salt and a digest in 70 bytes. mysql_native_password stores "*" and a SHA-1 digest in
  * hexadecimal. */
 static bool is_hash_of(struct slice plugin, struct slice hash) {
-    if (hash.size == 0) return true;
+    if (hash.size == 0 || !is_known(plugin)) return true;
     if (slice_equal(plugin, PLUGIN_SHA2))
         return hash.size == 70 && slice_equal(slice_part(hash, 0, 3), SLICE_LITERAL("$A$"));
     if (hash.size != 41 || hash.data[0] != '*') return false;
@@ -164,10 +222,9 @@ static bool is_hash_of(struct slice plugin, struct slice hash) {
 
 static enum status put_plugin(struct session *session, struct account *account,
                               struct slice plugin) {
-    bool is_known = slice_equal(plugin, PLUGIN_SHA2) || slice_equal(plugin, PLUGIN_NATIVE);
-    if (!is_known)
-        return diagnostics_error(session->frame->diagnostics, ER_PLUGIN_IS_NOT_LOADED,
-                                 arena_text(session->frame->arena, plugin));
+    /* The account of a source keeps any plugin, although it may be unable to log in here. */
+    if (!is_known(plugin) && !session_follows_binlog(session))
+        return refuse_plugin(session, plugin);
     bool is_same = slice_equal(plugin, account->plugin);
     account->plugin = plugin;
     account->stored = account->second = SLICE_EMPTY;
@@ -188,8 +245,6 @@ enum status password_put(struct session *session, struct account *account,
         status = put_plugin(session, account, spec->plugin);
     if (spec->retain_current) account->second = second;
     if (status != STATUS_OK || !is_new) return status;
-    if (spec->password_kind == AST_PASSWORD_RANDOM)
-        return diagnostics_unsupported(session->frame->diagnostics, "RANDOM PASSWORD");
     if (spec->password_kind == AST_PASSWORD_TEXT) {
         status = check_history(session, account, spec->password);
         if (status == STATUS_OK) status = make(session, account, spec->password);

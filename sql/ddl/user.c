@@ -28,7 +28,8 @@ const char *user_text(struct session *session, const struct ast_account *ast) {
 
 const struct account *user_find(struct session *session, const struct ast_account *ast) {
     struct slice user, host;
-    if (ast->is_current) return role_own_account(session);
+    /* In a channel, CURRENT_USER is the account that ran the statement on the source. */
+    if (ast->is_current && !session->is_applier) return role_own_account(session);
     user_name(session, ast, &user, &host);
     account_list_renew(session->server->accounts, session->schema);
     return account_list_find(session->server->accounts, user, host);
@@ -120,11 +121,25 @@ static enum status put_attribute(struct session *session, struct account *accoun
                         before, patch, &account->attribute);
 }
 
+/* Applies the REQUIRE clause, which replaces all earlier requirements. */
+static void put_tls(struct account *account, const struct ast_user_options *options) {
+    struct slice texts[ACCOUNT_TLS_TEXT_COUNT] = {0};
+    for (uint32_t i = 0; i < options->count; i++) {
+        const struct ast_user_option *option = &options->items[i];
+        if (option->kind > AST_USER_REQUIRE_SUBJECT) continue;
+        if (option->kind >= AST_USER_REQUIRE_CIPHER)
+            texts[option->kind - AST_USER_REQUIRE_CIPHER] = option->text;
+        account->tls = option->kind == AST_USER_REQUIRE_NONE   ? ACCOUNT_TLS_NONE
+                       : option->kind == AST_USER_REQUIRE_SSL  ? ACCOUNT_TLS_ANY
+                       : option->kind == AST_USER_REQUIRE_X509 ? ACCOUNT_TLS_X509
+                                                               : ACCOUNT_TLS_SPECIFIED;
+        memcpy(account->tls_texts, texts, sizeof texts);
+    }
+}
+
 static enum status apply_option(struct session *session, struct account *account,
                                 const struct ast_user_option *option) {
     switch (option->kind) {
-    case AST_USER_REQUIRE_NONE: account->tls = ACCOUNT_TLS_NONE; return STATUS_OK;
-    case AST_USER_REQUIRE_SSL: account->tls = ACCOUNT_TLS_ANY; return STATUS_OK;
     case AST_USER_PASSWORD_EXPIRE: account->is_expired = 1; return STATUS_OK;
     case AST_USER_PASSWORD_EXPIRE_DEFAULT:
     case AST_USER_PASSWORD_EXPIRE_NEVER:
@@ -147,13 +162,14 @@ static enum status apply_option(struct session *session, struct account *account
     case AST_USER_FAILED_LOGINS:
     case AST_USER_LOCK_DAYS:
     case AST_USER_PASSWORD_EXPIRE_DAYS: return put_number(session, account, option);
+    case AST_USER_REQUIRE_NONE:
+    case AST_USER_REQUIRE_SSL:
     case AST_USER_REQUIRE_X509:
     case AST_USER_REQUIRE_CIPHER:
     case AST_USER_REQUIRE_ISSUER:
-    case AST_USER_REQUIRE_SUBJECT: break;
+    case AST_USER_REQUIRE_SUBJECT: return STATUS_OK; /* See put_tls. */
     }
-    return diagnostics_unsupported(session->frame->diagnostics,
-                                   "REQUIRE X509, CIPHER, ISSUER or SUBJECT");
+    UNREACHABLE();
 }
 
 static enum status refuse_long_password(struct session *session, const char *operation,
@@ -177,23 +193,31 @@ static bool has_password_expire(const struct ast_user *ast) {
 
 /* Applies the options and the password to *account. The options come first, so that a new password
  * policy already applies to the new password. */
-static enum status apply(struct session *session, struct account *account,
+static enum status apply(struct user_changes *changes, struct account *account,
                          const struct ast_user *ast, const struct ast_user_spec *spec) {
+    struct session *session = changes->session;
+    struct ast_user_spec password = *spec;
     const struct ast_account self = {.is_current = true};
     bool is_own = user_find(session, &spec->account) == user_find(session, &self);
-    enum status status = STATUS_OK;
+    enum status status = password_generate(changes, account, &password);
+    put_tls(account, &ast->options);
     for (uint32_t i = 0; i < ast->options.count && status == STATUS_OK; i++)
         if (ast->options.items[i].kind != AST_USER_PASSWORD_EXPIRE)
             status = apply_option(session, account, &ast->options.items[i]);
     if (status == STATUS_OK)
-        status =
-            password_put(session, account, spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
+        status = password_put(session, account, &password,
+                              is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
     if (status == STATUS_TOO_LARGE) {
         bool is_new = user_find(session, &spec->account) == NULL;
         return refuse_long_password(session, is_new ? "CREATE USER" : "ALTER USER", account);
     }
     bool is_emptied = empties_password(spec) && user_find(session, &spec->account) != NULL;
     if (is_emptied || has_password_expire(ast)) account->is_expired = 1;
+    if (status == STATUS_OK && !account_is_verifiable(account))
+        diagnostics_warn_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                              "%s cannot log in, because Tessera checks neither client "
+                              "certificates nor ciphers, and has only two password plugins",
+                              user_text(session, &spec->account));
     return status;
 }
 
@@ -254,7 +278,7 @@ static enum status create_one(struct user_changes *changes, const struct ast_sta
                                 .is_expired = is_role};
     account->numbers[ACCOUNT_ID] = random_u64(&session->server->random);
     name_account(session, &spec->account, account);
-    enum status status = apply(session, account, statement->user, spec);
+    enum status status = apply(changes, account, statement->user, spec);
     if (status != STATUS_OK) return status;
     /* A GRANT that raced with DROP ROLE may have left this name as a role in other accounts. It is
      * revoked, or they would get the new account's privileges (DDL-ROLE-1). */
@@ -269,7 +293,7 @@ static enum status alter_one(struct user_changes *changes, const struct ast_user
     struct session *session = changes->session;
     struct account *account =
         user_changes_edit(changes, user_changes_find(changes, &spec->account));
-    enum status status = apply(session, account, ast, spec);
+    enum status status = apply(changes, account, ast, spec);
     if (status != STATUS_OK) return status;
     /* Hashing a password may yield, so the list of accounts may have been rebuilt. */
     const struct account *found = user_find(session, &spec->account);
@@ -377,20 +401,22 @@ static enum status collect_password(struct user_changes *changes,
     struct session *session = changes->session;
     const struct ast_set_password *set = statement->set_password;
     const struct ast_account self = {.is_current = true};
-    const struct ast_user_spec spec = {.password_kind =
-                                           set->is_random ? AST_PASSWORD_RANDOM : AST_PASSWORD_TEXT,
-                                       .password = set->password,
-                                       .has_replaced = set->has_replaced,
-                                       .replaced = set->replaced,
-                                       .retain_current = set->retain_current};
+    struct ast_user_spec spec = {.password_kind =
+                                     set->is_random ? AST_PASSWORD_RANDOM : AST_PASSWORD_TEXT,
+                                 .password = set->password,
+                                 .has_replaced = set->has_replaced,
+                                 .replaced = set->replaced,
+                                 .retain_current = set->retain_current};
     account_list_renew(session->server->accounts, session->schema);
     const struct account *found =
         set->has_account ? user_find(session, &set->account) : role_client_account(session);
     bool is_own = found == user_find(session, &self);
     if (found == NULL) return diagnostics_error(session->frame->diagnostics, ER_PASSWORD_NO_MATCH);
     struct account *account = user_changes_edit(changes, found);
-    enum status status =
-        password_put(session, account, &spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
+    enum status status = password_generate(changes, account, &spec);
+    if (status == STATUS_OK)
+        status =
+            password_put(session, account, &spec, is_own ? PASSWORD_IS_OWN : PASSWORD_IS_OTHERS);
     if (status == STATUS_TOO_LARGE) return refuse_long_password(session, "SET PASSWORD", account);
     if (is_own) changes->password_demand = PASSWORD_DEMAND_ENDS;
     return status;

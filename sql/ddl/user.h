@@ -33,6 +33,8 @@ struct user_changes {
     /* Other dictionary changes that commit together with the accounts, such as a new routine. */
     struct dictionary_list list;
     enum password_demand password_demand;
+    struct generated_password *generated;
+    uint32_t generated_count, generated_capacity;
 };
 /* Collects the changes of a statement. It must not change anything else, because it may run again.
  */
@@ -60,7 +62,28 @@ void grant_forget_routine(struct user_changes *changes, struct slice database, u
 void grant_routine_to_creator(struct user_changes *changes, struct slice database, uint8_t kind,
                               struct slice name);
 
+/* ---- grant_named.c ---- */
+
+/* Returns whether the privilege is a dynamic one that privilege.def lacks. */
+bool grant_named_is_dynamic(const struct session *session, const struct ast_privilege *privilege);
+/* Returns whether the principal may grant all such privileges of a statement on *.*. */
+bool grant_named_may_grant(struct session *session, const struct ast_grant *ast);
+/* Applies a statement on *.* to the named grants, before `privileges` change in account->global. */
+void grant_named_change_global(struct session *session, const struct ast_statement *statement,
+                               uint64_t privileges, struct account *account);
+MUST_USE enum status grant_named_check_proxy(struct session *session, const struct ast_grant *ast);
+bool grant_named_holds_proxy(struct session *session, const struct ast_grant *ast,
+                             const struct account *account);
+void grant_named_change_proxy(struct session *session, const struct ast_statement *statement,
+                              struct account *account);
+
 /* ---- password.c ---- */
+
+/* Replaces RANDOM PASSWORD in *spec_io by a new password, and keeps that for the reply. */
+MUST_USE enum status password_generate(struct user_changes *changes, const struct account *account,
+                                       struct ast_user_spec *spec_io);
+/* Sends the generated passwords as the statement's result, if there are any. */
+MUST_USE enum status password_send_generated(const struct user_changes *changes);
 
 enum password_owner { PASSWORD_IS_OWN, PASSWORD_IS_OTHERS };
 /* Applies the IDENTIFIED clause of CREATE USER or ALTER USER, or a SET PASSWORD, to *account.

@@ -101,8 +101,8 @@ static enum status attempt(struct session *session, const struct ast_statement *
     status = dictionary_list_commit(&changes.list);
     if (status == STATUS_OK && changes.password_demand != PASSWORD_DEMAND_KEPT)
         session->must_change_password = changes.password_demand == PASSWORD_DEMAND_BEGINS;
-    return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status
-                                                              : ddl_refused(session, status);
+    if (status == STATUS_OK) return password_send_generated(&changes);
+    return status == STATUS_OLD_SCHEMA ? status : ddl_refused(session, status);
 }
 
 enum status user_changes_run(struct session *session, const struct ast_statement *statement,

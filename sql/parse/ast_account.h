@@ -118,6 +118,8 @@ struct ast_grant {
     struct ast_accounts accounts; /* The accounts after TO or FROM. */
     bool everything; /* The statement is REVOKE ALL PRIVILEGES, GRANT OPTION FROM ... */
     bool with_grant; /* WITH GRANT OPTION, or WITH ADMIN OPTION for roles. */
+    /* The clause AS account WITH ROLE, whose `accounts` has that one account, or NULL. */
+    struct ast_set_role *grantor;
 };
 
 enum ast_role_choice {

@@ -181,6 +181,11 @@ struct session {
 static inline const struct principal *session_principal(const struct session *session) {
     return session->frame->principal;
 }
+/* Returns whether the session repeats what another server has already accepted, from a channel or
+ * from BINLOG statements. */
+static inline bool session_follows_binlog(const struct session *session) {
+    return session->is_applier || session->binlog_input != NULL;
+}
 /* Returns the source of all memory that belongs to the session (sql/session/memory.h). */
 static inline struct chunk_source *session_source(const struct session *session) {
     return &session->memory.meter->source;

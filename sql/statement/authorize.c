@@ -224,6 +224,8 @@ enum status needs_for_maintenance(struct session *session, const struct ast_stat
     bool only_reads = statement->kind == AST_CHECK_TABLE || statement->kind == AST_CHECKSUM_TABLE;
     uint64_t needed = PRIVILEGE(SELECT) | (only_reads ? 0 : PRIVILEGE(INSERT));
     enum status status = STATUS_OK;
+    if (statement->kind == AST_OPTIMIZE_TABLE && statement->maintain->no_write_to_binlog)
+        status = privilege_check_global(session, PRIVILEGE(OPTIMIZE_LOCAL_TABLE));
     for (uint32_t i = 0; i < tables->count && status == STATUS_OK; i++)
         status = on_table(session, needed, &tables->items[i]);
     return status;

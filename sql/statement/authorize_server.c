@@ -138,7 +138,9 @@ enum status needs_for_alter_instance(struct session *session,
 /* A channel applies its source's statements with all privileges. */
 enum status needs_for_replica(struct session *session, const struct ast_statement *statement) {
     bool resets = statement->kind == AST_RESET_REPLICA;
-    return privilege_check_global(session, resets ? PRIVILEGE(RELOAD) : PRIVILEGE(SUPER));
+    return privilege_check_global(session,
+                                  resets ? PRIVILEGE(RELOAD)
+                                         : PRIVILEGE(SUPER) | PRIVILEGE(REPLICATION_SLAVE_ADMIN));
 }
 
 /* Row events bypass triggers and constraints. The tables are checked as the events are applied. */

@@ -15,6 +15,7 @@
 #include "sql/catalog/metadata_lock.h"
 #include "sql/catalog/monitor/connection_counts.h"
 #include "sql/catalog/monitor/deadlock_log.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
@@ -174,16 +175,15 @@ static struct account initial_root(void) {
                             .global = PRIVILEGES_ALL};
 }
 
-static enum status put_account(struct sql_server *server, struct waiter *waiter,
-                               const struct account *account) {
+static enum status put_root(struct sql_server *server, struct waiter *waiter, struct account root) {
     struct arena arena;
     arena_open(&arena, server->source, 0);
     struct buffer bytes = buffer_of(&arena);
-    account_encode(account, &bytes);
+    named_grant_add_built_in(&root, NAMED_HELD | PRIVILEGE(GRANT), &arena);
+    account_encode(&root, &bytes);
     const struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                       .database = SYSTEM_DATABASE,
-                                      .name =
-                                          account_object_name(account->user, account->host, &arena),
+                                      .name = account_object_name(root.user, root.host, &arena),
                                       .object = buffer_slice(&bytes)};
     enum status status = put(server, waiter, &change);
     arena_close(&arena);
@@ -209,7 +209,7 @@ enum status sql_server_bootstrap(struct sql_server *server, struct waiter *waite
     if (status != STATUS_OK) return status;
     accounts_renew(server);
     const struct account root = initial_root();
-    if (account_list_at(server->accounts, 0) == NULL) status = put_account(server, waiter, &root);
+    if (account_list_at(server->accounts, 0) == NULL) status = put_root(server, waiter, root);
     if (status == STATUS_OK) accounts_renew(server);
     return status == STATUS_OK ? sql_peers_join(server, waiter) : status;
 }
@@ -226,7 +226,7 @@ enum status sql_server_reset_root(struct sql_server *server, struct waiter *wait
     root.numbers[ACCOUNT_PASSWORD_US] = root.numbers[ACCOUNT_UNLOCKED_US] = server->wall_us;
     enum status status = options->password_make(options->password_context, root.plugin, password,
                                                 &arena, &root.stored);
-    if (status == STATUS_OK) status = put_account(server, waiter, &root);
+    if (status == STATUS_OK) status = put_root(server, waiter, root);
     if (status == STATUS_OK) accounts_renew(server);
     arena_close(&arena);
     return status;
@@ -246,7 +246,7 @@ enum status sql_account_find(struct sql_server *server, struct waiter *waiter, s
     *account_out = (struct sql_account){0};
     accounts_renew(server);
     const struct account *account = account_list_match(server->accounts, user, host);
-    if (account == NULL) return STATUS_NOT_FOUND;
+    if (account == NULL || !account_is_verifiable(account)) return STATUS_NOT_FOUND;
     *account_out = (struct sql_account){.user = account->user,
                                         .host_pattern = account->host,
                                         .id = account_id(account),

@@ -4,6 +4,7 @@
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/monitor/engine_status.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/replica/replica.h"
@@ -213,12 +214,16 @@ static enum status show_privileges(struct session *session) {
                                                  {"Comment", COLUMN_VARCHAR, 80}};
     enum status status = STATUS_OK;
     show_send_columns(session, columns, ARRAY_COUNT(columns));
-    for (uint32_t i = 0; i < PRIVILEGE_COUNT && status == STATUS_OK; i++) {
-        const struct privilege_info *info = privilege_info((enum privilege_place)i);
-        const char *context = info->levels & PRIVILEGE_TABLE      ? "Databases,Tables"
-                              : info->levels & PRIVILEGE_DATABASE ? "Databases"
-                                                                  : "Server Admin";
-        struct value row[] = {value_of_system_text(slice_of_text(info->text)),
+    for (uint32_t i = 0; status == STATUS_OK; i++) {
+        const struct privilege_info info =
+            i < PRIVILEGE_COUNT
+                ? *privilege_info((enum privilege_place)i)
+                : (struct privilege_info){.text = named_grant_built_in(i - PRIVILEGE_COUNT)};
+        if (info.text == NULL) break;
+        const char *context = info.levels & PRIVILEGE_TABLE      ? "Databases,Tables"
+                              : info.levels & PRIVILEGE_DATABASE ? "Databases"
+                                                                 : "Server Admin";
+        struct value row[] = {value_of_system_text(slice_of_text(info.text)),
                               value_of_system_text(slice_of_text(context)),
                               value_of_system_text(SLICE_EMPTY)};
         status = answer_row(session, row, ARRAY_COUNT(row));

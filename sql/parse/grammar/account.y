@@ -87,8 +87,10 @@ user_option ::= ACCOUNT UNLOCK. { build_user_flag(p, AST_USER_ACCOUNT_UNLOCK); }
 user_option ::= COMMENT text(T). { build_user_text(p, AST_USER_COMMENT, T); }
 user_option ::= ATTRIBUTE text(T). { build_user_text(p, AST_USER_ATTRIBUTE, T); }
 
-statement ::= GRANT privileges(P) ON grant_object(O) TO accounts(U) grant_options(W). {
-    build_grant(p, AST_GRANT, P, O, U)->with_grant = W; }
+statement ::= GRANT privileges(P) ON grant_object(O) TO accounts(U) grant_options(W) grant_as(G). {
+    struct ast_grant *grant = build_grant(p, AST_GRANT, P, O, U);
+    grant->with_grant = W;
+    grant->grantor = G; }
 statement ::= GRANT privileges(P) TO accounts(U) grant_admin(W). {
     build_grant(p, AST_GRANT, P, NULL, U)->with_grant = W; }
 statement ::= GRANT PROXY ON account(X) TO accounts(U) grant_options(W). {
@@ -103,6 +105,12 @@ ignore_unknown(A) ::= . { A = 0; }
 ignore_unknown(A) ::= IGNORE UNKNOWN USER. { A = 1; }
 grant_options(A) ::= . { A = 0; }
 grant_options(A) ::= WITH GRANT OPTION. { A = 1; }
+%type grant_as {struct ast_set_role *}
+grant_as(A) ::= . { A = NULL; }
+grant_as(A) ::= AS account(U) grant_roles(R). { A = R; A->accounts = *build_accounts(p, NULL, U); }
+%type grant_roles {struct ast_set_role *}
+grant_roles(A) ::= . { A = build_role_choice(p, AST_ROLES_NONE, NULL); }
+grant_roles(A) ::= WITH ROLE role_choice(R). { A = R; }
 grant_admin(A) ::= . { A = 0; }
 grant_admin(A) ::= WITH ADMIN OPTION. { A = 1; }
 %type privileges {struct ast_privileges *}
