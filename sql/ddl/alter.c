@@ -331,6 +331,8 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
             status = ddl_columns_rename(alter, actions);
         if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_columns_check_reuse(alter);
         if (pass == PASS_KEYS && status == STATUS_OK) status = ddl_checks_keep(alter);
+        if (pass == PASS_KEYS && status == STATUS_OK)
+            status = ddl_columns_imply_defaults(alter, actions);
         for (uint32_t i = 0; i < actions->count && status == STATUS_OK; i++) {
             const struct ast_alter *action = &actions->items[i];
             status = alter_yield(alter);

@@ -96,6 +96,29 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     return STATUS_OK;
 }
 
+static bool is_defined_by(const struct ast_alters *actions, struct slice name) {
+    for (uint32_t i = 0; i < actions->count; i++)
+        if (actions->items[i].column != NULL && slice_equal(actions->items[i].column->name, name))
+            return true;
+    return false;
+}
+
+/* As in MySQL, the first TIMESTAMP gets its default even if the statement does not name it. */
+enum status ddl_columns_imply_defaults(struct ddl_alter *alter, const struct ast_alters *actions) {
+    struct ddl_table *table = &alter->table;
+    enum status status = STATUS_OK;
+    if (!table->session->settings->has_old_timestamps) return STATUS_OK;
+    for (uint32_t i = 0, seen_count = 0; i < table->column_count && status == STATUS_OK; i++) {
+        struct column_definition *column = &table->columns[i];
+        if (column->type.kind != COLUMN_TIMESTAMP) continue;
+        if (seen_count++ == 0 || is_defined_by(actions, column->name))
+            status = ddl_column_imply_default(table, i);
+        if (alter->sources[i] < 0 && column->default_kind == DEFAULT_NOW)
+            fill_absent(alter, column);
+    }
+    return status;
+}
+
 /* Applies MODIFY or CHANGE COLUMN. The controller later decides whether the new type needs a copy.
  */
 static enum status change_column(struct ddl_alter *alter, const struct ast_alter *action) {

@@ -155,6 +155,37 @@ static enum status set_attributes(struct ddl_table *table, const struct ast_colu
     return ndb_comment_check_column(table, out->comment);
 }
 
+/* Applies default_collation_for_utf8mb4 and explicit_defaults_for_timestamp to a column's type. */
+static void apply_session(struct session *session, const struct ast_column *ast,
+                          struct column_type *type) {
+    if (type->collation == COLLATION_DEFAULT && ast->type->charset.size > 0 &&
+        ast->type->collation.size == 0)
+        type->collation = settings_default_collation(session, CHARSET_UTF8MB4);
+    if (session->settings->has_old_timestamps && type->kind == COLUMN_TIMESTAMP &&
+        ast->null == AST_NULL_UNSET)
+        type->flags |= COLUMN_NOT_NULL;
+}
+
+enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place) {
+    const struct settings *settings = table->session->settings;
+    struct column_definition *column = &table->columns[place];
+    if (!settings->has_old_timestamps || column->type.kind != COLUMN_TIMESTAMP ||
+        column_type_is_nullable(&column->type) || column->default_kind != DEFAULT_NONE ||
+        (column->options & COLUMN_GENERATED) != 0)
+        return STATUS_OK;
+    uint32_t first = 0;
+    while (table->columns[first].type.kind != COLUMN_TIMESTAMP) first++;
+    if (first == place && (column->options & COLUMN_ON_UPDATE_NOW) == 0) {
+        column->default_kind = DEFAULT_NOW;
+        column->options |= COLUMN_ON_UPDATE_NOW;
+        return STATUS_OK;
+    }
+    column->default_kind = DEFAULT_VALUE;
+    column->default_value = column_type_zero(&column->type);
+    return (settings->sql_mode & SQL_MODE_NO_ZERO_DATE) != 0 ? refuse_default(table, column)
+                                                             : STATUS_OK;
+}
+
 enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                             struct column_definition *out) {
     uint8_t hints = 0;
@@ -173,6 +204,7 @@ enum status ddl_column_make(struct ddl_table *table, const struct ast_column *as
     if (status == STATUS_OK && ast->has_srid)
         status = ddl_spatial_srid(table, ast->srid, &out->type);
     if (status != STATUS_OK) return status;
+    apply_session(table->session, ast, &out->type);
     if (ast->null == AST_NULL_REFUSED || ast->is_primary) out->type.flags |= COLUMN_NOT_NULL;
     if (ast->null == AST_NULL_ALLOWED && ast->is_primary)
         return diagnostics_error(table->diagnostics, ER_PRIMARY_CANT_HAVE_NULL);

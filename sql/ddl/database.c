@@ -10,8 +10,7 @@ static enum status option_charset(struct session *session, struct slice name,
     if (charset == NULL)
         return diagnostics_error(session->frame->diagnostics, ER_UNKNOWN_CHARACTER_SET,
                                  arena_text(session->frame->arena, name));
-    if (collation_charset(*collation_io)->id != charset->id)
-        *collation_io = charset->collation_default;
+    *collation_io = settings_default_collation(session, charset->id);
     return STATUS_OK;
 }
 

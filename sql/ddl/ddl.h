@@ -157,6 +157,9 @@ void ddl_storage_finish(struct ddl_table *table);
  * KEY and UNIQUE attributes imply. */
 MUST_USE enum status ddl_column_make(struct ddl_table *table, const struct ast_column *ast,
                                      struct column_definition *out);
+/* Gives a TIMESTAMP NOT NULL column the default that explicit_defaults_for_timestamp = OFF implies.
+ * That is the current time for the table's first TIMESTAMP, and zero for the others. */
+MUST_USE enum status ddl_column_imply_default(struct ddl_table *table, uint32_t place);
 MUST_USE enum status ddl_column_add(struct ddl_table *table, const struct ast_column *ast);
 /* Appends a column. Fails with ER_DUP_FIELDNAME (1060) or ER_TOO_MANY_FIELDS (1117). */
 MUST_USE enum status ddl_column_push(struct ddl_table *table,
@@ -318,6 +321,9 @@ void ddl_place_drop(struct ddl_alter *alter, uint32_t place);
 MUST_USE enum status ddl_columns_rename(struct ddl_alter *alter, const struct ast_alters *actions);
 /* Fails if an existing expression reads a renamed column whose name another column has taken. */
 MUST_USE enum status ddl_columns_check_reuse(const struct ddl_alter *alter);
+/* Calls ddl_column_imply_default once the columns have their final order. */
+MUST_USE enum status ddl_columns_imply_defaults(struct ddl_alter *alter,
+                                                const struct ast_alters *actions);
 /* Gives each kept column its id from the old definition, and each new one an unused id. */
 void ddl_place_identify(struct ddl_alter *alter);
 /* Copies the rows of `old` into `copy`, the new table of an ALTER, which clients cannot see yet. It

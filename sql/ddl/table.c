@@ -357,6 +357,8 @@ static enum status add_elements(struct ddl_table *table, const struct ast_create
         if (create->query == NULL) status = ddl_column_add(table, elements->columns.items[i]);
     for (uint32_t i = 0; i < elements->columns.count && status == STATUS_OK; i++)
         status = ddl_column_keys(table, elements->columns.items[i]);
+    for (uint32_t i = 0; i < table->column_count && status == STATUS_OK; i++)
+        status = ddl_column_imply_default(table, i);
     for (uint32_t i = 0; i < elements->keys.count && status == STATUS_OK; i++)
         status = ddl_index_add(table, elements->keys.items[i]);
     return status == STATUS_OK ? ddl_checks_create(table, elements) : status;

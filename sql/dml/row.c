@@ -206,6 +206,11 @@ static enum status convert_null(struct execution *execution, const struct column
                                 enum dml_null on_null, struct value *out) {
     *out = value_null();
     if (column_type_is_nullable(&column->type) || on_null == DML_NULL_LATER) return STATUS_OK;
+    if (column->type.kind == COLUMN_TIMESTAMP && (column->options & COLUMN_GENERATED) == 0 &&
+        execution->context != NULL && execution->context->has_old_timestamps) {
+        *out = dml_now(execution, column);
+        return STATUS_OK;
+    }
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     const char *name = arena_text(execution->eval->arena, column->name);
     if (on_null == DML_NULL_ERROR) return diagnostics_error(diagnostics, ER_BAD_NULL_ERROR, name);

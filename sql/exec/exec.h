@@ -92,6 +92,7 @@ struct exec_context {
     uint64_t safe_updates;          /* the variable sql_safe_updates */
     uint32_t sql_mode;              /* the variable sql_mode */
     uint8_t checks_foreign_keys;    /* the variable foreign_key_checks */
+    uint8_t has_old_timestamps;     /* a NULL for a TIMESTAMP NOT NULL means the current time */
     uint8_t explains_shards;        /* the variable tessera_explain_shards */
     struct binlog_journal *journal; /* receives the writes of an applier's batch (S9), or NULL */
     /* Returns whether the account has any privilege on the table. Error messages reveal details of

@@ -121,6 +121,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .safe_updates = settings->safe_updates,
         .sql_mode = (uint32_t)settings->sql_mode,
         .checks_foreign_keys = settings->checks_foreign_keys,
+        .has_old_timestamps = settings->has_old_timestamps,
         .explains_shards = settings->explains_shards,
         .may_see = may_see,
         .state_of = state_of,

@@ -197,6 +197,8 @@ static void settings_load(struct session *session) {
     settings->null_is_inserted_id = number_of(session, VARIABLE_sql_auto_is_null) != 0;
     settings->safe_updates = number_of(session, VARIABLE_sql_safe_updates) != 0;
     settings->checks_foreign_keys = number_of(session, VARIABLE_foreign_key_checks) != 0;
+    settings->has_old_timestamps =
+        number_of(session, VARIABLE_explicit_defaults_for_timestamp) == 0;
     settings->quote_names = number_of(session, VARIABLE_sql_quote_show_create) != 0;
     settings->require_primary_key = number_of(session, VARIABLE_sql_require_primary_key) != 0;
     settings->week_format = (uint8_t)number_of(session, VARIABLE_default_week_format);
@@ -250,12 +252,19 @@ static void put_text(struct session *session, enum variable variable, const char
     variable_store_put(&store_of(session)->variables, variable, &value);
 }
 
+uint16_t settings_default_collation(struct session *session, uint8_t charset) {
+    if (charset != CHARSET_UTF8MB4) return charset_find(charset)->collation_default;
+    const struct value name = setting(session, VARIABLE_default_collation_for_utf8mb4);
+    return slice_is_word(value_slice(&name), "utf8mb4_general_ci") ? COLLATION_UTF8MB4_GENERAL_CI
+                                                                   : COLLATION_DEFAULT;
+}
+
 static void put_client_charsets(struct session *session, const struct charset *charset) {
     put_text(session, VARIABLE_character_set_client, charset->name);
     put_text(session, VARIABLE_character_set_results, charset->name);
     put_text(session, VARIABLE_character_set_connection, charset->name);
     put_text(session, VARIABLE_collation_connection,
-             collation_find(charset->collation_default)->name);
+             collation_find(settings_default_collation(session, charset->id))->name);
 }
 
 enum status settings_put_names(struct session *session, struct slice name, struct slice collation) {
@@ -482,6 +491,19 @@ static enum status check_engine(struct session *session, struct value *value) {
     return STATUS_OK;
 }
 
+static enum status check_utf8mb4_default(struct session *session, struct value *value) {
+    const struct slice name = value_is_null(value) ? SLICE_LITERAL("NULL") : value_slice(value);
+    const struct collation *found = collation_find_name(name);
+    if (found == NULL ||
+        (found->id != COLLATION_DEFAULT && found->id != COLLATION_UTF8MB4_GENERAL_CI))
+        return diagnostics_error(session->frame->diagnostics,
+                                 found == NULL ? ER_UNKNOWN_COLLATION
+                                               : ER_INVALID_DEFAULT_UTF8MB4_COLLATION,
+                                 session_text(session, name));
+    *value = text_of(found->name);
+    return STATUS_OK;
+}
+
 /* Validates the string variables whose legal values variable.def cannot express. `before` is the
  * variable's current value. */
 static enum status check_text(struct session *session, enum variable variable, struct value before,
@@ -490,6 +512,8 @@ static enum status check_text(struct session *session, enum variable variable, s
         return check_locale(session, variable, value);
     if (variable == VARIABLE_optimizer_switch || variable == VARIABLE_tessera_switch)
         return complete_switch(session, variable, before, value);
+    if (variable == VARIABLE_default_collation_for_utf8mb4)
+        return check_utf8mb4_default(session, value);
     if (variable == VARIABLE_default_storage_engine) return check_engine(session, value);
     if (variable == VARIABLE_event_scheduler) return check_scheduler(session, before, value);
     if (variable == VARIABLE_slow_query_log_file || variable == VARIABLE_general_log_file)

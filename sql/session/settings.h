@@ -27,6 +27,7 @@ struct settings {
     uint8_t is_autocommit, isolation, is_read_only, completion;
     uint8_t null_is_inserted_id; /* sql_auto_is_null */
     uint8_t safe_updates, quote_names, require_primary_key, checks_foreign_keys;
+    uint8_t has_old_timestamps; /* explicit_defaults_for_timestamp is OFF. */
     uint8_t division_scale, week_format;
     uint8_t cipher_mode, cipher_key_bytes; /* block_encryption_mode */
     uint8_t tracks_schema, tracks_state, tracks_transaction;
@@ -58,6 +59,8 @@ void settings_close(struct session *session);
 struct value settings_global(const struct sql_server *server, enum variable variable);
 /* Returns the value of SELECT @@x, including computed variables such as warning_count. */
 struct value settings_read(struct session *session, enum ast_scope scope, enum variable variable);
+/* Returns the collation that a character set has if a statement names none. */
+uint16_t settings_default_collation(struct session *session, uint8_t charset);
 /* Returns the bits of enum parse_mode for a value of sql_mode. */
 uint32_t settings_parse_mode_of(struct slice sql_mode);
 /* Validates a value and sets the session's variable. Beyond the checks of variable_accept, it

@@ -54,13 +54,13 @@ static struct binlog_query query_of(struct session *session, enum ast_kind kind)
         .client_collation = COLLATION_DEFAULT,
         .connection_collation = settings->connection_collation,
         .server_collation = collation_of(session, VARIABLE_collation_server),
-        .utf8mb4_collation = COLLATION_DEFAULT,
+        .utf8mb4_collation = settings_default_collation(session, CHARSET_UTF8MB4),
         /* The zone SYSTEM is UTC in Tessera, but need not be on the consumer. */
         .time_zone = settings->zone == NULL ? SLICE_LITERAL("+00:00") : value_slice(&zone),
         .microseconds = (uint32_t)(session->command->now_us % 1000000),
         .invoker_user = session_principal(session)->account.user,
         .invoker_host = session_principal(session)->account.host,
-        .explicit_defaults_for_timestamp = BINLOG_ON,
+        .explicit_defaults_for_timestamp = settings->has_old_timestamps ? BINLOG_OFF : BINLOG_ON,
         .require_primary_key = settings->require_primary_key ? BINLOG_ON : BINLOG_OFF};
     /* Tessera accepts the names of engines that the consumer may lack. */
     if (kind == AST_CREATE_TABLE || kind == AST_ALTER_TABLE)
