@@ -143,8 +143,16 @@ uint16_t database_collation(struct session *session, struct slice database);
 /* Selects the session's default database, or none if `name` is empty. Also updates
  * collation_database and character_set_database. */
 void database_use(struct session *session, struct slice name);
+struct database_options {
+    uint16_t collation;
+    bool is_read_only;
+};
+struct database_options database_options_of(const struct schema *schema, struct slice database);
+/* Fails with ER_SCHEMA_READ_ONLY (3989) if the database is READ ONLY in the newest dictionary.
+ * Replication and restores are exempt. */
+MUST_USE enum status database_check_writable(struct session *session, struct slice database);
 /* Encodes a database's options for the dictionary, in the frame's arena. */
-struct slice database_options_encode(struct session *session, uint16_t collation);
+struct slice database_options_encode(struct session *session, struct database_options options);
 
 /* ---- column.c ---- */
 

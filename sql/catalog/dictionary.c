@@ -1,7 +1,7 @@
 /* dictionary.c: the stored options of a database, and a session's changes of the dictionary.
  *
- * A database's options are a u8 format and a u16 collation. Any other bytes are read as the
- * defaults.
+ * A database's options are a u8 format, a u16 collation and a u8 READ ONLY. Any other bytes are
+ * read as the defaults.
  */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -18,20 +18,70 @@
 #include "sql/session/metadata_wait.h"
 #include "sql/session/stage.h"
 
-struct slice database_options_encode(struct session *session, uint16_t collation) {
-    uint8_t *bytes = arena_alloc(session->frame->arena, 3);
+#define OPTIONS_BYTES 4
+
+struct slice database_options_encode(struct session *session, struct database_options options) {
+    uint8_t *bytes = arena_alloc(session->frame->arena, OPTIONS_BYTES);
     bytes[0] = FORMAT_LEVEL;
-    store_le16(bytes + 1, collation);
-    return slice_of(bytes, 3);
+    store_le16(bytes + 1, options.collation);
+    bytes[3] = options.is_read_only;
+    return slice_of(bytes, OPTIONS_BYTES);
+}
+
+struct database_options database_options_of(const struct schema *schema, struct slice database) {
+    struct slice bytes;
+    if (!schema_object(schema, database, SLICE_EMPTY, &bytes) || bytes.size != OPTIONS_BYTES ||
+        bytes.data[0] != FORMAT_LEVEL || collation_find(load_le16(bytes.data + 1)) == NULL)
+        return (struct database_options){.collation = COLLATION_DEFAULT};
+    return (struct database_options){load_le16(bytes.data + 1), bytes.data[3] != 0};
 }
 
 uint16_t database_collation(struct session *session, struct slice database) {
-    struct slice bytes;
     if (catalog_is_virtual(database)) return COLLATION_UTF8MB3_GENERAL_CI;
-    if (!schema_object(session->schema, database, SLICE_EMPTY, &bytes)) return COLLATION_DEFAULT;
-    if (bytes.size != 3 || bytes.data[0] != FORMAT_LEVEL) return COLLATION_DEFAULT;
-    uint16_t collation = load_le16(bytes.data + 1);
-    return collation_find(collation) != NULL ? collation : COLLATION_DEFAULT;
+    return database_options_of(session->schema, database).collation;
+}
+
+/* Every write asks this, so the answer is kept for as long as the dictionary stays the same. */
+static bool has_read_only_database(struct sql_server *server, const struct schema *schema) {
+    if (server->databases_version == schema_version(schema)) return server->has_read_only_database;
+    struct schema_cursor cursor = {0};
+    bool is_found = false;
+    for (struct slice name; !is_found && schema_next_database(schema, &cursor, &name);)
+        is_found = database_options_of(schema, name).is_read_only;
+    server->databases_version = schema_version(schema);
+    server->has_read_only_database = is_found;
+    return is_found;
+}
+
+enum status database_check_writable(struct session *session, struct slice database) {
+    const struct schema *newest = schema_current(session_cluster(session));
+    if (newest == NULL || !has_read_only_database(session->server, newest) ||
+        session_follows_binlog(session) || session->frame->loads_backup ||
+        !database_options_of(newest, database).is_read_only)
+        return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, ER_SCHEMA_READ_ONLY,
+                             session_text(session, database));
+}
+
+/* ALTER DATABASE has its own check, and a CALL changes the dictionary only for a restore. */
+static enum status check_writable(struct session *session, const struct ddl_change *change) {
+    const struct ast_statement *statement = session->frame->statement;
+    if (statement == NULL || statement->kind == AST_ALTER_DATABASE || statement->kind == AST_CALL)
+        return STATUS_OK;
+    enum status status = database_check_writable(session, change->database);
+    for (uint32_t i = 0; i < change->part_count && status == STATUS_OK; i++)
+        status = database_check_writable(session, change->parts[i].database);
+    for (uint32_t i = 0; i < change->rename_count && status == STATUS_OK; i++) {
+        status = database_check_writable(session, change->renames[i].database);
+        if (status == STATUS_OK)
+            status = database_check_writable(session, change->renames[i].new_database);
+    }
+    const struct table *partitioned =
+        change->kind == DDL_EXCHANGE_PARTITION
+            ? schema_table_by_id(session->schema, change->partitioned_id)
+            : NULL;
+    if (status != STATUS_OK || partitioned == NULL) return status;
+    return database_check_writable(session, partitioned->definition->database);
 }
 
 void database_use(struct session *session, struct slice name) {
@@ -82,6 +132,7 @@ static enum status change_send(struct session *session, const struct ddl_change 
 
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
     enum status allowed = system_table_check_change(session, change);
+    if (allowed == STATUS_OK) allowed = check_writable(session, change);
     if (allowed == STATUS_OK && session->frame->statement != NULL)
         allowed = session->frame->log_change(session, change);
     if (allowed != STATUS_OK) return allowed;

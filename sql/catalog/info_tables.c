@@ -167,6 +167,18 @@ static enum status row_of_database(struct info_row *row, struct slice database) 
 
 enum status info_schemata(struct info_row *row) { return each_database(row, row_of_database); }
 
+static enum status row_of_extension(struct info_row *row, struct slice database) {
+    info_literal(row, CATALOG);
+    info_text(row, database);
+    info_literal(
+        row, database_options_of(row->session->schema, database).is_read_only ? "READ ONLY=1" : "");
+    return info_emit(row);
+}
+
+enum status info_schemata_extensions(struct info_row *row) {
+    return each_database(row, row_of_extension);
+}
+
 /* ---- TABLES ---- */
 
 /* Returns whether the query uses any of the row's next `count` columns. */

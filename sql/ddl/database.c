@@ -46,21 +46,21 @@ enum status ddl_database_collation(struct session *session, const struct ast_opt
     return status;
 }
 
-static enum status check_options(struct session *session, const struct ast_options *options) {
+static enum status check_options(struct session *session, const struct ast_statement *statement) {
+    const struct ast_options *options = &statement->database->options;
     for (uint32_t i = 0; i < options->count; i++) {
         const struct ast_option *option = &options->items[i];
-        bool is_off = slice_equal_nocase(option->value, SLICE_LITERAL("N")) ||
-                      slice_equal(option->value, SLICE_LITERAL("0")) ||
-                      slice_equal_nocase(option->value, SLICE_LITERAL("DEFAULT"));
-        is_off |= option->kind == AST_OPTION_READ_ONLY && option->value.size == 0;
+        if (option->kind == AST_OPTION_READ_ONLY &&
+            (option->number > 1 || statement->kind != AST_ALTER_DATABASE))
+            return diagnostics_error_text(session->frame->diagnostics, ER_PARSE_ERROR,
+                                          "You have an error in your SQL syntax near 'READ ONLY'");
         if (option->kind == AST_OPTION_ENCRYPTION &&
             !slice_equal_nocase(option->value, SLICE_LITERAL("N")) &&
             !slice_equal_nocase(option->value, SLICE_LITERAL("Y")))
             return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE,
                                      "argument (should be Y or N)",
                                      arena_text(session->frame->arena, option->value));
-        bool is_known = option->kind == AST_OPTION_CHARSET || option->kind == AST_OPTION_COLLATE;
-        if (!is_known && !is_off)
+        if (option->kind == AST_OPTION_ENCRYPTION && slice_is_word(option->value, "Y"))
             return diagnostics_unsupported(session->frame->diagnostics, "this database option");
     }
     return STATUS_OK;
@@ -82,7 +82,8 @@ static enum status create(struct session *session, const struct ast_database *as
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_CREATE_DATABASE,
                                 .database = ast->name,
-                                .object = database_options_encode(session, collation)};
+                                .object = database_options_encode(
+                                    session, (struct database_options){.collation = collation})};
     status = schema_has_database(session->schema, ast->name) ? STATUS_DUPLICATE
                                                              : dictionary_change(session, &change);
     if (status == STATUS_DUPLICATE && ast->if_exists) {
@@ -96,21 +97,52 @@ static enum status create(struct session *session, const struct ast_database *as
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
+static enum status refuse_system(struct session *session) {
+    return diagnostics_error_text(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
+                                  "Access to system schema 'mysql' is rejected.");
+}
+
+static enum status option_read_only(struct session *session, struct slice name,
+                                    const struct ast_options *options, bool *is_read_only_io) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < options->count; i++) {
+        const bool is_on = options->items[i].number != 0;
+        if (options->items[i].kind != AST_OPTION_READ_ONLY) continue;
+        if (count++ > 0 && is_on != *is_read_only_io)
+            return diagnostics_error(session->frame->diagnostics, ER_CONFLICTING_DECLARATIONS,
+                                     "READ ONLY", "=0", "READ ONLY", "=1");
+        *is_read_only_io = is_on;
+    }
+    if (!*is_read_only_io) return STATUS_OK;
+    if (slice_equal(name, SYSTEM_DATABASE)) return refuse_system(session);
+    /* Other options cannot change while the database stays read-only. */
+    return count < options->count ? database_check_writable(session, name) : STATUS_OK;
+}
+
 static enum status alter(struct session *session, struct slice name,
                          const struct ast_options *options) {
-    uint16_t collation = database_collation(session, name);
+    struct database_options stored = database_options_of(session->schema, name);
     if (!schema_has_database(session->schema, name))
         return diagnostics_error(session->frame->diagnostics, ER_BAD_DB_ERROR,
                                  arena_text(session->frame->arena, name));
-    enum status status = ddl_database_collation(session, options, &collation);
+    enum status status = ddl_database_collation(session, options, &stored.collation);
+    if (status == STATUS_OK)
+        status = option_read_only(session, name, options, &stored.is_read_only);
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                 .database = name,
-                                .object = database_options_encode(session, collation)};
-    status = dictionary_change(session, &change);
+                                .object = database_options_encode(session, stored),
+                                .based_on = schema_version(session->schema)};
+    /* The lock waits for the transactions that have written, so that none commits afterwards. */
+    const struct table_access all = {.database = name, .mode = TABLE_LOCK_READ};
+    status = stored.is_read_only
+                 ? table_lock_change(session, &(struct ddl_lock){DDL_LOCK_WHOLE, &all, 1}, &change)
+                 : dictionary_change(session, &change);
     session->frame->answer->affected_rows = 1;
-    if (status != STATUS_OK) return ddl_refused(session, status);
-    if (slice_equal(session_database(session), name)) settings_put_database(session, collation);
+    if (status != STATUS_OK)
+        return status == STATUS_OLD_SCHEMA ? status : ddl_refused(session, status);
+    if (slice_equal(session_database(session), name))
+        settings_put_database(session, stored.collation);
     return STATUS_OK;
 }
 
@@ -147,9 +179,7 @@ static enum status drop(struct session *session, const struct ast_database *ast)
         if (checked != STATUS_OK) return checked;
     }
     struct ddl_change change = {.kind = DDL_DROP_DATABASE, .database = ast->name};
-    if (slice_equal(ast->name, SYSTEM_DATABASE))
-        return diagnostics_error_text(session->frame->diagnostics, ER_DBACCESS_DENIED_ERROR,
-                                      "Access to system schema 'mysql' is rejected.");
+    if (slice_equal(ast->name, SYSTEM_DATABASE)) return refuse_system(session);
     enum status status = schema_has_database(session->schema, ast->name)
                              ? ddl_change_locked(session, DDL_LOCK_WHOLE, SLICE_EMPTY, &change)
                              : STATUS_NOT_FOUND;
@@ -171,14 +201,14 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     struct slice name;
     enum status status = catalog_database(session, ast->name, &name);
     if (status != STATUS_OK) return status;
-    status = check_options(session, &ast->options);
+    status = check_options(session, statement);
     if (status != STATUS_OK) return status;
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
-    if (statement->kind == AST_DROP_DATABASE) {
-        do status = drop(session, ast);
-        /* The dictionary changed while we waited for the lock, so the checks run again. */
-        while (status == STATUS_OLD_SCHEMA);
-        return status;
-    }
-    return alter(session, arena_copy(session->frame->arena, name), &ast->options);
+    name = arena_copy(session->frame->arena, name);
+    do
+        status = statement->kind == AST_DROP_DATABASE ? drop(session, ast)
+                                                      : alter(session, name, &ast->options);
+    /* The dictionary changed while we waited for the lock, so the checks run again. */
+    while (status == STATUS_OLD_SCHEMA);
+    return status;
 }

@@ -109,6 +109,7 @@ struct gate {
     /* The number of entries in session->table_uses, the tables that the transaction has used,
      * before this statement. */
     uint32_t kept_count;
+    enum status refusal; /* Not OK if the statement writes in a READ ONLY database. */
     bool writes;
     bool is_outdated; /* The plan has an old definition of a table (TABLE-LOCK-GATE-4). */
     struct obstacle obstacle;
@@ -182,6 +183,9 @@ static void gate_use(struct gate *gate, const struct table *table, enum table_lo
     }
     uint8_t used = use_mode(uses, uses->count, definition->id);
     if (used >= mode) return;
+    if (mode == TABLE_LOCK_WRITE && gate->refusal == STATUS_OK &&
+        (definition->options & TABLE_TEMPORARY) == 0)
+        gate->refusal = database_check_writable(session, definition->database);
     if (used == 0 && gate->newest != session->schema && !is_current(gate, table))
         gate->is_outdated = true;
     gate_record(gate, definition->id, mode);
@@ -262,7 +266,7 @@ static void gate_use_all(struct gate *gate, const struct bound_statement *bound)
 
 /* Checks the statement's tables against the table locks, without waiting. Returns OK if the tables
  * are now recorded as used by the transaction, OLD_SCHEMA if the plan is outdated, and BUSY if the
- * lock in *obstacle_out blocks the statement. */
+ * lock in *obstacle_out blocks the statement. Any other status comes with an error. */
 static enum status gate_pass(struct session *session, const struct needs *needs,
                              struct obstacle *obstacle_out) {
     struct table_uses *uses = &session->table_uses;
@@ -274,7 +278,7 @@ static enum status gate_pass(struct session *session, const struct needs *needs,
         gate_use_all(&gate, needs->bound);
     else
         gate_use_name(&gate, needs->procedure);
-    if (!gate.obstacle.exists && !gate.is_outdated) {
+    if (!gate.obstacle.exists && !gate.is_outdated && gate.refusal == STATUS_OK) {
         uses->is_writing |= gate.writes;
         return STATUS_OK;
     }
@@ -282,6 +286,7 @@ static enum status gate_pass(struct session *session, const struct needs *needs,
      * statement that is itself waiting (TABLE-LOCK-GATE-3). */
     uses->count = gate.kept_count;
     *obstacle_out = gate.obstacle;
+    if (gate.refusal != STATUS_OK) return gate.refusal;
     return gate.is_outdated ? STATUS_OLD_SCHEMA : STATUS_BUSY;
 }
 
@@ -391,8 +396,10 @@ enum status table_lock_pass_accesses(struct session *session, const struct bound
     if (status == STATUS_OK && session->table_locks->has_locks)
         status = check_own_all(session, bound);
     if (status != STATUS_OK) return status;
-    if (gate_pass(session, &needs, &obstacle) != STATUS_OK)
+    status = gate_pass(session, &needs, &obstacle);
+    if (status == STATUS_BUSY || status == STATUS_OLD_SCHEMA)
         return pass_later(session, &needs, &obstacle);
+    if (status != STATUS_OK) return status;
     session->counts.transactions.tables_passed += bound->access_count;
     return STATUS_OK;
 }

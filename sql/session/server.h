@@ -106,6 +106,9 @@ struct sql_server {
     uint64_t deadlock_search_us;
     struct slice_map redis_leaders; /* The queues of writers (sql/redis/group_commit.c). */
     struct info_schema *info;
+    /* Whether any database is READ ONLY in that dictionary version (sql/catalog/dictionary.c). */
+    uint32_t databases_version;
+    bool has_read_only_database;
     /* Generates replication_applier_status_by_worker (sql/statement/replica/status.c). */
     enum status (*applier_rows)(struct info_row *row);
     /* Calls a stored function from an expression (sql/routine/function.c). */

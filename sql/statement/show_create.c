@@ -282,5 +282,7 @@ struct slice show_create_database(struct session *session, struct slice name, en
     if (!collation_find(collation)->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(&out, " COLLATE %s", collation_find(collation)->name);
     buffer_append_text(&out, " */ /*!80016 DEFAULT ENCRYPTION='N' */");
+    if (database_options_of(session->schema, name).is_read_only)
+        buffer_append_text(&out, " /* READ ONLY = 1 */");
     return buffer_slice(&out);
 }
