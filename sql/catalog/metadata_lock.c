@@ -159,7 +159,8 @@ static void put_session(struct buffer *out, const struct session *session,
                                 is_step ? stage->serial : wait->id,
                                 wait->since_wall_us,
                                 wait->blocker_id,
-                                session->table_uses.is_writing};
+                                session->table_uses.is_writing,
+                                session->table_uses.is_defining};
     put_numbers(out, numbers, ARRAY_COUNT(numbers));
     put_uses(out, session, newest);
     put_outdated(out, session);
@@ -239,6 +240,7 @@ static void take_session(struct list_reader *from, struct session_locks_list *li
     session->since_wall_us = take_number(from);
     session->blocker_id = take_number(from);
     session->is_writing = take_number(from) != 0;
+    session->is_defining = take_number(from) != 0;
     from->lock_capacity = from->txn_capacity = 0;
 }
 

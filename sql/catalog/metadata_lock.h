@@ -29,7 +29,7 @@ struct session_locks {
     uint64_t id;
     enum metadata_wait_kind wait_kind;
     uint64_t wait_id, since_wall_us, blocker_id; /* As in struct metadata_wait. */
-    bool is_writing;                             /* As in struct table_uses. */
+    bool is_writing, is_defining;                /* As in struct table_uses. */
     struct metadata_lock *locks;
     struct txn_name *txns;
     uint32_t lock_count, txn_count;

@@ -1,5 +1,6 @@
 sources = files(
     'answer.c',
+    'backup_lock.c',
     'charset_sink.c',
     'entry.c',
     'gtid_next.c',

@@ -41,8 +41,9 @@ enum status table_lock_report_lost(struct session *session) {
 
 enum status table_lock_check_kept(struct session *session) {
     const struct table_lock_holder *holder = session->table_locks;
-    bool is_kept =
-        !holder->has_locks || holder->incarnation == cluster_incarnation(session_cluster(session));
+    const uint32_t now = cluster_incarnation(session_cluster(session));
+    bool is_kept = (!holder->has_locks || holder->incarnation == now) &&
+                   (holder->backup_incarnation == 0 || holder->backup_incarnation == now);
     return is_kept ? STATUS_OK : table_lock_report_lost(session);
 }
 

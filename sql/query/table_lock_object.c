@@ -161,6 +161,7 @@ const char *table_wait_state(const struct table_access *object) {
  * table lock hold nothing, so they are in no deadlock and need not search for one. */
 static bool holds_something(const struct session *session) {
     return session->table_uses.count > 0 || session->table_locks->incarnation != 0 ||
+           session->table_locks->backup_incarnation != 0 ||
            !list_is_empty(&session->lock_owner.requests);
 }
 

@@ -87,9 +87,10 @@ struct table_lock_holder {
     /* While the stored locks are LOCK_RESERVED, the dictionary version at which the session asked
      * for them, which orders the reservations. Otherwise 0. */
     uint32_t ticket;
-    bool has_locks;     /* The session holds LOCK TABLES or FLUSH TABLES WITH READ LOCK. */
-    bool has_read_lock; /* The session holds FLUSH TABLES WITH READ LOCK. */
-    bool has_waited;    /* The session had to wait for the last lock that it took. */
+    uint32_t backup_incarnation; /* Like `incarnation`, for LOCK INSTANCE (backup_lock.c). */
+    bool has_locks;              /* The session holds LOCK TABLES or FLUSH TABLES WITH READ LOCK. */
+    bool has_read_lock;          /* The session holds FLUSH TABLES WITH READ LOCK. */
+    bool has_waited;             /* The session had to wait for the last lock that it took. */
     /* The last OLD_SCHEMA of a statement in a trigger or stored function came from a wait for a
      * table lock. */
     bool was_blocked;

@@ -33,7 +33,8 @@ struct table_uses {
     /* The SQL daemon's incarnation (its id since it last joined the cluster) when the transaction
      * used its first table. */
     uint32_t incarnation;
-    uint8_t is_writing; /* A writing statement, or the commit of writes, is running. */
+    uint8_t is_writing;  /* A writing statement, or the commit of writes, is running. */
+    uint8_t is_defining; /* A DDL statement is running (sql/query/backup_lock.c). */
 };
 
 /* Returns the id by which `uses` knows a view or stored routine. If no use has that name yet, it

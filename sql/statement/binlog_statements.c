@@ -6,6 +6,7 @@
 #include "row/text/collation.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/consumer.h"
+#include "sql/query/backup_lock.h"
 #include "sql/statement/binlog_cursor.h"
 #include "sql/statement/show_private.h"
 
@@ -223,6 +224,9 @@ enum status purge_run(struct session *session, const struct ast_statement *state
     struct binlog_boundary end;
     struct binlog_file_list files = {0};
     uint64_t before_s = 0;
+    if (backup_lock_is_taken(session))
+        return diagnostics_error(session->frame->diagnostics,
+                                 ER_CANNOT_PURGE_BINLOG_WITH_BACKUP_LOCK);
     enum status status =
         purge->before == NULL ? STATUS_OK : purge_time(session, purge->before, &before_s);
     if (status != STATUS_OK || !client_open(session, &client)) return status;

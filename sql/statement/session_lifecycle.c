@@ -15,6 +15,7 @@
 #include "sql/catalog/role.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/redact.h"
+#include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_group.h"
 #include "sql/query/table_lock.h"
@@ -149,6 +150,7 @@ struct session *session_open(struct sql_server *server, const struct session_opt
 static void release_tables(struct session *session) {
     if (table_lock_is_held(session) && fiber_is_live(session->waiter->fiber))
         table_lock_release(session);
+    (void)backup_lock_release(session);
 }
 
 void session_close(struct session *session) {

@@ -24,6 +24,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/role.h"
 #include "sql/ddl/ddl.h"
+#include "sql/query/backup_lock.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_only.h"
 #include "sql/query/table_lock.h"
@@ -156,8 +157,8 @@ static const struct statement_rule rules[AST_UNSUPPORTED + 1] = {
     [AST_STOP_REPLICA] = {stop_replica_run, needs_for_replica, RULE_COMMITS},
     [AST_RESET_REPLICA] = {reset_replica_run, needs_for_replica, RULE_COMMITS},
     [AST_BINLOG] = {binlog_run, needs_for_binlog, RULE_UNPREPARED},
-    [AST_LOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
-    [AST_UNLOCK_INSTANCE] = {NULL, needs_for_backup_lock, 0},
+    [AST_LOCK_INSTANCE] = {lock_instance_run, needs_for_backup_lock, 0},
+    [AST_UNLOCK_INSTANCE] = {unlock_instance_run, needs_for_backup_lock, 0},
     [AST_SHUTDOWN] = {NULL, needs_for_shutdown, 0},
     [AST_RESTART] = {NULL, needs_for_shutdown, 0},
 };
@@ -425,6 +426,29 @@ static enum status admit_ddl(struct session *session, const struct ast_statement
     return binlog_admit_write(session);
 }
 
+static bool is_temporary_name(const struct session *session, const struct ast_name *name) {
+    return temporary_find(session, name->schema.size > 0 ? name->schema : session->frame->database,
+                          name->object) != NULL;
+}
+
+/* Returns whether LOCK INSTANCE FOR BACKUP in another session makes the statement wait. */
+static bool needs_backup_lock(const struct session *session,
+                              const struct ast_statement *statement) {
+    if (!statement_is_ddl(statement))
+        return statement->kind == AST_OPTIMIZE_TABLE || statement->kind == AST_REPAIR_TABLE;
+    switch ((int)statement->kind) {
+    case AST_ALTER_TABLE: return !is_temporary_name(session, &statement->alter_table->table);
+    case AST_CREATE_INDEX: return !is_temporary_name(session, &statement->create_index->table);
+    case AST_DROP_INDEX: return !is_temporary_name(session, &statement->drop_index->table);
+    case AST_DROP_TABLE:
+    case AST_TRUNCATE:
+        for (uint32_t i = 0; i < statement->drop->names.count; i++)
+            if (!is_temporary_name(session, &statement->drop->names.items[i])) return true;
+        return false;
+    }
+    return true;
+}
+
 static enum status dispatch(struct session *session, const struct ast_statement *statement) {
     const struct statement_rule *rule = &rules[statement->kind];
     if ((rule->flags & RULE_QUERY) == 0) session->counts.tallies[tally_of(statement)]++;
@@ -452,9 +476,13 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (flags_of(rule, statement) & RULE_COMMITS) status = transaction_commit_implicitly(session);
     if (status == STATUS_OK) status = statement_authorize(session, statement);
     if (status == STATUS_OK && (rule->flags & RULE_COMMITS))
-        status = table_lock_pass_ddl(session, statement);
+        status = needs_backup_lock(session, statement) ? backup_lock_pass_ddl(session, statement)
+                                                       : table_lock_pass_ddl(session, statement);
     if (status == STATUS_OK && statement_is_ddl(statement)) status = admit_ddl(session, statement);
-    if (status != STATUS_OK && (rule->flags & RULE_COMMITS)) table_lock_give_back(session);
+    if (status != STATUS_OK && (rule->flags & RULE_COMMITS)) {
+        table_lock_give_back(session);
+        if (!routine_is_inner(session)) session->table_uses.is_defining = 0;
+    }
     if (status != STATUS_OK) return status;
     if (rule->flags & RULE_QUERY) return query_run_tree(session, statement);
     if (rule->run == NULL) /* The kind is not supported (STATEMENT-1). */
@@ -469,6 +497,7 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     if (rule->flags & RULE_COMMITS) {
         session_stage_end(session);
         table_lock_follow(session, statement);
+        if (!routine_is_inner(session)) session->table_uses.is_defining = 0;
     }
     bool is_restored = session->frame->run == NULL && statement_keeps_diagnostics(statement);
     if (status == STATUS_OK && is_restored) diagnostics_restore(session);
