@@ -172,7 +172,7 @@ struct binlog_event {
         struct binlog_format format;         /* FORMAT_DESCRIPTION */
         struct binlog_place place;           /* ROTATE, HEARTBEAT, HEARTBEAT_V2 */
         struct binlog_gtid gtid;             /* binlog_is_gtid */
-        struct binlog_query query;           /* QUERY */
+        struct binlog_query query;           /* QUERY, EXECUTE_LOAD_QUERY */
         struct binlog_rows rows;             /* binlog_is_rows */
         struct binlog_xa_prepare xa_prepare; /* XA_PREPARE */
         struct binlog_payload payload;       /* TRANSACTION_PAYLOAD */

@@ -203,6 +203,7 @@ static enum status decode_body(struct reader *reader, struct binlog_event *event
     case BINLOG_GTID:
     case BINLOG_ANONYMOUS_GTID: decode_gtid(reader, &event->gtid); break;
     case BINLOG_TAGGED_GTID: decode_tagged_gtid(reader, &event->gtid); break;
+    case BINLOG_EXECUTE_LOAD_QUERY:
     case BINLOG_QUERY: query_decode(reader, &event->header, &event->query); break;
     case BINLOG_XID: event->xid = reader_u64(reader); break;
     case BINLOG_XA_PREPARE: decode_xa_prepare(reader, &event->xa_prepare); break;

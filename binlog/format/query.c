@@ -30,6 +30,8 @@ enum status_variable {
 };
 /* A larger count of updated databases means "many", and no names follow it. */
 #define UPDATED_DATABASES_MAX 16
+/* An Execute_load_query event describes its file in this many bytes before the variables. */
+#define LOAD_HEADER_BYTES 13
 
 static struct slice short_text(struct slice text) { return slice_part(text, 0, UINT8_MAX); }
 
@@ -162,7 +164,9 @@ void query_decode(struct reader *reader, const struct binlog_header *header,
     query_out->duration_s = reader_u32(reader);
     const size_t database_size = reader_u8(reader);
     query_out->error_code = reader_u16(reader);
-    struct reader variables = reader_of(reader_take(reader, reader_u16(reader)));
+    const size_t variables_size = reader_u16(reader);
+    if (header->type == BINLOG_EXECUTE_LOAD_QUERY) reader_take(reader, LOAD_HEADER_BYTES);
+    struct reader variables = reader_of(reader_take(reader, variables_size));
     while (reader_left(&variables) > 0) read_variable(&variables, query_out);
     if (variables.failed) reader_fail(reader);
     query_out->database = reader_take(reader, database_size);

@@ -68,6 +68,7 @@ struct ddl_table {
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
     bool names_disk;            /* The statement has STORAGE DISK or a tablespace with files. */
+    bool names_collation;       /* The statement has the table option COLLATE. */
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
     struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */

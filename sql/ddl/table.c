@@ -94,7 +94,14 @@ int32_t ddl_table_find(const struct ddl_table *table, struct slice column) {
 
 static enum status option_collation(struct ddl_table *table, const struct ast_option *option) {
     struct ast_options one = {.items = (struct ast_option *)option, .count = 1};
-    return ddl_database_collation(table->session, &one, &table->definition.collation);
+    uint16_t collation = table->definition.collation;
+    enum status status = ddl_database_collation(table->session, &one, &collation);
+    table->names_collation |= option->kind == AST_OPTION_COLLATE;
+    /* A character set after a COLLATE of that set does not replace the collation by its default. */
+    if (option->kind == AST_OPTION_COLLATE || !table->names_collation ||
+        collation_charset(collation) != collation_charset(table->definition.collation))
+        table->definition.collation = collation;
+    return status;
 }
 
 static enum status option_auto_id_cache(struct ddl_table *table, uint64_t size) {

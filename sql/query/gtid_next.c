@@ -16,6 +16,7 @@
 #include "binlog/format/journal.h"
 #include "cluster/transaction.h"
 #include "sql/catalog/binlog.h"
+#include "sql/catalog/privilege.h"
 #include "sql/catalog/replica_state.h"
 #include "sql/query/transaction.h"
 
@@ -62,7 +63,10 @@ static enum status own(struct session *session, struct slice text) {
     if (is_own(session, &gtid.source))
         return diagnostics_unsupported(
             diagnostics, "gtid_next with this cluster's own UUID; use mysqlbinlog --skip-gtids");
-    enum status status = replica_state_create(session);
+    enum status status = gtid.source.tag[0] == '\0'
+                             ? STATUS_OK
+                             : privilege_check_global(session, PRIVILEGE(TRANSACTION_GTID_TAG));
+    if (status == STATUS_OK) status = replica_state_create(session);
     if (status == STATUS_OK) status = foreign_gtids_read(session, NULL, &executed, &purged);
     if (status != STATUS_OK) return status;
     struct chunk_source *source = session_source(session);

@@ -9,6 +9,7 @@ sources = files(
     'backup.c',
     'backup_list.c',
     'backup_rows.c',
+    'replica/adapt.c',
     'restore_rows.c',
     'describe.c',
     'event_guard.c',

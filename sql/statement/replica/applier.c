@@ -227,9 +227,7 @@ static enum status on_query(struct applier *applier, const struct binlog_event *
     if (begins_with(text, "SAVEPOINT ", &rest) || begins_with(text, "ROLLBACK TO ", &rest))
         return on_savepoint(applier, text);
     if (state == XA)
-        return begins_with(text, "XA END ", &rest)
-                   ? STATUS_OK
-                   : refuse(applier, "a statement in an XA transaction; set binlog_format = ROW");
+        return begins_with(text, "XA END ", &rest) ? STATUS_OK : ddl_apply(applier, event);
     if (rolls_back && applier->batch.rows_event_count > 0)
         return refuse(applier, "a transaction with row events ends with ROLLBACK");
     return commits || rolls_back ? end_transaction(applier) : on_ddl(applier, event);
@@ -276,6 +274,7 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
     if (binlog_is_rows(type) || type == BINLOG_TABLE_MAP || hidden_is_event(event))
         return on_rows(applier, event, bytes);
     switch ((int)type) {
+    case BINLOG_EXECUTE_LOAD_QUERY:
     case BINLOG_QUERY: return on_query(applier, event, bytes);
     case BINLOG_XID: return on_xid(applier);
     case BINLOG_XA_PREPARE: return on_xa_prepare(applier, event);
@@ -286,6 +285,12 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
     case BINLOG_HEARTBEAT:
     case BINLOG_HEARTBEAT_V2:
     case BINLOG_ROWS_QUERY:
+    /* These prepare a statement that changes rows, which is then either filtered out or refused. */
+    case BINLOG_INTVAR:
+    case BINLOG_RAND:
+    case BINLOG_BEGIN_LOAD_QUERY:
+    case BINLOG_APPEND_BLOCK:
+    case BINLOG_DELETE_FILE:
     case BINLOG_VIEW_CHANGE: return STATUS_OK;
     }
     bool skips = applier->machine.state == SKIPS_OPENED || applier->machine.state == SKIPS_ROWS;

@@ -17,10 +17,11 @@
 #include "cluster/dictionary.h"
 #include "cluster/dictionary/ddl.h"
 #include "sql/common/stack.h"
+#include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
 #include "sql/statement/statement.h"
 
-#define SETTING_COUNT_MAX 12
+#define SETTING_COUNT_MAX 16
 
 /* A statement on its way, in a frame of its own. */
 struct replicated {
@@ -56,13 +57,6 @@ static void restore_variables(struct replicated *replicated) {
     }
 }
 
-static bool mentions_timestamp(struct slice text) {
-    const struct slice word = SLICE_LITERAL("timestamp");
-    for (size_t at = 0; at < text.size; at++)
-        if (slice_equal_nocase(slice_part(text, at, word.size), word)) return true;
-    return false;
-}
-
 static enum status put_variables(struct replicated *replicated) {
     const struct binlog_query *query = &replicated->event->query;
     double time_s = replicated->event->header.time_s + query->microseconds / 1e6;
@@ -72,7 +66,10 @@ static enum status put_variables(struct replicated *replicated) {
         bool is_present;
         struct value value;
     } settings[] = {
-        {VARIABLE_sql_mode, true, value_of_uint(query->sql_mode)},
+        /* Tessera lacks this mode, which changes how CHAR values are read and not how they are
+         * stored. */
+        {VARIABLE_sql_mode, true,
+         value_of_uint(query->sql_mode & ~(uint64_t)SQL_MODE_PAD_CHAR_TO_FULL_LENGTH)},
         {VARIABLE_timestamp, true, value_of_double(time_s)},
         {VARIABLE_foreign_key_checks, true,
          value_of_int((query->options & BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS) == 0)},
@@ -88,10 +85,9 @@ static enum status put_variables(struct replicated *replicated) {
          value_of_uint(query->server_collation)},
         {VARIABLE_time_zone, query->time_zone.size > 0,
          value_of_string(query->time_zone, COLLATION_DEFAULT)},
-        /* These two would change the table, and Tessera refuses all but their defaults. */
-        {VARIABLE_explicit_defaults_for_timestamp,
-         query->explicit_defaults_for_timestamp == BINLOG_OFF && mentions_timestamp(query->text),
-         value_of_int(0)},
+        {VARIABLE_explicit_defaults_for_timestamp, true,
+         value_of_int(query->explicit_defaults_for_timestamp != BINLOG_OFF)},
+        {VARIABLE_lc_time_names, true, value_of_uint(query->time_names)},
         {VARIABLE_default_collation_for_utf8mb4, utf8mb4 != NULL,
          value_of_string(slice_of_text(utf8mb4 != NULL ? utf8mb4->name : ""), COLLATION_DEFAULT)},
     };
@@ -123,21 +119,18 @@ static struct slice without_start_transaction(struct slice text) {
                                                                     : text;
 }
 
-/* Returns END for a statement that concerns only the source's own caches, files or sessions. */
-static enum status check_kind(struct session *session, const struct ast_statement *ast) {
-    switch ((int)ast->kind) {
-    case AST_EMPTY:
-    case AST_FLUSH:
-    case AST_ALTER_INSTANCE:
-    case AST_ANALYZE_TABLE:
-    case AST_OPTIMIZE_TABLE:
-    case AST_REPAIR_TABLE: return STATUS_END;
-    case AST_DROP_TABLE: return ast->drop->is_temporary ? STATUS_END : STATUS_OK;
-    case AST_UNSUPPORTED:
+/* Returns END for a change of rows that is filtered out, and refuses any other one. */
+static enum status check_kind(const struct replicated *replicated) {
+    struct session *session = replicated->session;
+    const struct ast_statement *ast = replicated->source.ast;
+    if (ast->kind == AST_EMPTY) return STATUS_END;
+    if (ast->kind == AST_UNSUPPORTED)
         return diagnostics_unsupported(session->frame->diagnostics, ast_statement_name(ast));
-    }
     bool copies = ast->kind == AST_CREATE_TABLE && ast->create_table->query != NULL;
     if (statement_is_ddl(ast) && !copies) return STATUS_OK;
+    if (filter_skips_change(&replicated->applier->options->filter, &replicated->source,
+                            session->frame->arena))
+        return STATUS_END;
     return diagnostics_unsupported(
         session->frame->diagnostics,
         "a statement-format binlog; set binlog_format = ROW on the source");
@@ -164,17 +157,15 @@ static enum status prepare(struct replicated *replicated) {
     if (status != STATUS_OK) return status;
     source->text =
         without_start_transaction(statement_in_utf8(session, replicated->event->query.text));
+    if (adapt_is_local(source->text, session->settings->parse_mode)) return STATUS_END;
     status = parse(session, source->text, &replicated->ast);
     source->ast = replicated->ast;
-    if (status == STATUS_OK) status = check_kind(session, source->ast);
+    if (status == STATUS_OK) status = check_kind(replicated);
     if (status == STATUS_OK) status = filter_statement(filter, session, source, &text);
     if (status == STATUS_OK && text.data != source->text.data)
         status = parse(session, text, &replicated->ast);
     if (status == STATUS_OK) disable_event(session, replicated->ast);
-    /* The statement does not name the trigger's table, which may have been filtered out. */
-    if (status == STATUS_OK && replicated->ast->kind == AST_DROP_TRIGGER)
-        replicated->ast->routine->if_exists = true;
-    return status;
+    return status == STATUS_OK ? adapt_statement(session, replicated->ast) : status;
 }
 
 /* ---- exactly once ---- */

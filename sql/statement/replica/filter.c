@@ -180,6 +180,50 @@ static void note_statement(struct changed_names *names, const struct ast_stateme
         note(names, SYSTEM_DATABASE, SLICE_LITERAL("user"));
 }
 
+/* Returns whether an UPDATE or DELETE may change the table that it calls `alias`. */
+static bool is_target(const struct ast_statement *ast, struct slice alias) {
+    if (ast->kind == AST_DELETE) {
+        for (uint32_t i = 0; i < ast->delete->targets.count; i++)
+            if (slice_equal(ast->delete->targets.items[i].object, alias)) return true;
+        return !ast->delete->is_multi;
+    }
+    for (uint32_t i = 0; i < ast->update->set.count; i++) {
+        const struct slice table = ast->update->set.items[i].target->name.table;
+        if (table.size == 0 || slice_equal(table, alias)) return true;
+    }
+    return false;
+}
+
+static void note_targets(struct changed_names *names, const struct ast_statement *ast,
+                         const struct ast_table_ref *from) {
+    for (; from->kind == AST_TABLE_JOIN; from = from->left) note_targets(names, ast, from->right);
+    if (from->kind == AST_TABLE_NAMED &&
+        is_target(ast, from->alias.size > 0 ? from->alias : from->name.object))
+        note_name(names, &from->name);
+}
+
+bool filter_skips_change(const struct filter *filter, const struct filtered_statement *statement,
+                         struct arena *arena) {
+    const struct ast_statement *ast = statement->ast;
+    struct changed_names names = {.arena = arena, .database = statement->database};
+    struct ast_table_refs from = {0};
+    switch ((int)ast->kind) {
+    case AST_INSERT:
+    case AST_REPLACE: note_name(&names, &ast->insert->table); break;
+    case AST_LOAD: note_name(&names, &ast->load->table); break;
+    case AST_CREATE_TABLE: note_name(&names, &ast->create_table->table); break;
+    case AST_UPDATE: from = ast->update->tables; break;
+    case AST_DELETE: from = ast->delete->tables; break;
+    }
+    for (uint32_t i = 0; i < from.count; i++) note_targets(&names, ast, from.items[i]);
+    /* The same change in row format would be left out too. */
+    for (uint32_t i = 0; i < names.count; i++)
+        if (filter_table(filter, &names.items[i], arena) &&
+            !slice_equal(names.items[i].schema, SYSTEM_DATABASE))
+            return false;
+    return names.count > 0;
+}
+
 /* ---- the text of a statement ---- */
 
 static void append_name(struct buffer *out, const struct ast_name *name) {

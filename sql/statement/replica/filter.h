@@ -39,6 +39,9 @@ struct filtered_statement {
     const struct ast_statement *ast; /* Parsed from `text`. */
     struct slice text, database;     /* As the source has them. */
 };
+/* Returns whether a statement that changes rows changes only tables that are filtered out. */
+bool filter_skips_change(const struct filter *filter, const struct filtered_statement *statement,
+                         struct arena *arena);
 /* Returns the text to run in place of the statement, in the frame's arena. Returns END if the
  * statement is filtered out, and reports an error if it cannot be divided. */
 MUST_USE enum status filter_statement(const struct filter *filter, struct session *session,

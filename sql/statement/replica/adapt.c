@@ -1,0 +1,177 @@
+/* adapt.c: the differences between a client's statement and one that a source has already run.
+ *
+ * Tessera refuses a clause whose promise it cannot keep, such as ALGORITHM=INSTANT for a change
+ * that it makes by copying, or DATA DIRECTORY. The source has kept that promise to its client, and
+ * a replica needs only the same rows.
+ */
+#include "sql/statement/replica/adapt.h"
+
+#include "sql/common/engine.h"
+#include "sql/parse/lexer.h"
+
+/* A star stands for any one word. A function without a list of parameters is a loadable one. */
+static const char *const local_forms[] = {"ANALYZE",
+                                          "FLUSH",
+                                          "OPTIMIZE",
+                                          "REPAIR",
+                                          "ALTER INSTANCE",
+                                          "* UNDO TABLESPACE",
+                                          "CREATE TEMPORARY",
+                                          "DROP TEMPORARY",
+                                          "* SPATIAL REFERENCE",
+                                          "CREATE OR REPLACE SPATIAL",
+                                          "CREATE AGGREGATE",
+                                          "CREATE FUNCTION * RETURNS",
+                                          "CREATE FUNCTION IF NOT EXISTS * RETURNS"};
+
+static bool has_form(struct lexer lexer, const char *form) {
+    while (*form != '\0') {
+        const struct slice word = slice_of(form, strcspn(form, " "));
+        const struct token token = lexer_next(&lexer);
+        if (*form != '*' && !slice_equal_nocase(slice_of(token.data, token.size), word))
+            return false;
+        form += word.size + strspn(form + word.size, " ");
+    }
+    return true;
+}
+
+bool adapt_is_local(struct slice text, uint32_t parse_mode) {
+    for (size_t i = 0; i < ARRAY_COUNT(local_forms); i++)
+        if (has_form(lexer_of(text, 0, parse_mode), local_forms[i])) return true;
+    return false;
+}
+
+/* ---- options ---- */
+
+static bool is_about_files(const struct ast_option *option) {
+    switch ((int)option->kind) {
+    case AST_OPTION_CONNECTION:
+    case AST_OPTION_DATA_DIRECTORY:
+    case AST_OPTION_INDEX_DIRECTORY:
+    case AST_OPTION_ENCRYPTION:
+    case AST_OPTION_INSERT_METHOD:
+    case AST_OPTION_PASSWORD:
+    case AST_OPTION_UNION:
+    case AST_OPTION_ENGINE_ATTRIBUTE:
+    case AST_OPTION_SECONDARY_ENGINE:
+    case AST_OPTION_SECONDARY_ENGINE_ATTRIBUTE: return true;
+    }
+    return false;
+}
+
+static void adapt_options(struct ast_options *options) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < options->count; i++)
+        if (!is_about_files(&options->items[i])) options->items[kept++] = options->items[i];
+    options->count = kept;
+}
+
+static void adapt_partitions(const struct ast_partitions *partitions) {
+    for (uint32_t i = 0; i < partitions->count; i++) {
+        adapt_options(&partitions->items[i]->options);
+        adapt_partitions(&partitions->items[i]->subpartitions);
+    }
+}
+
+/* The rows that the binlog has for a table of these engines are not the rows that it returns. */
+static enum status check_engine(struct session *session, const struct ast_option *option) {
+    static const char *const names[] = {"BLACKHOLE", "FEDERATED", "MERGE", "MRG_MYISAM"};
+    for (size_t i = 0; i < ARRAY_COUNT(names) && option->kind == AST_OPTION_ENGINE; i++)
+        if (slice_is_word(option->value, names[i]))
+            return diagnostics_error_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
+                                          "A table with ENGINE=%s would have other rows here than "
+                                          "on the source; filter it out",
+                                          names[i]);
+    return STATUS_OK;
+}
+
+/* ---- statements ---- */
+
+static bool begins_with_columns(const struct ast_key *key, const struct ast_key *prefix) {
+    uint32_t i = 0;
+    while (i < MIN(key->parts.count, prefix->parts.count) &&
+           slice_equal_nocase(key->parts.items[i].column, prefix->parts.items[i].column))
+        i++;
+    return i == prefix->parts.count;
+}
+
+static bool has_index_for(const struct ast_table_elements *elements, const struct ast_key *key) {
+    for (uint32_t i = 0; i < elements->keys.count; i++)
+        if (elements->keys.items[i]->kind <= AST_KEY_UNIQUE &&
+            begins_with_columns(elements->keys.items[i], key))
+            return true;
+    for (uint32_t i = 0; i < elements->columns.count && key->parts.count == 1; i++) {
+        const struct ast_column *column = elements->columns.items[i];
+        if ((column->is_primary || column->is_unique) &&
+            slice_equal_nocase(column->name, key->parts.items[0].column))
+            return true;
+    }
+    return false;
+}
+
+/* MyISAM and its like keep only the index of a foreign key, so its actions must not run here. */
+static void drop_foreign_keys(struct ast_table_elements *elements) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < elements->keys.count; i++) {
+        struct ast_key *key = elements->keys.items[i];
+        if (key->kind == AST_KEY_FOREIGN) {
+            if (has_index_for(elements, key)) continue;
+            *key = (struct ast_key){.kind = AST_KEY_INDEX,
+                                    .name = key->constraint.size > 0 ? key->constraint : key->name,
+                                    .parts = key->parts};
+        }
+        elements->keys.items[kept++] = key;
+    }
+    elements->keys.count = kept;
+}
+
+static enum status adapt_create(struct session *session, struct ast_create_table *create) {
+    enum status status = STATUS_OK;
+    adapt_options(&create->options);
+    if (create->partitioning != NULL) adapt_partitions(&create->partitioning->partitions);
+    for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++) {
+        const struct ast_option *option = &create->options.items[i];
+        const struct engine *engine =
+            option->kind == AST_OPTION_ENGINE ? engine_find(option->value) : NULL;
+        if (engine != NULL && engine->kind == ENGINE_REPLACED) drop_foreign_keys(&create->elements);
+        status = check_engine(session, option);
+    }
+    return status;
+}
+
+static enum status adapt_alter(struct session *session, struct ast_alter_table *alter) {
+    enum status status = STATUS_OK;
+    uint32_t kept = 0;
+    alter->algorithm = alter->lock = SLICE_EMPTY;
+    for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
+        const struct ast_alter *action = &alter->actions.items[i];
+        if (action->partitioning != NULL) adapt_partitions(&action->partitioning->partitions);
+        adapt_partitions(&action->partitions);
+        if (action->kind == AST_ALTER_OPTION) {
+            if (is_about_files(&action->option)) continue;
+            status = check_engine(session, &action->option);
+        }
+        alter->actions.items[kept++] = *action;
+    }
+    alter->actions.count = kept;
+    return status;
+}
+
+enum status adapt_statement(struct session *session, struct ast_statement *ast) {
+    switch ((int)ast->kind) {
+    case AST_CREATE_TABLE: return adapt_create(session, ast->create_table);
+    case AST_ALTER_TABLE: return adapt_alter(session, ast->alter_table);
+    case AST_CREATE_INDEX:
+        ast->create_index->algorithm = ast->create_index->lock = SLICE_EMPTY;
+        break;
+    case AST_DROP_INDEX: ast->drop_index->algorithm = ast->drop_index->lock = SLICE_EMPTY; break;
+    case AST_CREATE_DATABASE:
+    case AST_ALTER_DATABASE: adapt_options(&ast->database->options); break;
+    case AST_CREATE_TABLESPACE:
+    case AST_ALTER_TABLESPACE: ast->tablespace->encryption = SLICE_EMPTY; break;
+    /* The function may be a loadable one, and the trigger's table may have been filtered out. */
+    case AST_DROP_FUNCTION:
+    case AST_DROP_TRIGGER: ast->routine->if_exists = true; break;
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,15 @@
+/* adapt.h: removes from the statements of a MySQL source what concerns only that server. */
+#ifndef SQL_STATEMENT_REPLICA_ADAPT_H
+#define SQL_STATEMENT_REPLICA_ADAPT_H
+
+#include "sql/parse/ast.h"
+#include "sql/session/session.h"
+
+/* Returns whether the statement changes only the source's caches, statistics, files or plugins. It
+ * reads just the first words, because Tessera's grammar lacks some of these statements. */
+bool adapt_is_local(struct slice text, uint32_t parse_mode);
+/* Changes the tree so that it has the effect on rows that it had on the source. Fails if it
+ * cannot. */
+MUST_USE enum status adapt_statement(struct session *session, struct ast_statement *ast);
+
+#endif
