@@ -24,7 +24,12 @@
 #define EVENT_BYTES_MAX   ((size_t)GIB + MIB)
 #define REPLY_BYTES_MAX   ((size_t)64 * KIB)
 
-enum { COM_QUERY_CODE = 0x03, COM_REGISTER_CODE = 0x15, COM_DUMP_GTID_CODE = 0x1e };
+enum {
+    COM_QUERY_CODE = 0x03,
+    COM_DUMP_CODE = 0x12,
+    COM_REGISTER_CODE = 0x15,
+    COM_DUMP_GTID_CODE = 0x1e
+};
 /* The numbers that SHOW REPLICA STATUS has for these failures in MySQL. */
 enum {
     SOURCE_BINLOG_ERROR = 1236,
@@ -257,9 +262,13 @@ static struct replica_step on_row(struct replica_client *client, struct reader *
         return fail_malformed(client);
     client->source.server_id = (uint32_t)id;
     client->source.server_uuid = arena_copy(&client->arena, reader_lenenc_slice(reader));
-    if (!slice_equal(reader_lenenc_slice(reader), SLICE_LITERAL("ON")))
+    const bool has_gtids = slice_equal(reader_lenenc_slice(reader), SLICE_LITERAL("ON"));
+    client->source.is_by_position =
+        client->options.offset != 0 && !(has_gtids && client->options.prefers_gtids);
+    if (!has_gtids && !client->source.is_by_position)
         return fail(client, REPLICA_FATAL_ERROR,
-                    "Fatal error: the source must have a binlog, and gtid_mode = ON");
+                    "Fatal error: for SOURCE_AUTO_POSITION = 1, the source must have a binlog, and "
+                    "gtid_mode = ON");
     machine_move(&client->machine, SELECT_END);
     return go_on;
 }
@@ -288,7 +297,18 @@ static struct replica_step send_registration(struct replica_client *client) {
     return send_command(client, &writer, REGISTER);
 }
 
+static struct replica_step send_position_request(struct replica_client *client) {
+    struct writer writer = writer_for(client, client->options.file.size);
+    writer_u8(&writer, COM_DUMP_CODE);
+    writer_u32(&writer, client->options.offset);
+    writer_u16(&writer, 0); /* no flags */
+    writer_u32(&writer, client->options.server_id);
+    writer_bytes(&writer, client->options.file);
+    return send_command(client, &writer, STREAM);
+}
+
 static struct replica_step send_dump_request(struct replica_client *client) {
+    if (client->source.is_by_position) return send_position_request(client);
     enum { THROUGH_GTID = 4, FIRST_POSITION = 4 };
     struct writer writer = writer_for(client, client->options.gtids.size);
     writer_u8(&writer, COM_DUMP_GTID_CODE);

@@ -1,7 +1,7 @@
 /* protocol/mysql/replica_client.h: the client side of the MySQL protocol, as far as a replica needs
  * it.
  *
- * The client logs in, checks the source, requests its binlog by GTID, and then cuts the input into
+ * The client logs in, checks the source, requests its binlog, and then cuts the input into
  * events. It does no I/O. Its caller gives it the received bytes, sends its output, and does what
  * replica_client_step asks for.
  */
@@ -22,6 +22,11 @@ struct replica_client_options {
     uint32_t server_id, heartbeat_ms;
     struct slice server_uuid;
     struct slice gtids; /* The transactions to leave out, in the binary form of a GTID set. */
+    /* If `offset` is not 0, the binlog is requested from this place instead. With `prefers_gtids`, that
+ * happens only if the source's gtid_mode is not ON. */
+    struct slice file;
+    uint32_t offset;
+    bool prefers_gtids;
 };
 
 enum replica_step_kind {
@@ -44,6 +49,7 @@ struct replica_step {
 };
 
 struct replica_source {
+    bool is_by_position;
     uint64_t clock_s;
     uint32_t server_id;
     struct slice server_uuid;

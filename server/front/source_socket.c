@@ -238,7 +238,10 @@ static enum status open_client(struct source_socket *socket) {
                                                    .heartbeat_ms = request->heartbeat_ms,
                                                    .server_uuid =
                                                        slice_of_text(request->server_uuid),
-                                                   .gtids = request->gtids};
+                                                   .gtids = request->gtids,
+                                                   .file = request->file,
+                                                   .offset = request->offset,
+                                                   .prefers_gtids = request->prefers_gtids};
     socket->client = replica_client_open(&options, socket->source);
     return STATUS_OK;
 }
@@ -258,6 +261,7 @@ static enum status link_open(struct source_link *link, struct waiter *waiter,
     const struct replica_source *source = replica_client_source(socket->client);
     socket->timeout_us = (uint64_t)request->timeout_ms * 1000;
     link->server_id = source->server_id;
+    link->is_by_position = source->is_by_position;
     link->clock_s = source->clock_s;
     link->has_checksums = true;
     (void)snprintf(link->server_uuid, sizeof link->server_uuid, "%.*s",

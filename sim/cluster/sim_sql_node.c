@@ -227,6 +227,8 @@ static void sql_node_open_bucket_clients(struct sql_node_machine *sql_node,
 static void sql_node_open_applier_client(struct sql_node_machine *sql_node,
                                          const struct workload_options *common) {
     const struct sql_client_options options = sql_client_options(sql_node, common, 0);
+    sql_node->applier_client.is_by_position =
+        sql_node->node->sim_cluster->options.has[FEATURE_BY_POSITION];
     applier_client_open(&sql_node->applier_client, &options,
                         &sql_node->sql_clients[sql_node->sql_client_count]);
     sql_node->sql_client_count += APPLIER_TASK_COUNT;

@@ -126,6 +126,7 @@ static void check_snapshot(struct sql_client *reader) {
         sql_run(&rows, "START TRANSACTION WITH CONSISTENT SNAPSHOT") &&
         sql_run(&rows, "SELECT MAX(n), COUNT(*), (SELECT MAX(n) FROM followed.counters) "
                        "FROM followed.journal");
+    const bool has_gtids = !CONTAINER_OF(reader, struct applier_client, reader)->is_by_position;
     const uint64_t last = (uint64_t)rows.numbers[0];
     const uint64_t next = last + (source_model_has_rows(last + 1) ? 1 : 2);
     is_whole =
@@ -141,7 +142,7 @@ static void check_snapshot(struct sql_client *reader) {
         history_violation(history, FOUND_APPLIER,
                           "after transaction %lu the journal has %ld entries, and a counter %ld",
                           (unsigned long)last, (long)rows.numbers[1], (long)rows.numbers[2]);
-    if (is_whole && (gtids.numbers[0] != 1 || gtids.numbers[1] != 0))
+    if (is_whole && has_gtids && (gtids.numbers[0] != 1 || gtids.numbers[1] != 0))
         history_violation(history, FOUND_APPLIER,
                           "the rows end with transaction %lu, but gtid_executed is %s",
                           (unsigned long)last, gtids.numbers[0] != 1 ? "before it" : "after it");
@@ -179,6 +180,7 @@ void applier_client_open(struct applier_client *client, const struct sql_client_
         struct applier_run *run = &client->runs[i];
         own.connection_id++;
         source_model_open(&run->source, own.common.source, own.common.seed + i);
+        run->source.link.is_by_position = client->is_by_position;
         sql_client_open_task(&run->task, &own, run_channels);
         tasks_out[2 + i] = &run->task;
     }

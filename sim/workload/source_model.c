@@ -1,12 +1,17 @@
 /* source_model.c: writes the events of the modelled source, and serves them as a link. */
 #include "sim/workload/source_model.h"
 
+#include "base/text.h"
 #include "binlog/format/rows.h"
 
 #define COUNTER_COUNT 8
 #define DDL_PERIOD    30
 #define XA_PERIOD     7
 #define PAUSE_US_MAX  12000
+/* Each transaction begins a slot of its file, so a position tells its number. */
+#define FILE_SLOTS  25
+#define SLOT_BYTES  4096
+#define FILE_PREFIX "model."
 
 static const char *const first_statements[] = {
     "CREATE DATABASE followed", "CREATE TABLE counters (id INT PRIMARY KEY, n INT, UNIQUE (n))",
@@ -77,11 +82,39 @@ static void put_changes(struct source_model *model, struct binlog_writer *writer
         put_row(model, writer, BINLOG_DELETE_ROWS, &old, 1);
 }
 
+static void put_anonymous(struct source_model *model, struct binlog_writer *writer) {
+    const uint64_t slot = (model->number - 1) % FILE_SLOTS,
+                   file = (model->number - 1) / FILE_SLOTS + 1;
+    const struct binlog_place place = {
+        slice_of_text(arena_printf(&model->arena, FILE_PREFIX "%06lu", (unsigned long)file)),
+        BINLOG_MAGIC_BYTES + slot * SLOT_BYTES};
+    if (slot == 0 || !model->is_announced) binlog_put_rotate(writer, &place);
+    model->is_announced = true;
+    writer->position = place.position;
+    binlog_put_gtid(writer, &(struct binlog_gtid){0}, 0);
+}
+
+/* Returns the number of transactions that begin before the requested position. */
+static uint64_t count_before(const struct source_request *request) {
+    uint64_t file = 1;
+    CHECK(request->offset != 0);
+    if (request->file.size > 0) {
+        enum status status = text_parse_u64(
+            slice_part(request->file, strlen(FILE_PREFIX), request->file.size), &file);
+        CHECK(status == STATUS_OK);
+    }
+    return (file - 1) * FILE_SLOTS +
+           (request->offset - BINLOG_MAGIC_BYTES + SLOT_BYTES - 1) / SLOT_BYTES;
+}
+
 static struct slice transaction_events(struct source_model *model) {
     const uint64_t number = model->number;
     struct buffer out = buffer_of(&model->arena);
     struct binlog_writer writer = {.out = &out, .server_id = SOURCE_MODEL_ID, .time_s = 1700000000};
-    binlog_put_gtid(&writer, &(struct binlog_gtid){.gtid = {source_of_model(), number}}, 0);
+    if (model->link.is_by_position)
+        put_anonymous(model, &writer);
+    else
+        binlog_put_gtid(&writer, &(struct binlog_gtid){.gtid = {source_of_model(), number}}, 0);
     if (number < FILLING) {
         put_statement(&writer, first_statements[number - 1]);
     } else if (number % DDL_PERIOD == 0) {
@@ -110,7 +143,8 @@ static enum status link_open(struct source_link *link, struct waiter *waiter,
     CHECK(status == STATUS_OK);
     /* The progress may advance after it was read, so the applier must bear repetitions. */
     if (random_chance(&model->random, 0.2)) model->excluded.count = 0;
-    model->number = 0;
+    model->number = link->is_by_position ? count_before(request) : 0;
+    model->is_announced = false;
     model->ready_us = waiter->now_us;
     return STATUS_OK;
 }

@@ -4,6 +4,8 @@
  * The first transactions create the tables `counters` and `journal` in the database `followed`.
  * Later ones are DDL that fails if it is repeated or left out, or change rows. Transaction n then
  * sets a counter to n, inserts n into the journal, which has no key, and deletes an old entry.
+ *
+ * A source without GTIDs logs anonymous transactions, and is followed by file and position.
  */
 #ifndef SIM_WORKLOAD_SOURCE_MODEL_H
 #define SIM_WORKLOAD_SOURCE_MODEL_H
@@ -23,6 +25,7 @@ struct source_model {
     struct random random;
     struct arena link_arena, arena; /* These live for one connection and for one transaction. */
     struct gtid_set excluded;
+    bool is_announced;   /* The connection has had the Rotate that names its first file. */
     uint64_t number;     /* The transaction that is being sent. */
     uint64_t ready_us;   /* When the next transaction commits on the source. */
     struct slice events; /* The rest of the transaction. */

@@ -27,6 +27,11 @@ struct source_request {
     uint32_t server_id;
     const char *server_uuid;
     struct slice gtids; /* The transactions to leave out, in the binary form of a GTID set. */
+    /* If `offset` is not 0, the binlog is requested from this place instead. With `prefers_gtids`, that
+ * happens only if the source's gtid_mode is not ON. */
+    struct slice file;
+    uint32_t offset;
+    bool prefers_gtids;
 };
 
 /* The functions run on the fiber of the waiter, and return
@@ -45,7 +50,8 @@ struct source_link {
     /* Closes the connection, if there is one. The link can then be opened again. */
     void (*close)(struct source_link *link);
 
-    /* `open` sets these four. */
+    /* `open` sets these five. */
+    bool is_by_position;
     uint32_t server_id;
     char server_uuid[SOURCE_UUID_TEXT_BYTES + 1];
     uint64_t clock_s;   /* The source's wall clock. */

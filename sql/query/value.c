@@ -54,6 +54,8 @@ static enum status find_zone(void *session, struct slice name, struct arena *are
 static enum status call_waiting(void *session, const struct waiting_call *call, struct value *out) {
     if (strcmp(call->function->name, "WAIT_FOR_EXECUTED_GTID_SET") == 0)
         return binlog_wait_for_gtids(session, call, out);
+    if (strstr(call->function->name, "_POS_WAIT") != NULL)
+        return ((struct session *)session)->server->wait_for_position(session, call, out);
     if (strstr(call->function->name, "PS_THREAD_ID") != NULL)
         return threads_find(session, call->args[0].u, out);
     return named_lock_call(session, call, out);

@@ -28,6 +28,7 @@ struct purger;
 struct query_logs;
 struct routine_cache;
 struct routine_call;
+struct waiting_call;
 struct statement_metrics;
 struct trigger_row;
 struct routine_host;
@@ -109,8 +110,10 @@ struct sql_server {
     /* Whether any database is READ ONLY in that dictionary version (sql/catalog/dictionary.c). */
     uint32_t databases_version;
     bool has_read_only_database;
-    /* Generates replication_applier_status_by_worker (sql/statement/replica/status.c). */
-    enum status (*applier_rows)(struct info_row *row);
+    /* The replication tables and SOURCE_POS_WAIT (sql/statement/replica/status.c). */
+    enum status (*channel_rows)(struct info_row *row);
+    enum status (*wait_for_position)(struct session *session, const struct waiting_call *call,
+                                     struct value *out);
     /* Calls a stored function from an expression (sql/routine/function.c). */
     enum status (*call_routine)(void *session, const struct routine_call *call, struct value *out);
     /* Fires the triggers of one row. It becomes exec_context.fire. */

@@ -10,6 +10,7 @@ sources = files(
     'backup_list.c',
     'backup_rows.c',
     'replica/adapt.c',
+    'replica/position.c',
     'restore_rows.c',
     'describe.c',
     'event_guard.c',

@@ -100,7 +100,8 @@ struct sql_server *sql_server_open(const struct sql_server_options *options) {
     server->routines =
         routine_cache_open(&server->arena, options->source, random_u64(&server->random));
     server->metrics = statement_metrics_open(&server->arena);
-    server->applier_rows = replica_worker_rows;
+    server->channel_rows = replica_channel_rows;
+    server->wait_for_position = replica_wait_for_position;
     server->routine_host = &statement_routine_host;
     server->call_routine = routine_function;
     server->events = event_scheduler_open(server);

@@ -59,6 +59,10 @@ static enum status check_scope(struct session *session, const struct ast_setting
     if (info->change == VARIABLE_FIXED || (is_for_start && is_of_cluster(variable)))
         return diagnostics_error(diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR, info->name,
                                  is_for_start ? "non persistent read only" : "read only");
+    /* A stored counter would skip transactions again after each restart. */
+    if (variable == VARIABLE_sql_replica_skip_counter && scope_is_kept(setting->scope))
+        return diagnostics_error(diagnostics, ER_INCORRECT_GLOBAL_LOCAL_VAR, info->name,
+                                 "non persistent");
     if (is_global && (info->scope & VARIABLE_GLOBAL) == 0)
         return diagnostics_error(diagnostics, ER_LOCAL_VARIABLE, info->name);
     if (!is_global && (info->scope & VARIABLE_SESSION) == 0)

@@ -319,6 +319,4 @@ enum status resources_emit_status(struct info_row *row, enum storage_health heal
 
 /* ---- replication ---- */
 
-enum status info_applier_workers(struct info_row *row) {
-    return row->session->server->applier_rows(row);
-}
+enum status info_channels(struct info_row *row) { return row->session->server->channel_rows(row); }

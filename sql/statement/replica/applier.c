@@ -74,9 +74,16 @@ bool applier_is_idle(const struct applier *applier) {
 
 void applier_single_step(struct applier *applier, uint32_t count) { applier->single_count = count; }
 
+void applier_follow_position(struct applier *applier, struct slice name,
+                             const struct source_position *start) {
+    applier->position_name = name;
+    applier->read = applier->boundary = applier->report.committed = *start;
+}
+
 void applier_abandon(struct applier *applier) {
     batch_roll_back(applier);
     rows_forget(applier);
+    applier->read = applier->boundary = applier->report.committed;
     if (applier->machine.state != BETWEEN) machine_move(&applier->machine, BETWEEN);
 }
 
@@ -111,8 +118,10 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
     const struct gtid *gtid = &event->gtid.gtid;
     struct applier_batch *batch = &applier->batch;
     if (applier->machine.state != BETWEEN) return refuse(applier, "a transaction has no end");
-    if (gtid->number == 0 && options->progress.size > 0)
-        return refuse(applier, "a transaction has no GTID; set gtid_mode = ON on the source");
+    if (gtid->number == 0 && options->progress.size > 0 && applier->position_name.size == 0)
+        return refuse(
+            applier,
+            "a transaction has no GTID; follow this source by SOURCE_LOG_FILE and SOURCE_LOG_POS");
     bool is_own =
         options->own_server_id != 0 &&
         (event->header.server_id == options->own_server_id || has_own_uuid(options, gtid));
@@ -134,6 +143,7 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
                                                    .server_id = event->header.server_id,
                                                    .commit_us = event->gtid.original_commit_us}};
     bool skips = is_own || gtid_set_contains(&batch->gtids.executed, gtid);
+    skips |= applier->boundary.skip_count > 0;
     machine_move(&applier->machine, skips ? SKIPS_OPENED : OPENED);
     return STATUS_OK;
 }
@@ -145,10 +155,11 @@ static enum status end_transaction(struct applier *applier) {
     enum status status = has_intent ? ddl_forget(applier) : STATUS_OK;
     if (status != STATUS_OK) return status;
     machine_move(&applier->machine, BETWEEN);
+    applier->boundary = applier->read;
     bool is_new = gtid->number != 0 && !has_own_uuid(applier->options, gtid) &&
                   !gtid_set_contains(&batch->gtids.executed, gtid);
     if (is_new) gtid_set_add(&batch->gtids.executed, gtid);
-    batch->added_count += is_new;
+    batch->added_count += is_new || applier->position_name.size > 0;
     if (applier->session->is_applier && (is_new || gtid->number == 0)) /* APPLIER-2 */
         journal_add_step(&batch->journal, &batch->step);
     if (is_until_met(applier)) return stop_at_until(applier);
@@ -329,15 +340,42 @@ static enum status finish(struct applier *applier, enum status status) {
     return status;
 }
 
+/* As in MySQL, the skip counter counts events, and the transaction in which it ends is skipped
+ * whole. */
+static void note_position(struct applier *applier, const struct binlog_event *event) {
+    position_advance(&applier->read, event);
+    if (applier->read.skip_count > 0 &&
+        (applier->machine.state != BETWEEN || binlog_is_gtid(event->header.type)))
+        applier->read.skip_count--;
+}
+
+/* A position must also follow the events between transactions, because the source may purge a file
+ * that it has left. */
+static enum status on_boundary(struct applier *applier) {
+    const struct applier_options *options = applier->options;
+    enum status status = STATUS_OK;
+    applier->boundary = applier->read;
+    if (applier->batch.txn == NULL && applier->position_name.size == 0)
+        applier->report.committed = applier->boundary;
+    if (!position_equal(&applier->boundary, &applier->report.committed))
+        status = batch_begin(applier);
+    const bool is_met = options->until == UNTIL_POSITION &&
+                        position_has_reached(&applier->boundary, &options->until_position);
+    return status == STATUS_OK && is_met ? stop_at_until(applier) : status;
+}
+
 enum status applier_feed(struct applier *applier, const struct binlog_event *event,
                          struct slice bytes) {
     const struct txn *txn = applier->batch.txn;
     if (txn != NULL && txn != applier->session->transaction->txn)
         return finish(applier, refuse(applier, "the session has ended an incomplete transaction"));
     waiter_count(applier->session->waiter, bytes.size);
-    return finish(applier, event->header.type == BINLOG_TRANSACTION_PAYLOAD
-                               ? on_payload(applier, &event->payload)
-                               : on_event(applier, event, bytes));
+    note_position(applier, event);
+    enum status status = event->header.type == BINLOG_TRANSACTION_PAYLOAD
+                             ? on_payload(applier, &event->payload)
+                             : on_event(applier, event, bytes);
+    if (status == STATUS_OK && applier->machine.state == BETWEEN) status = on_boundary(applier);
+    return finish(applier, status);
 }
 
 enum status applier_commit(struct applier *applier) {

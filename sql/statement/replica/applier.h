@@ -10,10 +10,11 @@
 
 #include "binlog/format/event.h"
 #include "sql/statement/replica/filter.h"
+#include "sql/statement/replica/position.h"
 
 struct applier;
 
-enum applier_until { UNTIL_NOTHING, UNTIL_BEFORE_GTIDS, UNTIL_AFTER_GTIDS };
+enum applier_until { UNTIL_NOTHING, UNTIL_BEFORE_GTIDS, UNTIL_AFTER_GTIDS, UNTIL_POSITION };
 
 /* The caller owns the options, and may change them while applier_is_idle holds. */
 struct applier_options {
@@ -24,6 +25,7 @@ struct applier_options {
     struct filter filter;
     enum applier_until until;
     struct gtid_set until_set;
+    struct source_position until_position;
     /* A channel skips the transactions that have begun in this cluster (A2). It is 0 for BINLOG. */
     uint32_t own_server_id;
     struct gtid_source own_source;
@@ -35,12 +37,18 @@ struct applier_report {
     uint64_t commit_us;     /* The time at which it committed on the source. */
     uint32_t batch_count;   /* Those that have begun since the last commit here. */
     uint64_t applied_count; /* Those that have been committed here. */
+    struct source_position committed; /* The end of the last of those. */
 };
 
 struct applier *applier_open(struct session *session, const struct applier_options *options);
 /* Frees the applier. Its transaction stays with the session. */
 void applier_close(struct applier *applier);
 const struct applier_report *applier_report(const struct applier *applier);
+
+/* Tells an idle applier where its events begin, and makes it store its position with each commit in
+ * the entry of this name, which it borrows. Transactions then need no GTID. */
+void applier_follow_position(struct applier *applier, struct slice name,
+                             const struct source_position *start);
 
 /* Applies a decoded event, or keeps it for a batch. `bytes` is the whole event. Returns END when
  * the UNTIL condition is met, and has then committed. */

@@ -35,6 +35,7 @@ struct applier_batch {
     struct transaction_span span;
     struct arena arena;
     struct applied_gtids gtids;    /* Its entry is locked. */
+    struct replica_entry position; /* It is locked too, if the applier has a position_name. */
     uint32_t added_count;          /* The transactions that have been added to `gtids`. */
     struct binlog_journal journal; /* A channel's transactions, for this cluster's binlog (S9). */
     struct journal_step step;      /* The source's current transaction. */
@@ -57,6 +58,9 @@ struct applier {
     const struct applier_options *options;
     struct machine machine;
     struct applier_report report;
+    struct slice position_name; /* Empty unless the applier follows by position. */
+    /* The ends of the latest event, and of the latest one outside a transaction or at its end. */
+    struct source_position read, boundary;
     uint32_t single_count; /* The transactions that are still to be committed one by one. */
     struct applier_batch batch;
     struct pending_rows rows;

@@ -6,6 +6,9 @@
  *       needs no repair (A1).
  *   (BATCH-2) While the cluster has a binlog, a channel commits several transactions together only
  *       if the journal has all their writes. Otherwise it repeats them one by one (REPLICA-RUN-3).
+ *   (BATCH-3) A position cannot tell which of the events at hand another applier has applied. So a
+ *       batch also locks the stored position, and fails unless that is where this applier has left
+ *       it.
  */
 #include "base/planted.h"
 #include "cluster/binlog/client.h"
@@ -38,6 +41,25 @@ void batch_set_session_state(struct applier *applier, struct slice state) {
     applier->batch.step.session_state = arena_copy(&applier->batch.arena, state);
 }
 
+static enum status lock_position(struct applier *applier, const struct replica_state *state) {
+    struct replica_entry *entry = &applier->batch.position;
+    if (applier->position_name.size == 0) return STATUS_OK;
+    enum status status = replica_state_read(state, applier->position_name, LOCK_EXCLUSIVE, entry);
+    if (status != STATUS_OK) return status;
+    const struct source_position stored = position_decode(entry->value);
+    /* The channel takes this for a conflict, and connects again (BATCH-3). */
+    return position_equal(&stored, &applier->report.committed) ? STATUS_OK : STATUS_LOCK_TIMEOUT;
+}
+
+static enum status store_position(struct applier *applier) {
+    const struct replica_state state = batch_state(applier, &applier->batch.arena);
+    if (PLANTED(EARLY_POSITION)) applier->boundary = applier->read;
+    if (applier->position_name.size == 0) return STATUS_OK;
+    return batch_report(applier,
+                        replica_state_write(&state, &applier->batch.position,
+                                            position_encode(&applier->boundary, state.arena)));
+}
+
 enum status batch_begin(struct applier *applier) {
     struct session *session = applier->session;
     struct applier_batch *batch = &applier->batch;
@@ -57,8 +79,8 @@ enum status batch_begin(struct applier *applier) {
     batch->gtids.executed = gtid_set_empty(&batch->arena);
     if (!has_progress(applier)) return STATUS_OK;
     const struct replica_state state = batch_state(applier, &batch->arena);
-    return batch_report(applier, applied_gtids_read(&state, applier->options->progress,
-                                                    LOCK_EXCLUSIVE, &batch->gtids));
+    status = applied_gtids_read(&state, applier->options->progress, LOCK_EXCLUSIVE, &batch->gtids);
+    return batch_report(applier, status == STATUS_OK ? lock_position(applier, &state) : status);
 }
 
 /* The planted fault of the simulator: the rows commit first, and the progress afterwards. */
@@ -88,6 +110,7 @@ enum status batch_commit(struct applier *applier) {
     if (batch->txn == NULL) return STATUS_OK;
     enum status status = rows_apply(applier);
     if (status == STATUS_OK) status = attach_journal(applier);
+    if (status == STATUS_OK) status = store_position(applier);
     if (status == STATUS_OK && has_progress(applier) && batch->added_count > 0) {
         const struct replica_state state = batch_state(applier, &batch->arena);
         status = PLANTED(PROGRESS_APART)
@@ -97,6 +120,7 @@ enum status batch_commit(struct applier *applier) {
     if (status == STATUS_OK) status = transaction_span_end(applier->session, &batch->span, status);
     if (status != STATUS_OK) return status;
     batch->txn = NULL;
+    applier->report.committed = applier->boundary;
     applier->report.applied_count += batch->added_count;
     applier->report.batch_count = applier_is_in_transaction(applier);
     return STATUS_OK;

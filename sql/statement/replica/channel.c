@@ -104,9 +104,12 @@ enum status channel_status_write(const struct replica_state *state, struct slice
         buffer_append_varint(&out, status->incarnation);
         buffer_append_varint(&out, status->source_id);
         buffer_append_sized(&out, slice_of_text(status->source_uuid));
-        buffer_append_sized(&out, slice_of_text(status->file));
-        buffer_append_varint(&out, status->position);
+        buffer_append_sized(&out, position_encode(&status->read, state->arena));
+        buffer_append_sized(&out, position_encode(&status->applied, state->arena));
         buffer_append_varint(&out, status->behind_since_s);
+        buffer_append_varint(&out, status->heartbeat_count);
+        buffer_append_varint(&out, status->heartbeat_s);
+        buffer_append_varint(&out, status->retry_count);
         put_error(&out, &status->io_error);
         put_error(&out, &status->sql_error);
         gtid_set_encode(&status->retrieved, &out);
@@ -126,8 +129,8 @@ static void read_error(struct reader *reader, struct channel_error *error) {
     read_text(reader, error->text, sizeof error->text);
 }
 
-enum status channel_status_read(const struct replica_state *state, struct slice name,
-                                struct channel_status *status_out) {
+static enum status read_published(const struct replica_state *state, struct slice name,
+                                  struct channel_status *status_out) {
     struct replica_entry entry;
     *status_out = (struct channel_status){.retrieved = gtid_set_empty(state->arena)};
     enum status status =
@@ -140,11 +143,27 @@ enum status channel_status_read(const struct replica_state *state, struct slice 
     status_out->incarnation = (uint32_t)reader_varint(&reader);
     status_out->source_id = (uint32_t)reader_varint(&reader);
     read_text(&reader, status_out->source_uuid, sizeof status_out->source_uuid);
-    read_text(&reader, status_out->file, sizeof status_out->file);
-    status_out->position = reader_varint(&reader);
+    status_out->read = position_decode(reader_slice(&reader));
+    status_out->applied = position_decode(reader_slice(&reader));
     status_out->behind_since_s = reader_varint(&reader);
+    status_out->heartbeat_count = reader_varint(&reader);
+    status_out->heartbeat_s = reader_varint(&reader);
+    status_out->retry_count = reader_varint(&reader);
     read_error(&reader, &status_out->io_error);
     read_error(&reader, &status_out->sql_error);
     return gtid_set_decode(reader_take(&reader, reader_left(&reader)), state->arena,
                            &status_out->retrieved);
+}
+
+enum status channel_status_read(const struct replica_state *state, struct slice name,
+                                struct channel_status *status_out) {
+    struct replica_entry entry;
+    enum status status = read_published(state, name, status_out);
+    if (status == STATUS_OK)
+        status =
+            replica_state_read(state, position_entry_name(name, state->arena), LOCK_NONE, &entry);
+    if (status != STATUS_OK || entry.value.size == 0) return status;
+    status_out->is_by_position = true;
+    status_out->read = status_out->applied = position_decode(entry.value);
+    return STATUS_OK;
 }

@@ -29,6 +29,7 @@ enum channel_text {
     CHANNEL_SSL_CRL,
     CHANNEL_PUBLIC_KEY_PATH,
     CHANNEL_UNTIL_GTIDS,
+    CHANNEL_UNTIL_FILE,
     CHANNEL_TEXT_COUNT
 };
 enum channel_number {
@@ -40,6 +41,8 @@ enum channel_number {
     CHANNEL_SSL_VERIFIES_HOST,
     CHANNEL_GETS_PUBLIC_KEY,
     CHANNEL_UNTIL, /* enum applier_until */
+    CHANNEL_UNTIL_OFFSET,
+    CHANNEL_AUTO_POSITION, /* SOURCE_AUTO_POSITION = 1 was given. */
     /* START REPLICA draws this number, and STOP REPLICA sets it to 0. */
     CHANNEL_RUN,
     CHANNEL_NUMBER_COUNT
@@ -82,11 +85,14 @@ struct channel_status {
     uint32_t incarnation; /* That of the SQL daemon. */
     uint32_t source_id;
     char source_uuid[SOURCE_UUID_TEXT_BYTES + 1];
-    char file[256];
-    uint64_t position;
+    struct source_position read, applied;
+    /* The channel has a stored position, from which `applied` is then taken. It is not written. */
+    bool is_by_position;
     /* When the transaction that is being applied has committed on the source, by this cluster's
      * clock. It is 0 while the channel has nothing to apply. */
     uint64_t behind_since_s;
+    uint64_t heartbeat_count, heartbeat_s; /* The heartbeats so far, and the time of the last. */
+    uint64_t retry_count; /* The batches that were repeated after a temporary error. */
     struct gtid_set retrieved;
     struct channel_error io_error, sql_error;
 };

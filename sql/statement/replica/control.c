@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/dictionary.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/sql_peer.h"
 #include "sql/ddl/ddl.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
@@ -21,6 +22,8 @@ struct selection {
     const struct ast_replica *ast;
     struct replica_channel channels[SQL_CHANNELS_MAX + 1];
     bool is_running[SQL_CHANNELS_MAX + 1];
+    struct source_position given; /* SOURCE_LOG_FILE and SOURCE_LOG_POS */
+    bool has_file, has_offset, has_auto_position;
     uint32_t count;
     bool drops; /* The definitions are removed instead. */
 };
@@ -147,6 +150,72 @@ static enum status refuse_option(const struct selection *selection,
                                                 text_of(selection, option->name)));
 }
 
+/* ---- positions ---- */
+
+/* Takes SOURCE_LOG_FILE or SOURCE_LOG_POS. Returns false for another option, or an unusable
+ * value. */
+static bool take_position(struct selection *selection, const struct ast_replica_option *option) {
+    struct source_position *given = &selection->given;
+    uint64_t offset;
+    if (slice_is_word(option->name, "SOURCE_LOG_FILE") &&
+        (option->text.size == 0 || position_is_file(option->text))) {
+        *given = position_of(option->text, given->offset);
+        selection->has_file = true;
+        return true;
+    }
+    if (!slice_is_word(option->name, "SOURCE_LOG_POS") ||
+        text_parse_u64(option->text, &offset) != STATUS_OK)
+        return false;
+    *given = position_of(slice_of_text(given->file), offset);
+    selection->has_offset = true;
+    return true;
+}
+
+/* Stores a channel's position, or lets it follow by GTID if `position` is NULL. */
+static enum status put_position(const struct replica_state *state, struct slice channel,
+                                const struct source_position *position) {
+    return replica_state_put(state, position_entry_name(channel, state->arena),
+                             position == NULL ? SLICE_EMPTY
+                                              : position_encode(position, state->arena));
+}
+
+/* Reads a channel's status after any commit of its last run has been decided. */
+static enum status read_settled(const struct replica_state *state, struct slice channel,
+                                struct channel_status *status_out) {
+    struct replica_entry entry;
+    enum status status = replica_state_read(state, position_entry_name(channel, state->arena),
+                                            LOCK_EXCLUSIVE, &entry);
+    if (status == STATUS_OK) status = channel_status_read(state, channel, status_out);
+    if (status == STATUS_OK && entry.value.size > 0)
+        status_out->applied = position_decode(entry.value);
+    return status;
+}
+
+/* A position means nothing on another source, so a new address resets it, as in MySQL. */
+static enum status change_position(const struct selection *selection,
+                                   const struct replica_channel *before) {
+    struct session *session = selection->session;
+    const struct replica_channel *channel = &selection->channels[0];
+    const bool is_automatic = channel->numbers[CHANNEL_AUTO_POSITION] != 0;
+    const bool is_given = selection->has_file || selection->has_offset;
+    const bool is_moved =
+        before->texts[CHANNEL_HOST].size > 0 &&
+        (!slice_equal(before->texts[CHANNEL_HOST], channel->texts[CHANNEL_HOST]) ||
+         before->numbers[CHANNEL_PORT] != channel->numbers[CHANNEL_PORT]);
+    if (is_automatic && is_given)
+        return diagnostics_error(session->frame->diagnostics, ER_BAD_REPLICA_AUTO_POSITION);
+    if (!is_given && !is_moved && !selection->has_auto_position) return STATUS_OK;
+    const struct replica_state state = replica_state_begin(session, session->frame->arena);
+    struct channel_status *stored = arena_new(state.arena, struct channel_status);
+    enum status status = read_settled(&state, channel->name, stored);
+    struct source_position position =
+        selection->has_file || is_moved ? selection->given : stored->applied;
+    if (selection->has_offset) position.offset = selection->given.offset;
+    if (status == STATUS_OK && (is_given || selection->has_auto_position || stored->is_by_position))
+        status = put_position(&state, channel->name, is_automatic ? NULL : &position);
+    return report(session, replica_state_end(&state, status));
+}
+
 /* ---- CHANGE REPLICATION SOURCE ---- */
 
 enum option_kind {
@@ -179,7 +248,7 @@ static const struct source_option {
     {"SOURCE_SSL_VERIFY_SERVER_CERT", OPTION_NUMBER, CHANNEL_SSL_VERIFIES_HOST, 0, 1, NULL},
     {"GET_SOURCE_PUBLIC_KEY", OPTION_NUMBER, CHANNEL_GETS_PUBLIC_KEY, 0, 1, NULL},
     {"SOURCE_HEARTBEAT_PERIOD", OPTION_MILLISECONDS, CHANNEL_HEARTBEAT_MS, 0, 4294967, NULL},
-    {"SOURCE_AUTO_POSITION", OPTION_FIXED, 0, 0, 0, "1"},
+    {"SOURCE_AUTO_POSITION", OPTION_NUMBER, CHANNEL_AUTO_POSITION, 0, 1, NULL},
     {"GTID_ONLY", OPTION_FIXED, 0, 0, 0, "1"},
     {"REQUIRE_ROW_FORMAT", OPTION_FIXED, 0, 0, 0, "1"},
     {"SOURCE_DELAY", OPTION_FIXED, 0, 0, 0, "0"},
@@ -222,6 +291,8 @@ static enum status put_options(struct selection *selection, struct replica_chann
     for (uint32_t i = 0; i < options->count; i++) {
         const struct ast_replica_option *option = &options->items[i];
         const struct source_option *known = NULL;
+        if (take_position(selection, option)) continue;
+        selection->has_auto_position |= slice_is_word(option->name, "SOURCE_AUTO_POSITION");
         for (size_t k = 0; k < ARRAY_COUNT(source_options); k++)
             if (slice_equal(option->name, slice_of_text(source_options[k].name)))
                 known = &source_options[k];
@@ -262,10 +333,12 @@ static enum status edit_source(struct selection *selection) {
                              ? STATUS_OK
                              : new_channel(selection, name);
     selection->count = 1;
+    const struct replica_channel before = *channel;
     if (status == STATUS_OK) status = put_options(selection, channel);
     if (status == STATUS_OK) status = replica_state_create(session);
     if (status == STATUS_OK) status = read_running(selection);
-    return status == STATUS_OK ? require_stopped(selection) : status;
+    if (status == STATUS_OK) status = require_stopped(selection);
+    return status == STATUS_OK ? change_position(selection, &before) : status;
 }
 
 enum status change_source_run(struct session *session, const struct ast_statement *statement) {
@@ -318,7 +391,7 @@ enum status change_filter_run(struct session *session, const struct ast_statemen
 
 /* ---- START REPLICA ---- */
 
-static enum status read_until(const struct selection *selection, enum applier_until *until_out,
+static enum status read_until(struct selection *selection, enum applier_until *until_out,
                               struct slice *gtids_out) {
     const struct ast_replica_options *options = &selection->ast->options;
     struct session *session = selection->session;
@@ -326,6 +399,7 @@ static enum status read_until(const struct selection *selection, enum applier_un
         const struct ast_replica_option *option = &options->items[i];
         bool is_before = slice_equal(option->name, SLICE_LITERAL("SQL_BEFORE_GTIDS"));
         struct gtid_set set;
+        if (*until_out == UNTIL_NOTHING && take_position(selection, option)) continue;
         if (i > 0 || (!is_before && !slice_equal(option->name, SLICE_LITERAL("SQL_AFTER_GTIDS"))))
             return refuse_option(selection, option);
         if (gtid_set_parse(option->text, session->frame->arena, &set) != STATUS_OK)
@@ -335,7 +409,36 @@ static enum status read_until(const struct selection *selection, enum applier_un
         *until_out = is_before ? UNTIL_BEFORE_GTIDS : UNTIL_AFTER_GTIDS;
         *gtids_out = option->text;
     }
-    return STATUS_OK;
+    if (!selection->has_file && !selection->has_offset) return STATUS_OK;
+    *until_out = UNTIL_POSITION;
+    return selection->given.file[0] != '\0' && selection->has_offset
+               ? STATUS_OK
+               : diagnostics_error(session->frame->diagnostics, ER_BAD_REPLICA_UNTIL_COND);
+}
+
+/* Moves sql_replica_skip_counter into the position of the channel that starts, where it counts down
+ * with the commits. The variable is cleared first, so that a failure cannot make it count twice. */
+static enum status take_skip_counter(const struct selection *selection) {
+    struct session *session = selection->session;
+    const enum variable variable = VARIABLE_sql_replica_skip_counter;
+    const struct value count = settings_global(session->server, variable), zero = value_of_uint(0);
+    if (count.u == 0 || selection->count == 0) return STATUS_OK;
+    if (selection->count > 1)
+        return diagnostics_error(session->frame->diagnostics, ER_REPLICA_MULTIPLE_CHANNELS_CMD);
+    settings_apply_global(session->server, variable, &zero);
+    enum status status = sql_peers_set(session, variable);
+    if (status != STATUS_OK) return status;
+    const struct replica_state state = replica_state_begin(session, session->frame->arena);
+    struct channel_status *stored = arena_new(state.arena, struct channel_status);
+    status = read_settled(&state, selection->channels[0].name, stored);
+    stored->applied.skip_count = count.u;
+    if (status == STATUS_OK && stored->is_by_position)
+        status = put_position(&state, selection->channels[0].name, &stored->applied);
+    status = report(session, replica_state_end(&state, status));
+    if (status != STATUS_OK || stored->is_by_position) return status;
+    return diagnostics_unsupported(
+        session->frame->diagnostics,
+        "sql_replica_skip_counter for a channel that follows by GTID; use gtid_next");
 }
 
 static enum status edit_start(struct selection *selection) {
@@ -358,9 +461,12 @@ static enum status edit_start(struct selection *selection) {
         channel.numbers[CHANNEL_RUN] = random_u64(&session->server->random) | 1;
         channel.numbers[CHANNEL_UNTIL] = until;
         channel.texts[CHANNEL_UNTIL_GTIDS] = gtids;
+        channel.texts[CHANNEL_UNTIL_FILE] = slice_of_text(selection->given.file);
+        channel.numbers[CHANNEL_UNTIL_OFFSET] = selection->given.offset;
         selection->channels[started_count++] = channel;
     }
     selection->count = started_count;
+    if (status == STATUS_OK) status = take_skip_counter(selection);
     return status == STATUS_OK && configured_count == 0
                ? diagnostics_error(diagnostics, ER_BAD_SLAVE)
                : status;
@@ -427,6 +533,8 @@ static enum status edit_reset(struct selection *selection) {
     for (uint32_t i = 0; i < selection->count; i++) {
         selection->channels[i].numbers[CHANNEL_RUN] = 0;
         selection->channels[i].numbers[CHANNEL_UNTIL] = UNTIL_NOTHING;
+        selection->channels[i].numbers[CHANNEL_UNTIL_OFFSET] = 0;
+        selection->channels[i].texts[CHANNEL_UNTIL_FILE] = SLICE_EMPTY;
     }
     return status == STATUS_OK ? require_stopped(selection) : status;
 }
@@ -436,7 +544,9 @@ enum status reset_replica_run(struct session *session, const struct ast_statemen
     enum status status = edit_channels(session, statement->replica, edit_reset, &selection);
     if (status != STATUS_OK) return status;
     const struct replica_state state = replica_state_begin(session, session->frame->arena);
-    for (uint32_t i = 0; i < selection->count && status == STATUS_OK; i++)
+    for (uint32_t i = 0; i < selection->count && status == STATUS_OK; i++) {
         status = channel_status_write(&state, selection->channels[i].name, NULL);
+        if (status == STATUS_OK) status = put_position(&state, selection->channels[i].name, NULL);
+    }
     return report(session, replica_state_end(&state, status));
 }

@@ -196,7 +196,10 @@ static enum status write_intent(struct applier *applier, struct intent *intent) 
     store_le32(version, schema_version(session->schema));
     buffer_append(&value, slice_of(version, sizeof version));
     buffer_append(&value, SLICE_LITERAL("/* "));
-    gtid_print(&applier->report.current, &value);
+    if (applier->report.current.number != 0)
+        gtid_print(&applier->report.current, &value);
+    else
+        buffer_printf(&value, "%s:%" PRIu64, applier->boundary.file, applier->boundary.offset);
     buffer_append_byte(&value, ' ');
     size_t size = value.size - sizeof version;
     intent->is_old = entry.value.size > value.size &&
@@ -244,7 +247,7 @@ static enum status check_not_run(struct applier *applier, const struct intent *i
     if (status != STATUS_END) return batch_report(applier, status);
     return diagnostics_error(session->frame->diagnostics, ER_REPLICA_FATAL_ERROR,
                              "the dictionary's history no longer tells whether this statement has "
-                             "run; complete it by hand, and skip its GTID");
+                             "run; complete it by hand, and skip it");
 }
 
 static enum status run(struct replicated *replicated, struct slice tag) {

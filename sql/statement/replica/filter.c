@@ -188,7 +188,7 @@ static bool is_target(const struct ast_statement *ast, struct slice alias) {
         return !ast->delete->is_multi;
     }
     for (uint32_t i = 0; i < ast->update->set.count; i++) {
-        const struct slice table = ast->update->set.items[i].target->name.table;
+        const struct slice table = ast->update->set.items[i].target->column.table;
         if (table.size == 0 || slice_equal(table, alias)) return true;
     }
     return false;

@@ -7,8 +7,11 @@
 statement_handler change_source_run, change_filter_run, start_replica_run, stop_replica_run,
     reset_replica_run, binlog_run;
 MUST_USE enum status show_replica_status(struct session *session, const struct ast_show *show);
-/* Generates the rows of replication_applier_status_by_worker. */
-MUST_USE enum status replica_worker_rows(struct info_row *row);
+/* Generates the rows of the tables of performance_schema that have one for each channel. */
+MUST_USE enum status replica_channel_rows(struct info_row *row);
+/* Evaluates SOURCE_POS_WAIT. */
+MUST_USE enum status replica_wait_for_position(struct session *session,
+                                               const struct waiting_call *call, struct value *out);
 /* Fails with ER_REPLICA_CHANNEL_MUST_STOP (3081) if any channel runs. */
 MUST_USE enum status replica_require_stopped(struct session *session);
 /* Frees what the session's BINLOG statements have left. Its transaction must have ended. */

@@ -142,6 +142,8 @@ static enum status publish(struct follower *follower) {
     struct session *session = follower->session;
     const struct replica_state state = replica_state_begin(session, session->frame->arena);
     follower->status.run = follower->run->channel.numbers[CHANNEL_RUN];
+    const struct source_position *committed = &applier_report(follower->applier)->committed;
+    if (committed->file[0] != '\0') follower->status.applied = *committed;
     follower->status.incarnation = cluster_incarnation(session_cluster(session));
     enum status status = replica_state_end(
         &state, channel_status_write(&state, follower->run->channel.name, &follower->status));
@@ -170,20 +172,19 @@ static enum status adopt_status(struct follower *follower) {
 static void note_event(struct follower *follower, const struct binlog_event *event) {
     struct channel_status *status = &follower->status;
     uint8_t type = event->header.type;
-    if (type == BINLOG_ROTATE || type == BINLOG_HEARTBEAT || type == BINLOG_HEARTBEAT_V2) {
-        const struct slice file = slice_part(event->place.file, 0, sizeof status->file - 1);
-        follower->is_dirty |= status->position != event->place.position;
-        if (file.size > 0) memcpy(status->file, file.data, file.size);
-        status->file[file.size] = '\0';
-        status->position = event->place.position;
-    } else if (event->header.end_position != 0) {
-        status->position = event->header.end_position;
-        follower->is_dirty = true;
+    const struct source_position before = status->read;
+    position_advance(&status->read, event);
+    follower->is_dirty |= !position_equal(&before, &status->read);
+    if (type == BINLOG_HEARTBEAT || type == BINLOG_HEARTBEAT_V2) {
+        const uint64_t now_s = follower->run->server->wall_us / US_PER_SECOND;
+        follower->is_dirty |= status->heartbeat_s != now_s;
+        status->heartbeat_s = now_s;
+        status->heartbeat_count++;
     }
-    if (!binlog_is_gtid(type) || event->gtid.gtid.number == 0) return;
+    if (!binlog_is_gtid(type)) return;
     int64_t commit_s = (int64_t)(event->gtid.commit_us / US_PER_SECOND);
     status->behind_since_s = (uint64_t)MAX(commit_s + follower->clock_offset_s, (int64_t)1);
-    gtid_set_add(&status->retrieved, &event->gtid.gtid);
+    if (event->gtid.gtid.number != 0) gtid_set_add(&status->retrieved, &event->gtid.gtid);
 }
 
 /* ---- failures ---- */
@@ -206,6 +207,7 @@ static enum ending on_local_failure(struct follower *follower, enum status statu
     if (status == STATUS_END) return ENDING_FINAL;
     if (error->number == 0) status = diagnostics_status(session->frame->diagnostics, status);
     if (is_temporary(session, status)) {
+        follower->status.retry_count++;
         if (!must_stop(follower))
             log_error_line(follower,
                            "will try again: ", arena_text(session->frame->arena, error->message),
@@ -219,9 +221,12 @@ static enum ending on_local_failure(struct follower *follower, enum status statu
     }
     struct buffer text = buffer_of(session->frame->arena);
     buffer_printf(&text, "Failed executing transaction '");
-    if (report->current.number != 0) gtid_print(&report->current, &text);
-    buffer_printf(&text, "' at source log %s, end_log_pos %" PRIu64 "; ", follower->status.file,
-                  follower->status.position);
+    if (report->current.number != 0)
+        gtid_print(&report->current, &text);
+    else
+        buffer_printf(&text, "ANONYMOUS");
+    buffer_printf(&text, "' at source log %s, end_log_pos %" PRIu64 "; ",
+                  follower->status.read.file, follower->status.read.offset);
     buffer_append(&text, error->message);
     buffer_printf(&text, ", Error_code: %u", error->number);
     set_error(follower, &follower->status.sql_error, error->number,
@@ -323,13 +328,41 @@ static enum status read_progress(struct follower *follower, struct gtid_set *app
     return status == STATUS_OK && is_met ? STATUS_END : status;
 }
 
+/* A channel that was told neither a position nor SOURCE_AUTO_POSITION, and has read nothing yet,
+ * follows a source without GTIDs from its oldest file. */
+static enum status request_position(struct follower *follower, struct slice name,
+                                    struct source_position *start_out,
+                                    struct source_request *request) {
+    const struct replica_state state =
+        replica_state_begin(follower->session, &follower->session->arena);
+    struct replica_entry entry;
+    enum status status =
+        replica_state_end(&state, replica_state_read(&state, name, LOCK_NONE, &entry));
+    *start_out = position_decode(entry.value);
+    request->prefers_gtids = entry.value.size == 0;
+    const bool needs_gtids = follower->run->channel.numbers[CHANNEL_AUTO_POSITION] != 0 ||
+                             follower->status.applied.file[0] != '\0';
+    if (status != STATUS_OK || (request->prefers_gtids && needs_gtids)) return status;
+    if (start_out->offset > UINT32_MAX)
+        return diagnostics_error(follower->session->frame->diagnostics, ER_REPLICA_FATAL_ERROR,
+                                 "MySQL's protocol cannot request a position beyond 4 GiB");
+    request->file = slice_of_text(start_out->file);
+    request->offset = (uint32_t)start_out->offset;
+    return STATUS_OK;
+}
+
 static enum ending connect_source(struct follower *follower) {
     struct source_link *link = follower->link;
     struct channel_status *shown = &follower->status;
     struct gtid_set applied;
     enum status status = read_progress(follower, &applied);
     if (status != STATUS_OK) return on_local_failure(follower, status);
-    const struct source_request request = request_of(follower, &applied);
+    struct source_request request = request_of(follower, &applied);
+    const struct slice name =
+        position_entry_name(follower->run->channel.name, &follower->session->arena);
+    struct source_position start;
+    status = request_position(follower, name, &start, &request);
+    if (status != STATUS_OK) return on_local_failure(follower, status);
     status = link->open(link, follower->run->waiter, &request);
     if (status != STATUS_OK) return on_link_failure(follower, status);
     if (link->server_id == request.server_id) {
@@ -337,6 +370,7 @@ static enum ending connect_source(struct follower *follower) {
                   "Fatal error: the source and this cluster have equal server ids");
         return ENDING_FINAL;
     }
+    if (link->is_by_position) applier_follow_position(follower->applier, name, &start);
     follower->decoder.has_checksums = link->has_checksums;
     follower->clock_offset_s =
         (int64_t)(follower->run->server->wall_us / US_PER_SECOND) - (int64_t)link->clock_s;
@@ -500,6 +534,8 @@ void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct sour
                     .filter = channel->filter,
                     .until = (enum applier_until)channel->numbers[CHANNEL_UNTIL]}};
     follower->options.owner = follower->lock_name;
+    follower->options.until_position =
+        position_of(channel->texts[CHANNEL_UNTIL_FILE], channel->numbers[CHANNEL_UNTIL_OFFSET]);
     /* START REPLICA has checked the text. */
     (void)!gtid_set_parse(channel->texts[CHANNEL_UNTIL_GTIDS], &run->arena,
                           &follower->options.until_set);

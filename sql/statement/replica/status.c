@@ -1,15 +1,19 @@
-/* status.c: SHOW REPLICA STATUS and replication_applier_status_by_worker, which any SQL daemon
- * answers from the stored state.
+/* status.c: SHOW REPLICA STATUS, the replication tables of performance_schema and SOURCE_POS_WAIT,
+ * which any SQL daemon answers from the stored state.
  *
  * A channel has no relay log, so what it has read is what it has applied. The columns about the
  * relay log are empty, and the two "threads" of MySQL run and stop together.
  */
+#include "base/backoff.h"
+#include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/topology.h"
+#include "row/type/convert.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/privilege.h"
+#include "sql/function/function.h"
 #include "sql/query/answer.h"
 #include "sql/statement/replica/channel.h"
 #include "sql/statement/replica/replica.h"
@@ -80,7 +84,8 @@ static const char *sql_state(const struct shown_channel *shown) {
 }
 
 static void fill_cells(const struct shown_channel *shown, struct status_cell *cells_out) {
-    static const char *const until_names[] = {"None", "SQL_BEFORE_GTIDS", "SQL_AFTER_GTIDS"};
+    static const char *const until_names[] = {"None", "SQL_BEFORE_GTIDS", "SQL_AFTER_GTIDS",
+                                              "Source"};
     const struct channel_status *status = &shown->status;
     const uint64_t *numbers = shown->channel.numbers;
     const struct status_cell cells[COLUMN_COUNT] = {
@@ -89,11 +94,11 @@ static void fill_cells(const struct shown_channel *shown, struct status_cell *ce
         {"Source_User", option(shown, CHANNEL_USER)},
         {"Source_Port", value_of_uint(numbers[CHANNEL_PORT])},
         {"Connect_Retry", value_of_uint(numbers[CHANNEL_CONNECT_RETRY_S])},
-        {"Source_Log_File", text(status->file)},
-        {"Read_Source_Log_Pos", value_of_uint(status->position)},
+        {"Source_Log_File", text(status->read.file)},
+        {"Read_Source_Log_Pos", value_of_uint(status->read.offset)},
         {"Relay_Log_File", text("")},
         {"Relay_Log_Pos", value_of_uint(0)},
-        {"Relay_Source_Log_File", text(status->file)},
+        {"Relay_Source_Log_File", text(status->applied.file)},
         {"Replica_IO_Running", text(!shown->is_running    ? "No"
                                     : shown->is_connected ? "Yes"
                                                           : "Connecting")},
@@ -106,12 +111,12 @@ static void fill_cells(const struct shown_channel *shown, struct status_cell *ce
         {"Replicate_Wild_Ignore_Table", rule(shown, FILTER_WILD_IGNORE_TABLE)},
         {"Last_Errno", value_of_uint(status->sql_error.number)},
         {"Last_Error", text(status->sql_error.text)},
-        {"Skip_Counter", value_of_uint(0)},
-        {"Exec_Source_Log_Pos", value_of_uint(status->position)},
+        {"Skip_Counter", value_of_uint(status->applied.skip_count)},
+        {"Exec_Source_Log_Pos", value_of_uint(status->applied.offset)},
         {"Relay_Log_Space", value_of_uint(0)},
-        {"Until_Condition", text(until_names[MIN(numbers[CHANNEL_UNTIL], UNTIL_AFTER_GTIDS)])},
-        {"Until_Log_File", text("")},
-        {"Until_Log_Pos", value_of_uint(0)},
+        {"Until_Condition", text(until_names[MIN(numbers[CHANNEL_UNTIL], UNTIL_POSITION)])},
+        {"Until_Log_File", option(shown, CHANNEL_UNTIL_FILE)},
+        {"Until_Log_Pos", value_of_uint(numbers[CHANNEL_UNTIL_OFFSET])},
         {"Source_SSL_Allowed", yes_or_no(numbers[CHANNEL_SSL])},
         {"Source_SSL_CA_File", option(shown, CHANNEL_SSL_CA)},
         {"Source_SSL_CA_Path", option(shown, CHANNEL_SSL_CAPATH)},
@@ -139,7 +144,7 @@ static void fill_cells(const struct shown_channel *shown, struct status_cell *ce
         {"Source_SSL_Crlpath", text("")},
         {"Retrieved_Gtid_Set", gtids(shown, &status->retrieved)},
         {"Executed_Gtid_Set", shown->executed},
-        {"Auto_Position", value_of_uint(1)},
+        {"Auto_Position", value_of_uint(!status->is_by_position)},
         {"Replicate_Rewrite_DB", rule(shown, FILTER_REWRITE_DB)},
         {"Channel_Name", value_of_system_text(shown->channel.name)},
         {"Source_TLS_Version", text("")},
@@ -231,7 +236,7 @@ enum status show_replica_status(struct session *session, const struct ast_show *
     return status;
 }
 
-/* ---- performance_schema.replication_applier_status_by_worker ---- */
+/* ---- performance_schema ---- */
 
 /* As in MySQL, a time that is not known is the zero date, because tools cannot read a NULL here. */
 static void put_time(struct info_row *row, uint64_t time_s) {
@@ -242,15 +247,95 @@ static void put_time(struct info_row *row, uint64_t time_s) {
         info_precise_time(row, time_s * US_PER_SECOND);
 }
 
+static void put_error(struct info_row *row, const struct channel_error *error) {
+    info_int(row, error->number);
+    info_copy(row, slice_of_text(error->text));
+    put_time(row, error->number == 0 ? 0 : error->time_s);
+}
+
+static void put_flag(struct info_row *row, uint64_t flag) {
+    info_literal(row, flag != 0 ? "YES" : "NO");
+}
+
+static enum status connection_emit(struct info_row *row, const struct shown_channel *shown) {
+    const struct channel_status *status = &shown->status;
+    const struct value received = gtids(shown, &status->retrieved);
+    info_text(row, shown->channel.name);
+    info_literal(row, "");
+    info_copy(row, slice_of_text(status->source_uuid));
+    info_null(row);
+    info_literal(row, !shown->is_running ? "OFF" : shown->is_connected ? "ON" : "CONNECTING");
+    info_uint(row, status->heartbeat_count);
+    put_time(row, status->heartbeat_s);
+    info_text(row, value_slice(&received));
+    put_error(row, &status->io_error);
+    /* No transaction is queued, because there is no relay log. */
+    info_literal(row, "");
+    for (uint32_t i = 0; i < 4; i++) put_time(row, 0);
+    info_literal(row, "");
+    for (uint32_t i = 0; i < 3; i++) put_time(row, 0);
+    return info_emit(row);
+}
+
+static enum status source_emit(struct info_row *row, const struct shown_channel *shown) {
+    const struct slice *texts = shown->channel.texts;
+    const uint64_t *numbers = shown->channel.numbers;
+    info_text(row, shown->channel.name);
+    info_text(row, texts[CHANNEL_HOST]);
+    info_uint(row, numbers[CHANNEL_PORT]);
+    info_text(row, texts[CHANNEL_USER]);
+    info_literal(row, "");
+    info_literal(row, shown->status.is_by_position ? "0" : "1");
+    put_flag(row, numbers[CHANNEL_SSL]);
+    info_text(row, texts[CHANNEL_SSL_CA]);
+    info_text(row, texts[CHANNEL_SSL_CAPATH]);
+    info_text(row, texts[CHANNEL_SSL_CERT]);
+    info_literal(row, "");
+    info_text(row, texts[CHANNEL_SSL_KEY]);
+    put_flag(row, numbers[CHANNEL_SSL_VERIFIES_HOST]);
+    info_text(row, texts[CHANNEL_SSL_CRL]);
+    info_literal(row, "");
+    info_uint(row, numbers[CHANNEL_CONNECT_RETRY_S]);
+    info_uint(row, numbers[CHANNEL_RETRY_COUNT]);
+    info_double(row, (double)numbers[CHANNEL_HEARTBEAT_MS] / 1000);
+    info_literal(row, "");
+    info_text(row, texts[CHANNEL_PUBLIC_KEY_PATH]);
+    put_flag(row, numbers[CHANNEL_GETS_PUBLIC_KEY]);
+    info_literal(row, "");
+    info_literal(row, "uncompressed");
+    info_uint(row, 3); /* MySQL's default level of zstd. */
+    info_null(row);
+    info_literal(row, "0");
+    info_literal(row, shown->status.is_by_position ? "0" : "1");
+    return info_emit(row);
+}
+
+static enum status applier_emit(struct info_row *row, const struct shown_channel *shown) {
+    info_text(row, shown->channel.name);
+    info_literal(row, shown->is_running ? "ON" : "OFF");
+    info_null(row);
+    info_uint(row, shown->status.retry_count);
+    return info_emit(row);
+}
+
+static enum status applier_options_emit(struct info_row *row, const struct shown_channel *shown) {
+    info_text(row, shown->channel.name);
+    info_uint(row, 0);
+    info_null(row);
+    info_literal(row, "YES");
+    info_literal(row, "OFF");
+    info_literal(row, "OFF");
+    info_null(row);
+    return info_emit(row);
+}
+
 static enum status worker_emit(struct info_row *row, const struct shown_channel *shown) {
     const struct channel_status *status = &shown->status;
     info_text(row, shown->channel.name);
     info_uint(row, 0); /* MySQL gives this WORKER_ID to an applier that has a single thread. */
     info_null(row);
     info_literal(row, shown->is_running ? "ON" : "OFF");
-    info_int(row, status->sql_error.number);
-    info_copy(row, slice_of_text(status->sql_error.text));
-    put_time(row, status->sql_error.number == 0 ? 0 : status->sql_error.time_s);
+    put_error(row, &status->sql_error);
     info_null(row); /* LAST_APPLIED_TRANSACTION, which has four times. */
     for (uint32_t i = 0; i < 4; i++) put_time(row, 0);
     info_null(row); /* APPLYING_TRANSACTION, of whose three times only the second is stored. */
@@ -261,7 +346,18 @@ static enum status worker_emit(struct info_row *row, const struct shown_channel 
     return info_emit(row);
 }
 
-enum status replica_worker_rows(struct info_row *row) {
+static enum status emit(struct info_row *row, const struct shown_channel *shown) {
+    const struct slice table = row->definition->name;
+    if (slice_is_word(table, "replication_connection_status")) return connection_emit(row, shown);
+    if (slice_is_word(table, "replication_connection_configuration"))
+        return source_emit(row, shown);
+    if (slice_is_word(table, "replication_applier_status")) return applier_emit(row, shown);
+    if (slice_is_word(table, "replication_applier_configuration"))
+        return applier_options_emit(row, shown);
+    return worker_emit(row, shown);
+}
+
+enum status replica_channel_rows(struct info_row *row) {
     struct shown_channel *shown = arena_new(row->arena, struct shown_channel);
     struct session *session = shown->session = row->session;
     struct schema_cursor cursor = {0};
@@ -271,7 +367,80 @@ enum status replica_worker_rows(struct info_row *row) {
     while (status == STATUS_OK &&
            channel_next(session->schema, &cursor, row->arena, &shown->channel)) {
         status = read_status(shown);
-        if (status == STATUS_OK) status = worker_emit(row, shown);
+        if (status == STATUS_OK) status = emit(row, shown);
     }
     return status;
+}
+
+/* ---- SOURCE_POS_WAIT ---- */
+
+#define POLL_US_MIN 1000
+#define POLL_US_MAX 50000
+
+static struct slice argument_text(struct session *session, const struct value *value) {
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    if (value_is_null(value)) return SLICE_EMPTY;
+    return value->kind == VALUE_STRING
+               ? value_slice(value)
+               : arena_copy(session->frame->arena, value_text(value, memory));
+}
+
+static double argument_number(const struct waiting_call *call, uint32_t place) {
+    double number = 0;
+    if (place < call->arg_count && !value_is_null(&call->args[place]))
+        (void)!value_to_double(&call->args[place], &number);
+    return number;
+}
+
+/* Sets *out to 0 if the channel has reached the goal, to -1 if it still may, and to NULL if it is
+ * not running. The statement's own dictionary would not show a later STOP REPLICA. */
+static enum status position_test(struct session *session, struct slice name,
+                                 const struct source_position *goal, struct value *out) {
+    const struct schema *newest = schema_current(session_cluster(session));
+    frame_push(session);
+    frame_take_arena(session);
+    struct arena *arena = session->frame->arena;
+    struct shown_channel *shown = arena_new(arena, struct shown_channel);
+    shown->session = session;
+    enum status status =
+        channel_find(newest != NULL ? newest : session->schema, name, arena, &shown->channel)
+            ? read_status(shown)
+            : STATUS_OK;
+    *out = position_has_reached(&shown->status.applied, goal) ? value_of_int(0)
+           : shown->is_running                                ? value_of_int(-1)
+                                                              : value_null();
+    frame_pop(session);
+    return status;
+}
+
+enum status replica_wait_for_position(struct session *session, const struct waiting_call *call,
+                                      struct value *out) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    struct waiter *waiter = session->waiter;
+    const struct slice file = argument_text(session, &call->args[0]);
+    const double offset = argument_number(call, 1), seconds = argument_number(call, 2);
+    struct replica_channel channel = {0}, other;
+    struct schema_cursor cursor = {0};
+    *out = value_null();
+    if (!position_is_file(file)) return STATUS_OK;
+    if (seconds < 0) return diagnostics_error(diagnostics, ER_WRONG_ARGUMENTS, "SOURCE_POS_WAIT.");
+    if (call->arg_count == 4)
+        channel.name = replica_channel_name(session, argument_text(session, &call->args[3]));
+    else if (channel_next(session->schema, &cursor, session->frame->arena, &channel) &&
+             channel_next(session->schema, &cursor, session->frame->arena, &other))
+        return diagnostics_error(diagnostics, ER_REPLICA_MULTIPLE_CHANNELS_CMD);
+    const struct source_position goal =
+        position_of(file, offset < 0 ? 0 : (uint64_t)MIN(offset, 1e18));
+    const uint64_t until_us =
+        seconds > 0 ? waiter->now_us + (uint64_t)(MIN(seconds, 1e9) * 1e6) : UINT64_MAX;
+    session_note_side_effect(session);
+    for (uint64_t poll_us = POLL_US_MIN;;
+         poll_us = backoff_next(poll_us, POLL_US_MIN, POLL_US_MAX)) {
+        enum status status = position_test(session, channel.name, &goal, out);
+        if (status != STATUS_OK || value_is_null(out) || out->i == 0 || waiter->now_us >= until_us)
+            return status;
+        if (cluster_wait_change(session_cluster(session), waiter, WAIT_BINLOG,
+                                MIN(until_us, waiter->now_us + poll_us)) != STATUS_OK)
+            return diagnostics_status(diagnostics, STATUS_CANCELLED);
+    }
 }
