@@ -1,4 +1,5 @@
 /* channel.c: the replication channel through which Tessera follows the source of an import. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,12 +14,59 @@
 
 /* The columns of SHOW REPLICA STATUS. */
 enum {
+    AT_APPLIED_FILE = 9,
     AT_SQL_RUNNING = 11,
+    AT_APPLIED_OFFSET = 21,
     AT_SECONDS_BEHIND = 32,
     AT_IO_ERROR = 35,
     AT_SQL_ERROR = 37,
     STATUS_COLUMN_COUNT
 };
+
+static const char *position_clause(struct arena *arena, const struct import_position *position) {
+    return arena_printf(arena, "SOURCE_LOG_FILE = %s, SOURCE_LOG_POS = %" PRIu64,
+                        import_string(arena, position->file), position->offset);
+}
+
+/* Reads how far the channel is. `file` is NULL if it does not follow by position, or does not
+ * exist. */
+static bool channel_position(struct importer *import, struct import_position *position_out) {
+    struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
+    const char *count;
+    *position_out = (struct import_position){0};
+    if (!import_value(
+            &import->target, &count,
+            "SELECT COUNT(*) FROM performance_schema.replication_connection_configuration WHERE "
+            "CHANNEL_NAME = '" IMPORT_CHANNEL "' AND AUTO_POSITION = '0'"))
+        return false;
+    if (strcmp(count, "0") == 0) return true;
+    if (!import_query(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
+        status.count == 0)
+        return false;
+    position_out->file = status.cells[AT_APPLIED_FILE];
+    position_out->offset = strtoull(status.cells[AT_APPLIED_OFFSET], NULL, 10);
+    return true;
+}
+
+/* An import that has begun by position goes on that way, even if the source gets GTIDs
+ * meanwhile. */
+bool channel_source_position(struct importer *import, struct import_position *position_out) {
+    struct import_rows facts = {.column_count = 3}, end = {.column_count = 2};
+    if (!channel_position(import, position_out) ||
+        !import_query(&import->source, &facts,
+                      "SELECT @@GLOBAL.gtid_executed, @@gtid_mode, @@version") ||
+        facts.count == 0)
+        return false;
+    position_out->gtids = facts.cells[0];
+    if (position_out->file == NULL && strcmp(facts.cells[1], "ON") == 0) return true;
+    if (!import_query(&import->source, &end, "SHOW %s STATUS",
+                      strncmp(facts.cells[2], "8.0.", 4) == 0 ? "MASTER" : "BINARY LOG") ||
+        end.count == 0)
+        return false;
+    position_out->file = end.cells[0];
+    position_out->offset = strtoull(end.cells[1], NULL, 10);
+    return true;
+}
 
 /* Returns a pattern that matches all tables of exactly this database. */
 static const char *database_pattern(struct arena *arena, const char *database) {
@@ -53,8 +101,9 @@ bool channel_define(struct importer *import, enum channel_scope scope) {
     const struct sql_servers *source = &import->source_servers;
     struct arena *arena = import->arena;
     struct import_rows cipher = {.column_count = 2};
+    struct import_position kept; /* It is given again, because another address would reset it. */
     if (!import_query(&import->source, &cipher, "SHOW SESSION STATUS LIKE 'Ssl_cipher'") ||
-        !channel_stop(import))
+        !channel_stop(import) || !channel_position(import, &kept))
         return false;
     /* The channel is encrypted exactly if this command's own connection is. */
     const bool has_tls = cipher.count > 0 && cipher.cells[1][0] != '\0';
@@ -66,17 +115,23 @@ bool channel_define(struct importer *import, enum channel_scope scope) {
     return import_run(
                &import->target,
                "CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %u, SOURCE_USER = %s, "
-               "SOURCE_PASSWORD = %s, SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 2, "
+               "SOURCE_PASSWORD = %s, %s, SOURCE_CONNECT_RETRY = 2, "
                "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
                "%d%s" FOR_CHANNEL,
                import_string(arena, source->addresses[0].name), source->addresses[0].port,
-               import_string(arena, source->user), import_string(arena, source->password), has_tls,
-               verification) &&
+               import_string(arena, source->user), import_string(arena, source->password),
+               kept.file == NULL ? "SOURCE_AUTO_POSITION = 1" : position_clause(arena, &kept),
+               has_tls, verification) &&
            channel_filter(import, scope);
 }
 
-bool channel_add_gtids(struct importer *import, const char *gtids) {
-    const char *missing;
+bool channel_set_position(struct importer *import, const struct import_position *position) {
+    const char *missing, *gtids = position->gtids;
+    if (position->file != NULL &&
+        !import_run(&import->target,
+                    "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, %s" FOR_CHANNEL,
+                    position_clause(import->arena, position)))
+        return false;
     if (!import_value(&import->target, &missing, "SELECT GTID_SUBTRACT(%s, @@GLOBAL.gtid_executed)",
                       import_string(import->arena, gtids)))
         return false;
@@ -97,24 +152,29 @@ bool channel_stop(struct importer *import) {
 }
 
 /* Waits for up to a second. Sets *has_arrived_out if the target has the transactions then. */
-static bool channel_await(struct importer *import, const char *gtids, bool *has_arrived_out) {
+static bool channel_await(struct importer *import, const struct import_position *position,
+                          bool *has_arrived_out) {
     const char *result;
     const bool is_read =
-        import_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
-                     import_string(import->arena, gtids));
+        position->file == NULL
+            ? import_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
+                           import_string(import->arena, position->gtids))
+            : import_value(&import->target, &result,
+                           "SELECT SOURCE_POS_WAIT(%s, %" PRIu64 ", 1, '" IMPORT_CHANNEL "')",
+                           import_string(import->arena, position->file), position->offset);
     *has_arrived_out = strcmp(result, "0") == 0;
     return is_read;
 }
 
 /* Waits until the target has the transactions, for as long as the channel works. */
-static bool channel_wait(struct importer *import, const char *gtids) {
+static bool channel_wait(struct importer *import, const struct import_position *position) {
     for (uint32_t failing_s = 0;;) {
         const struct arena_mark mark = arena_mark(import->arena);
         struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
         bool has_arrived;
         /* The status is read first, because a channel with UNTIL stops when it has arrived. */
         if (!import_query(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
-            !channel_await(import, gtids, &has_arrived))
+            !channel_await(import, position, &has_arrived))
             return false;
         if (has_arrived) return true;
         const bool is_stopped =
@@ -132,23 +192,20 @@ static bool channel_wait(struct importer *import, const char *gtids) {
     }
 }
 
-bool channel_run_until(struct importer *import, const char *gtids) {
-    const char *literal = import_string(import->arena, gtids), *has_arrived;
-    if (!import_value(&import->target, &has_arrived,
-                      "SELECT GTID_SUBSET(%s, @@GLOBAL.gtid_executed)", literal))
-        return false;
-    if (strcmp(has_arrived, "1") == 0) return true;
-    return import_run(&import->target, "START REPLICA UNTIL SQL_AFTER_GTIDS = %s" FOR_CHANNEL,
-                      literal) &&
-           channel_wait(import, gtids) && channel_stop(import);
+bool channel_run_until(struct importer *import, const struct import_position *position) {
+    const char *until = position->file != NULL
+                            ? position_clause(import->arena, position)
+                            : arena_printf(import->arena, "SQL_AFTER_GTIDS = %s",
+                                           import_string(import->arena, position->gtids));
+    return import_run(&import->target, "START REPLICA UNTIL %s" FOR_CHANNEL, until) &&
+           channel_wait(import, position) && channel_stop(import);
 }
 
 bool channel_catch_up(struct importer *import, uint64_t *duration_us_out) {
     const uint64_t start_us = clock_monotonic_us();
-    const char *gtids;
+    struct import_position position;
     const bool has_arrived =
-        import_value(&import->source, &gtids, "SELECT @@GLOBAL.gtid_executed") &&
-        channel_wait(import, gtids);
+        channel_source_position(import, &position) && channel_wait(import, &position);
     *duration_us_out = clock_monotonic_us() - start_us;
     return has_arrived;
 }

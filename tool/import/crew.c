@@ -103,10 +103,10 @@ static bool source_lock(struct import_link *source) {
     return true;
 }
 
-bool crew_snapshot_source(struct crew *crew, const char **gtids_out) {
+bool crew_snapshot_source(struct crew *crew, struct import_position *position_out) {
     struct import_link *source = &crew->import->source;
     if (!source_lock(source)) return false;
-    bool is_begun = import_value(source, gtids_out, "SELECT @@GLOBAL.gtid_executed");
+    bool is_begun = channel_source_position(crew->import, position_out);
     for (uint32_t i = 0; i < crew->import->thread_count && is_begun; i++)
         is_begun = import_run(&crew->workers[i].source, BEGIN_SNAPSHOT);
     return import_run(source, "UNLOCK TABLES") &&

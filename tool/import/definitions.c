@@ -36,7 +36,6 @@ bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_
     static const struct {
         const char *variable, *value;
     } needed[] = {{"log_bin", "ON"},
-                  {"gtid_mode", "ON"},
                   {"binlog_format", "ROW"},
                   {"log_replica_updates", "ON"},
                   {"lower_case_table_names", "0"}};

@@ -7,7 +7,7 @@
  * The stage is stored in the cluster (progress.c), so running the command again resumes.
  *
  *   (TOOL-IMPORT-1) Every table that is recorded as copied has exactly the source's transactions in
- *       the cluster's gtid_executed. A snapshot does not outlive the command, so a resumed copy
+ *       the progress of the channel. A snapshot does not outlive the command, so a resumed copy
  *       takes a new one, and first brings the copied tables to its position by replication.
  *   (TOOL-IMPORT-2) The command drops only databases that it has recorded before it created them,
  *       and none once the copy is complete.
@@ -108,11 +108,12 @@ static bool import_check(struct importer *import, const char *source) {
 /* ---- copying ---- */
 
 /* Takes a snapshot of the source, and makes the catalog that of the snapshot (TOOL-IMPORT-3). */
-static bool import_snapshot(struct importer *import, struct crew *crew, const char **gtids_out) {
+static bool import_snapshot(struct importer *import, struct crew *crew,
+                            struct import_position *position_out) {
     if (!catalog_read(import)) return false;
     for (uint32_t attempt = 0; attempt < SNAPSHOT_ATTEMPTS_MAX; attempt++) {
         const uint64_t before = import->catalog.fingerprint;
-        if (!crew_snapshot_source(crew, gtids_out) || !catalog_read(import)) return false;
+        if (!crew_snapshot_source(crew, position_out) || !catalog_read(import)) return false;
         if (import->catalog.fingerprint == before) return true;
     }
     log_error(
@@ -120,7 +121,8 @@ static bool import_snapshot(struct importer *import, struct crew *crew, const ch
     return false;
 }
 
-static bool import_define(struct importer *import, const char *source, const char *gtids) {
+static bool import_define(struct importer *import, const char *source,
+                          const struct import_position *position) {
     uint32_t count = 0;
     bool has_room;
     printf("Creating the definitions\n");
@@ -128,11 +130,11 @@ static bool import_define(struct importer *import, const char *source, const cha
            progress_begin(import, source) &&
            definitions_create(import, OBJECT_DATABASE, OBJECT_GRANT, &count) &&
            is_free_of_obstacles(count) && channel_stop(import) &&
-           channel_add_gtids(import, gtids) && progress_set_stage(import, STAGE_COPYING);
+           channel_set_position(import, position) && progress_set_stage(import, STAGE_COPYING);
 }
 
 /* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
-static bool import_resume(struct importer *import, const char *gtids) {
+static bool import_resume(struct importer *import, const struct import_position *position) {
     const struct import_catalog *catalog = &import->catalog;
     uint32_t copied_count = 0;
     if (!progress_mark_tables(import) || !channel_define(import, CHANNEL_COPIED_TABLES))
@@ -144,14 +146,15 @@ static bool import_resume(struct importer *import, const char *gtids) {
             return false;
     }
     printf("Resuming with %u of %u tables copied\n", copied_count, catalog->table_count);
-    return copied_count == 0 ? channel_add_gtids(import, gtids) : channel_run_until(import, gtids);
+    return copied_count == 0 ? channel_set_position(import, position)
+                             : channel_run_until(import, position);
 }
 
 static bool import_copy(struct importer *import, struct crew *crew,
                         const struct import_progress *progress) {
-    const char *gtids;
+    struct import_position position;
     uint32_t count = 0;
-    if (!import_snapshot(import, crew, &gtids)) return false;
+    if (!import_snapshot(import, crew, &position)) return false;
     const bool has_begun = progress->stage == STAGE_COPYING;
     const bool resumes = has_begun && progress->fingerprint == import->catalog.fingerprint;
     if (has_begun && !resumes) {
@@ -160,7 +163,8 @@ static bool import_copy(struct importer *import, struct crew *crew,
             !progress_drop_databases(import))
             return false;
     }
-    if (resumes ? !import_resume(import, gtids) : !import_define(import, progress->source, gtids))
+    if (resumes ? !import_resume(import, &position)
+                : !import_define(import, progress->source, &position))
         return false;
     printf("Copying with %u threads\n", import->thread_count);
     /* The triggers come last, because the copied rows must not fire them. */
@@ -173,10 +177,10 @@ static bool import_copy(struct importer *import, struct crew *crew,
 /* Compares snapshots of both servers at the same position. The channel stops before the source's
  * snapshot is taken, so that it cannot pass it. */
 static bool import_compare(struct importer *import, struct crew *crew) {
-    const char *gtids;
+    struct import_position position;
     printf("Comparing checksums\n");
-    const bool has_snapshots = channel_stop(import) && import_snapshot(import, crew, &gtids) &&
-                               channel_run_until(import, gtids) && crew_snapshot_target(crew);
+    const bool has_snapshots = channel_stop(import) && import_snapshot(import, crew, &position) &&
+                               channel_run_until(import, &position) && crew_snapshot_target(crew);
     return channel_stop(import) && channel_start(import) && has_snapshots && crew_compare(crew);
 }
 
@@ -209,7 +213,7 @@ static bool cut_over_approach(struct importer *import) {
 static void cut_over_print(const char *own_gtids, const char *has_binlog) {
     printf("Tessera has every transaction of MySQL, which is read-only now. Move your clients.\n");
     if (strcmp(has_binlog, "1") != 0) return;
-    printf("To let MySQL follow Tessera, run there:\n");
+    printf("To let MySQL follow Tessera, which needs gtid_mode = ON, run there:\n");
     if (own_gtids[0] != '\0') printf("  SET GLOBAL gtid_purged = '+%s';\n", own_gtids);
     printf("  CHANGE REPLICATION SOURCE TO SOURCE_HOST = .., SOURCE_AUTO_POSITION = 1;\n"
            "  START REPLICA;\n");

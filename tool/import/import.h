@@ -97,6 +97,12 @@ struct import_catalog {
     uint64_t fingerprint; /* A hash of all definitions. */
 };
 
+/* A point in the source's binlog. `file` is NULL if the channel follows by GTID. */
+struct import_position {
+    const char *gtids, *file;
+    uint64_t offset;
+};
+
 struct importer {
     struct arena *arena;
     struct sql_servers source_servers, target_servers;
@@ -135,8 +141,8 @@ struct crew;
 /* Connects import->thread_count threads to both servers. Returns NULL after printing a message. */
 struct crew *crew_open(struct importer *import);
 void crew_close(struct crew *crew);
-/* Gives all threads one snapshot of the source, and returns its GTID set. */
-bool crew_snapshot_source(struct crew *crew, const char **gtids_out);
+/* Gives all threads one snapshot of the source, and returns its position. */
+bool crew_snapshot_source(struct crew *crew, struct import_position *position_out);
 /* Gives each thread a snapshot of the target. Nothing may change the target meanwhile. */
 bool crew_snapshot_target(struct crew *crew);
 /* Copies the tables that are not copied yet, and records each in the progress table. */
@@ -149,12 +155,14 @@ bool crew_compare(struct crew *crew);
 enum channel_scope { CHANNEL_ALL_TABLES, CHANNEL_COPIED_TABLES };
 /* Defines the channel, or redefines it, and leaves it stopped. */
 bool channel_define(struct importer *import, enum channel_scope scope);
-/* Tells the target that it has the transactions of the set. */
-bool channel_add_gtids(struct importer *import, const char *gtids);
+/* Reads the position after the source's last transaction. */
+bool channel_source_position(struct importer *import, struct import_position *position_out);
+/* Tells the target that it has the transactions up to the position. */
+bool channel_set_position(struct importer *import, const struct import_position *position);
 bool channel_start(struct importer *import);
 bool channel_stop(struct importer *import);
-/* Runs the stopped channel until the target has exactly the set, and stops it again. */
-bool channel_run_until(struct importer *import, const char *gtids);
+/* Runs the stopped channel until the target is exactly at the position, and stops it again. */
+bool channel_run_until(struct importer *import, const struct import_position *position);
 /* Waits until the target has what the source has now, and returns how long that took. */
 bool channel_catch_up(struct importer *import, uint64_t *duration_us_out);
 
