@@ -16,6 +16,7 @@ foreach script : [
     'expiry.py',
     'failover.sh',
     'follow_mysql.py',
+    'follow_position.py',
     'fuzz.sh',
     'fuzzers.sh',
     'gibibyte.py',

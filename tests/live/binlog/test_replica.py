@@ -51,7 +51,7 @@ def last_gtid(source):
 
 def test_a_standby_gets_all_kinds_of_changes(east, source, replica):
     assert error_of(replica, "START REPLICA") == 1200
-    assert error_of(replica, "CHANGE REPLICATION SOURCE TO SOURCE_LOG_FILE = 'binlog.000001'") == 1235
+    assert error_of(replica, "CHANGE REPLICATION SOURCE TO SOURCE_LOG_FILE = 'binlog.000001', SOURCE_AUTO_POSITION = 1") == 1776
     run(replica, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1:1,127.0.0.1', SOURCE_PORT = {east.port}, "
                  "SOURCE_USER = 'root', SOURCE_SSL = 1")
     run_all(replica, "SET GLOBAL super_read_only = ON\nSTART REPLICA")

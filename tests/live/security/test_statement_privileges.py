@@ -87,7 +87,7 @@ STATEMENTS = {
     "DROP_ROLE": {"DROP ROLE $": PRIVILEGE_DENIED},
     "GRANT": {"GRANT SELECT ON *.* TO $": ACCOUNT_DENIED, "GRANT SELECT ON $.* TO stranger": DATABASE_DENIED,
               "GRANT SELECT (nothing) ON $.t TO stranger": TABLE_DENIED, "GRANT $ TO stranger": PRIVILEGE_DENIED,
-              "GRANT EXECUTE ON PROCEDURE $.p TO stranger": ROUTINE_DENIED, "GRANT PROXY ON $ TO stranger": UNSUPPORTED},
+              "GRANT EXECUTE ON PROCEDURE $.p TO stranger": ROUTINE_DENIED, "GRANT PROXY ON $ TO stranger": 1698},
     "REVOKE": {"REVOKE SELECT ON $.t FROM $": TABLE_DENIED, "REVOKE ALL, GRANT OPTION FROM $": PRIVILEGE_DENIED,
                "REVOKE $ FROM stranger": PRIVILEGE_DENIED},
     "SET": {"SET @a = 1, NAMES utf8mb4, sql_mode = ''": OK, "SET @a = (SELECT nothing FROM $.t)": TABLE_DENIED,
