@@ -131,16 +131,10 @@ static enum status alter(struct session *session, struct slice name,
     if (status != STATUS_OK) return status;
     struct ddl_change change = {.kind = DDL_PUT_OBJECT,
                                 .database = name,
-                                .object = database_options_encode(session, stored),
-                                .based_on = schema_version(session->schema)};
-    /* The lock waits for the transactions that have written, so that none commits afterwards. */
-    const struct table_access all = {.database = name, .mode = TABLE_LOCK_READ};
-    status = stored.is_read_only
-                 ? table_lock_change(session, &(struct ddl_lock){DDL_LOCK_WHOLE, &all, 1}, &change)
-                 : dictionary_change(session, &change);
+                                .object = database_options_encode(session, stored)};
+    status = dictionary_change(session, &change);
     session->frame->answer->affected_rows = 1;
-    if (status != STATUS_OK)
-        return status == STATUS_OLD_SCHEMA ? status : ddl_refused(session, status);
+    if (status != STATUS_OK) return ddl_refused(session, status);
     if (slice_equal(session_database(session), name))
         settings_put_database(session, stored.collation);
     return STATUS_OK;
@@ -204,10 +198,9 @@ enum status ddl_database_run(struct session *session, const struct ast_statement
     status = check_options(session, statement);
     if (status != STATUS_OK) return status;
     if (statement->kind == AST_CREATE_DATABASE) return create(session, ast);
-    name = arena_copy(session->frame->arena, name);
-    do
-        status = statement->kind == AST_DROP_DATABASE ? drop(session, ast)
-                                                      : alter(session, name, &ast->options);
+    if (statement->kind == AST_ALTER_DATABASE)
+        return alter(session, arena_copy(session->frame->arena, name), &ast->options);
+    do status = drop(session, ast);
     /* The dictionary changed while we waited for the lock, so the checks run again. */
     while (status == STATUS_OLD_SCHEMA);
     return status;

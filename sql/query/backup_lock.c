@@ -16,6 +16,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/dictionary/ddl.h"
 #include "sql/catalog/metadata_lock.h"
 #include "sql/query/table_lock_private.h"
 

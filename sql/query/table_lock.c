@@ -299,7 +299,8 @@ static void list_routine(struct session *session, const struct ast_routine *rout
         list_add(session, list, &access);
 }
 
-/* Locks the existing views and stored routines that the statement replaces or drops. */
+/* Locks the existing views and stored routines that the statement replaces or drops, or the
+ * database that it alters. */
 static enum status lock_objects(struct session *session, const struct ast_statement *statement) {
     struct wanted_locks list = {0};
     enum ast_kind kind = statement->kind;
@@ -310,6 +311,11 @@ static enum status lock_objects(struct session *session, const struct ast_statem
     if (kind == AST_ALTER_PROCEDURE || kind == AST_ALTER_FUNCTION || kind == AST_DROP_PROCEDURE ||
         kind == AST_DROP_FUNCTION)
         list_routine(session, statement->routine, &list);
+    if (kind == AST_ALTER_DATABASE) { /* No write may commit after READ ONLY = 1 has returned. */
+        const struct ast_name all = {.schema = statement->database->name};
+        const struct table_access access = access_of_name(session, &all, TABLE_LOCK_WRITE);
+        list_add(session, &list, &access);
+    }
     if (list.count == 0) return STATUS_OK;
     const struct ddl_lock lock = {DDL_LOCK_WHOLE, list.items, list.count};
     enum status status = table_lock_take_for_ddl(session, &lock);
