@@ -27,6 +27,8 @@ enum storage_option {
     STORAGE_OPTION_ROW_FORMAT,
     STORAGE_OPTION_KEY_BLOCK_SIZE,
     STORAGE_OPTION_COMPRESSION,
+    /* The engine, such as MyISAM, that the table has on a channel's source. It is never shown. */
+    STORAGE_OPTION_SOURCE_ENGINE,
     STORAGE_OPTION_COUNT,
 };
 

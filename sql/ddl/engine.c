@@ -20,6 +20,10 @@ enum status ddl_engine_option(struct ddl_table *table, struct slice name) {
         diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_UNKNOWN_STORAGE_ENGINE, text);
     const enum engine_kind kind = engine == NULL ? ENGINE_REPLACED : engine->kind;
     table->definition.is_ndb = kind == ENGINE_NDB;
+    if (engine != NULL && session_follows_binlog(table->session))
+        storage_option_set(&table->definition, STORAGE_OPTION_SOURCE_ENGINE,
+                           slice_of_text(kind == ENGINE_REPLACED ? engine->name : ""),
+                           table->arena);
     if (kind != ENGINE_INNODB && !table->definition.is_ndb)
         diagnostics_warn(table->diagnostics, CONDITION_WARNING, ER_WARN_USING_OTHER_HANDLER,
                          ENGINE_INNODB_NAME, ddl_text(table, table->definition.name));

@@ -222,6 +222,8 @@ static bool is_hash_of(struct slice plugin, struct slice hash) {
 
 static enum status put_plugin(struct session *session, struct account *account,
                               struct slice plugin) {
+    if (slice_equal_nocase(plugin, PLUGIN_SHA2)) plugin = PLUGIN_SHA2;
+    if (slice_equal_nocase(plugin, PLUGIN_NATIVE)) plugin = PLUGIN_NATIVE;
     /* The account of a source keeps any plugin, although it may be unable to log in here. */
     if (!is_known(plugin) && !session_follows_binlog(session))
         return refuse_plugin(session, plugin);

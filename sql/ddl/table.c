@@ -10,6 +10,7 @@
 #include "cluster/table.h"
 #include "cluster/dictionary.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
@@ -168,10 +169,14 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
 
 /* ---- finishing the definition ---- */
 
-/* InnoDB needs an AUTO_INCREMENT column at the start of a key, and NDB anywhere in one. */
+/* InnoDB needs an AUTO_INCREMENT column at the start of a key, and NDB and MyISAM anywhere in
+ * one. */
 static bool key_has_counter(const struct ddl_table *table, const struct index_definition *key,
                             uint32_t column) {
-    for (uint32_t i = 0; i < key->part_count && (i == 0 || table->definition.is_ndb); i++)
+    const bool is_anywhere =
+        table->definition.is_ndb ||
+        storage_option_get(&table->definition, STORAGE_OPTION_SOURCE_ENGINE).size > 0;
+    for (uint32_t i = 0; i < key->part_count && (i == 0 || is_anywhere); i++)
         if (key->parts[i].column == column) return true;
     return false;
 }

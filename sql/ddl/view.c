@@ -278,6 +278,18 @@ static void keep_unnamed(struct session *session, const struct ast_create_view *
     if (ast->algorithm.size == 0) view->algorithm = arena_copy(arena, old.algorithm);
 }
 
+/* A source's view may use a table that is filtered out, or a table or function that only MySQL has.
+ * No row depends on it, so a channel clears the error and stores it as an invalid view. */
+static bool keeps_invalid(struct session *session) {
+    const uint16_t number = session->frame->diagnostics->error.number;
+    const bool keeps =
+        session->is_applier && (number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR ||
+                                number == ER_UNKNOWN_TABLE || number == ER_SP_DOES_NOT_EXIST ||
+                                number == ER_NOT_SUPPORTED_YET || number == ER_VIEW_INVALID);
+    if (keeps) diagnostics_clear(session->frame->diagnostics);
+    return keeps;
+}
+
 static enum status create_view(struct session *session, const struct ast_statement *statement) {
     const struct ast_create_view *ast = statement->create_view;
     struct arena *arena = session->frame->arena;
@@ -311,7 +323,7 @@ static enum status create_view(struct session *session, const struct ast_stateme
         return status == STATUS_OK ? check_name(session, statement, database) : status;
     }
     status = check_view(session, &made, &view);
-    if (status != STATUS_OK) return status;
+    if (status != STATUS_OK && !keeps_invalid(session)) return status;
     struct ddl_change change = {.kind = replaces ? DDL_PUT_OBJECT : DDL_ADD_OBJECT,
                                 .database = arena_copy(arena, database),
                                 .name = view_key(session, ast->name.object),

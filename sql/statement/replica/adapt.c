@@ -6,7 +6,13 @@
  */
 #include "sql/statement/replica/adapt.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "sql/catalog/built_in.h"
+#include "sql/catalog/catalog.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/common/engine.h"
+#include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
 
 /* A star stands for any one word. A function without a list of parameters is a loadable one. */
@@ -39,6 +45,40 @@ bool adapt_is_local(struct slice text, uint32_t parse_mode) {
     for (size_t i = 0; i < ARRAY_COUNT(local_forms); i++)
         if (has_form(lexer_of(text, 0, parse_mode), local_forms[i])) return true;
     return false;
+}
+
+struct slice adapt_comments(struct session *session, struct slice text) {
+    const struct slice mark = SLICE_LITERAL("/*T![");
+    uint8_t *copy = (uint8_t *)arena_text(session->frame->arena, text);
+    text = slice_of(copy, text.size);
+    struct lexer lexer = lexer_of(text, 0, session->settings->parse_mode);
+    for (;;) {
+        const struct lexer before = lexer;
+        const struct token token = lexer_next(&lexer);
+        bool is_changed = false;
+        /* A mark counts only between two tokens, and not inside a string. */
+        for (size_t at = (size_t)(before.at - copy); copy + at < token.data; at++) {
+            if (!slice_equal(slice_part(text, at, mark.size), mark)) continue;
+            copy[at + 2] = ' ';
+            is_changed = true;
+        }
+        waiter_count(session->waiter, (size_t)(lexer.at - before.at));
+        if (is_changed)
+            lexer = before;
+        else if (token.kind == TOKEN_END_OF_INPUT || token.kind == TOKEN_ILLEGAL)
+            return text;
+    }
+}
+
+static struct slice database_of(const struct session *session, const struct ast_name *name) {
+    return name->schema.size > 0 ? name->schema : session->frame->database;
+}
+
+bool adapt_is_system_table(const struct session *session, const struct ast_name *name) {
+    const struct slice database = database_of(session, name);
+    return (slice_equal(database, SYSTEM_DATABASE) || slice_equal(database, SYS_DATABASE) ||
+            catalog_is_virtual(database)) &&
+           schema_table(session->schema, database, name->object) == NULL;
 }
 
 /* ---- options ---- */
@@ -110,15 +150,19 @@ static bool has_index_for(const struct ast_table_elements *elements, const struc
 }
 
 /* MyISAM and its like keep only the index of a foreign key, so its actions must not run here. */
+static void keep_only_index(struct ast_key *key) {
+    *key = (struct ast_key){.kind = AST_KEY_INDEX,
+                            .name = key->constraint.size > 0 ? key->constraint : key->name,
+                            .parts = key->parts};
+}
+
 static void drop_foreign_keys(struct ast_table_elements *elements) {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < elements->keys.count; i++) {
         struct ast_key *key = elements->keys.items[i];
         if (key->kind == AST_KEY_FOREIGN) {
             if (has_index_for(elements, key)) continue;
-            *key = (struct ast_key){.kind = AST_KEY_INDEX,
-                                    .name = key->constraint.size > 0 ? key->constraint : key->name,
-                                    .parts = key->parts};
+            keep_only_index(key);
         }
         elements->keys.items[kept++] = key;
     }
@@ -139,14 +183,48 @@ static enum status adapt_create(struct session *session, struct ast_create_table
     return status;
 }
 
+static bool is_indexed(const struct table_definition *table, const struct ast_key *key) {
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct index_definition *index = &table->indexes[i];
+        uint32_t k = 0;
+        while (k < MIN((uint32_t)index->part_count, key->parts.count) &&
+               index->parts[k].column == table_find_column(table, key->parts.items[k].column))
+            k++;
+        if (k == key->parts.count) return true;
+    }
+    return false;
+}
+
+/* Returns whether the source's table has an engine without foreign keys after the statement. */
+static bool lacks_foreign_keys(const struct table *table, const struct ast_alters *actions) {
+    bool lacks = storage_option_get(table->definition, STORAGE_OPTION_SOURCE_ENGINE).size > 0;
+    for (uint32_t i = 0; i < actions->count; i++) {
+        const struct ast_alter *action = &actions->items[i];
+        if (action->kind != AST_ALTER_OPTION || action->option.kind != AST_OPTION_ENGINE) continue;
+        const struct engine *engine = engine_find(action->option.value);
+        if (engine != NULL) lacks = engine->kind == ENGINE_REPLACED;
+    }
+    return lacks;
+}
+
 static enum status adapt_alter(struct session *session, struct ast_alter_table *alter) {
     enum status status = STATUS_OK;
     uint32_t kept = 0;
+    if (adapt_is_system_table(session, &alter->table)) return STATUS_END;
+    const struct table *table =
+        schema_table(session->schema, database_of(session, &alter->table), alter->table.object);
+    const bool drops_keys = table != NULL && lacks_foreign_keys(table, &alter->actions);
     alter->algorithm = alter->lock = SLICE_EMPTY;
     for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
         const struct ast_alter *action = &alter->actions.items[i];
         if (action->partitioning != NULL) adapt_partitions(&action->partitioning->partitions);
         adapt_partitions(&action->partitions);
+        if (drops_keys && action->kind == AST_ALTER_DROP_FOREIGN) continue;
+        if (drops_keys && action->kind == AST_ALTER_ADD_KEY &&
+            action->key->kind == AST_KEY_FOREIGN) {
+            if (is_indexed(table->definition, action->key)) continue;
+            keep_only_index(action->key);
+        }
         if (action->kind == AST_ALTER_OPTION) {
             if (is_about_files(&action->option)) continue;
             status = check_engine(session, &action->option);
@@ -169,9 +247,9 @@ enum status adapt_statement(struct session *session, struct ast_statement *ast) 
     case AST_ALTER_DATABASE: adapt_options(&ast->database->options); break;
     case AST_CREATE_TABLESPACE:
     case AST_ALTER_TABLESPACE: ast->tablespace->encryption = SLICE_EMPTY; break;
-    /* The function may be a loadable one, and the trigger's table may have been filtered out. */
-    case AST_DROP_FUNCTION:
-    case AST_DROP_TRIGGER: ast->routine->if_exists = true; break;
+    case AST_DROP_FUNCTION: ast->routine->if_exists = true; break; /* It may be a loadable one. */
+    case AST_TRUNCATE:
+        return adapt_is_system_table(session, &ast->drop->names.items[0]) ? STATUS_END : STATUS_OK;
     }
     return STATUS_OK;
 }

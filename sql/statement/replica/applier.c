@@ -290,6 +290,9 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
     case BINLOG_XID: return on_xid(applier);
     case BINLOG_XA_PREPARE: return on_xa_prepare(applier, event);
     case BINLOG_FORMAT_DESCRIPTION:
+        applier->is_from_mysql = !slice_has_prefix(event->format.server_version,
+                                                   SLICE_LITERAL(BINLOG_SERVER_VERSION_TEXT));
+        return STATUS_OK;
     case BINLOG_PREVIOUS_GTIDS:
     case BINLOG_ROTATE:
     case BINLOG_STOP:

@@ -87,7 +87,6 @@ static enum status put_variables(struct replicated *replicated) {
          value_of_string(query->time_zone, COLLATION_DEFAULT)},
         {VARIABLE_explicit_defaults_for_timestamp, true,
          value_of_int(query->explicit_defaults_for_timestamp != BINLOG_OFF)},
-        {VARIABLE_lc_time_names, true, value_of_uint(query->time_names)},
         {VARIABLE_default_collation_for_utf8mb4, utf8mb4 != NULL,
          value_of_string(slice_of_text(utf8mb4 != NULL ? utf8mb4->name : ""), COLLATION_DEFAULT)},
     };
@@ -158,6 +157,7 @@ static enum status prepare(struct replicated *replicated) {
     source->text =
         without_start_transaction(statement_in_utf8(session, replicated->event->query.text));
     if (adapt_is_local(source->text, session->settings->parse_mode)) return STATUS_END;
+    if (replicated->applier->is_from_mysql) source->text = adapt_comments(session, source->text);
     status = parse(session, source->text, &replicated->ast);
     source->ast = replicated->ast;
     if (status == STATUS_OK) status = check_kind(replicated);
@@ -165,7 +165,12 @@ static enum status prepare(struct replicated *replicated) {
     if (status == STATUS_OK && text.data != source->text.data)
         status = parse(session, text, &replicated->ast);
     if (status == STATUS_OK) disable_event(session, replicated->ast);
-    return status == STATUS_OK ? adapt_statement(session, replicated->ast) : status;
+    /* The statement does not name the trigger's table, which may have been filtered out. */
+    if (status == STATUS_OK && replicated->ast->kind == AST_DROP_TRIGGER)
+        replicated->ast->routine->if_exists = true;
+    if (status != STATUS_OK || !replicated->applier->is_from_mysql) return status;
+    session->frame->database = filter_database(filter, source->database);
+    return adapt_statement(session, replicated->ast);
 }
 
 /* ---- exactly once ---- */

@@ -21,6 +21,7 @@
 #include "sql/common/quote.h"
 #include "sql/query/query.h"
 #include "sql/session/server.h"
+#include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
 
 #define PENDING_BYTES_MAX MIB
@@ -233,6 +234,7 @@ static enum status take_map(struct applier *applier, const struct binlog_event *
         return report_corrupt(applier);
     /* The tables of `mysql` are the source's own. Accounts arrive as statements. */
     map->is_applied = !slice_equal(map->table.schema, SYSTEM_DATABASE) &&
+                      !adapt_is_system_table(applier->session, &map->table) &&
                       filter_table(&applier->options->filter, &map->table, &rows->map_arena);
     map_put(&rows->maps, event->table_id + 1, map);
     return STATUS_OK;
