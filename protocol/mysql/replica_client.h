@@ -22,8 +22,9 @@ struct replica_client_options {
     uint32_t server_id, heartbeat_ms;
     struct slice server_uuid;
     struct slice gtids; /* The transactions to leave out, in the binary form of a GTID set. */
-    /* If `offset` is not 0, the binlog is requested from this place instead. With `prefers_gtids`, that
- * happens only if the source's gtid_mode is not ON. */
+
+    /* If `offset` is not 0, the binlog is requested from this place instead. With
+ * `prefers_gtids`, that happens only if the source's gtid_mode is not ON. */
     struct slice file;
     uint32_t offset;
     bool prefers_gtids;

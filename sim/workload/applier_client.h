@@ -23,8 +23,7 @@ struct applier_run {
 };
 
 struct applier_client {
-    bool
-        is_by_position; /* The source has no GTIDs. The caller sets this before applier_client_open. */
+    bool is_by_position; /* The caller sets this first if the source has no GTIDs. */
     struct sql_client reader, supervisor;
     struct applier_run runs[APPLIER_RUN_COUNT];
 };

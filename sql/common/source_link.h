@@ -27,8 +27,9 @@ struct source_request {
     uint32_t server_id;
     const char *server_uuid;
     struct slice gtids; /* The transactions to leave out, in the binary form of a GTID set. */
-    /* If `offset` is not 0, the binlog is requested from this place instead. With `prefers_gtids`, that
- * happens only if the source's gtid_mode is not ON. */
+
+    /* If `offset` is not 0, the binlog is requested from this place instead. With
+ * `prefers_gtids`, that happens only if the source's gtid_mode is not ON. */
     struct slice file;
     uint32_t offset;
     bool prefers_gtids;

@@ -305,6 +305,12 @@ static uint32_t pass_of(const struct ast_alter *action) {
     return 3;
 }
 
+/* Such an action also runs first, because new columns take the table's new collation. */
+static bool sets_collation(const struct ast_alter *action) {
+    return action->kind == AST_ALTER_OPTION &&
+           (action->option.kind == AST_OPTION_CHARSET || action->option.kind == AST_OPTION_COLLATE);
+}
+
 /* Adds the keys and CHECK constraints that are written in a column's definition. */
 static enum status column_extras(struct ddl_alter *alter, const struct ast_column *column) {
     if (column->is_primary) alter->needs_copy = true;
@@ -336,7 +342,9 @@ static enum status alter_actions(struct ddl_alter *alter, const struct ast_alter
         for (uint32_t i = 0; i < actions->count && status == STATUS_OK; i++) {
             const struct ast_alter *action = &actions->items[i];
             status = alter_yield(alter);
-            if (status == STATUS_OK && pass_of(action) == pass) status = alter_apply(alter, action);
+            if (status == STATUS_OK &&
+                (pass_of(action) == pass || (pass == 0 && sets_collation(action))))
+                status = alter_apply(alter, action);
             bool has_column = action->kind == AST_ALTER_ADD_COLUMN ||
                               action->kind == AST_ALTER_MODIFY_COLUMN ||
                               action->kind == AST_ALTER_CHANGE_COLUMN;

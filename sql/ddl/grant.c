@@ -301,10 +301,20 @@ static void change_global(const struct grant *grant, struct account *account) {
     account_set_grantable(account, grantable);
 }
 
-/* Applies a GRANT or REVOKE on a database. A source accepts the REVOKE of a privilege that is held
- * only globally as a partial revoke, and a later GRANT lifts that. Without partial_revokes, ALL and
- * IF EXISTS let the source accept such a statement too, so those cases must not restrict the
- * account. */
+/* A source accepts the REVOKE of a privilege that is held only globally as a partial revoke. With
+ * ALL or IF EXISTS, it does so without partial_revokes too. The binlog does not have that variable,
+ * but it must be ON while any account is restricted. */
+static bool revokes_partially(const struct grant *grant) {
+    if (!session_follows_binlog(grant->session)) return false;
+    if (!grant->ast->if_exists && !grant->ast->is_all) return true;
+    const struct account *other;
+    for (uint32_t i = 0; (other = account_list_at(grant->session->server->accounts, i)) != NULL;
+         i++)
+        if (named_grant_unrestricted(other, NULL) != other->global) return true;
+    return false;
+}
+
+/* Applies a GRANT or REVOKE on a database. A GRANT first lifts a partial revoke. */
 static void change_database(const struct grant *grant, struct account *account) {
     struct arena *arena = grant->session->frame->arena;
     uint64_t *held = &account_database_of(account, grant->database, arena)->privileges;
@@ -316,9 +326,7 @@ static void change_database(const struct grant *grant, struct account *account) 
         return;
     }
     restriction.privileges &= account->global & ~*held;
-    if (session_follows_binlog(grant->session) && !grant->ast->if_exists &&
-        !(grant->ast->is_all && *held != 0))
-        named_grant_add(account, &restriction, arena);
+    if (revokes_partially(grant)) named_grant_add(account, &restriction, arena);
     *held &= ~grant->privileges;
 }
 

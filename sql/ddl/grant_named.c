@@ -167,4 +167,9 @@ bool grant_named_holds_proxy(struct session *session, const struct ast_grant *as
 void grant_named_change_proxy(struct session *session, const struct ast_statement *statement,
                               struct account *account) {
     change(session, statement, proxy_of(session, statement->grant), account);
+    /* MySQL also gives the global GRANT OPTION. Here that needs a grantor which has it. */
+    if (!statement->grant->with_grant || !is_administrator(session)) return;
+    const uint64_t grantable = account_grantable(account);
+    account->global |= PRIVILEGE(GRANT);
+    account_set_grantable(account, grantable);
 }

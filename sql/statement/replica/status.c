@@ -83,9 +83,9 @@ static const char *sql_state(const struct shown_channel *shown) {
                : "Replica has read all relay log; waiting for more updates";
 }
 
+static const char *const until_names[] = {"None", "SQL_BEFORE_GTIDS", "SQL_AFTER_GTIDS", "Source"};
+
 static void fill_cells(const struct shown_channel *shown, struct status_cell *cells_out) {
-    static const char *const until_names[] = {"None", "SQL_BEFORE_GTIDS", "SQL_AFTER_GTIDS",
-                                              "Source"};
     const struct channel_status *status = &shown->status;
     const uint64_t *numbers = shown->channel.numbers;
     const struct status_cell cells[COLUMN_COUNT] = {
