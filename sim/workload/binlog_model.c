@@ -356,10 +356,18 @@ static bool model_apply_event(struct binlog_model *model, struct table_maps *map
 static void identity_check(struct binlog_model *model, const struct binlog_event *event) {
     const bool is_applied = event->header.server_id == SOURCE_MODEL_ID;
     const uint64_t number = event->gtid.gtid.number;
-    uint64_t *last = is_applied ? &model->source_number : &model->own_number;
+    /* An anonymous transaction gets a GTID of the cluster, so only its entry tells its number. */
+    const struct gtid_source source = source_model_gtid_source();
+    const bool keeps_gtid = memcmp(event->gtid.gtid.source.uuid, source.uuid, GTID_UUID_BYTES) == 0;
+    uint64_t *last = keeps_gtid ? &model->source_number : &model->own_number;
     if (*last != 0 && number != *last + 1) model_fail(model, NULL, "its GTID is not the next one");
-    if (model->entry_sum != (is_applied && source_model_has_rows(number) ? number : 0))
+    if (is_applied && !keeps_gtid) {
+        if (model->entry_sum != 0 && model->entry_sum <= model->source_number)
+            model_fail(model, NULL, "it repeats an anonymous transaction of the source");
+        model->source_number = MAX(model->source_number, model->entry_sum);
+    } else if (model->entry_sum != (is_applied && source_model_has_rows(number) ? number : 0)) {
         model_fail(model, NULL, "it has other rows than the source's transaction with its GTID");
+    }
     *last = number;
 }
 

@@ -23,7 +23,7 @@ enum { FILLING = ARRAY_COUNT(first_statements) + 1 }; /* This one inserts the co
 
 bool source_model_has_rows(uint64_t number) { return number > FILLING && number % DDL_PERIOD != 0; }
 
-static struct gtid_source source_of_model(void) {
+struct gtid_source source_model_gtid_source(void) {
     struct gtid_source source = {0};
     memset(source.uuid, 0x11, sizeof source.uuid);
     return source;
@@ -114,7 +114,8 @@ static struct slice transaction_events(struct source_model *model) {
     if (model->link.is_by_position)
         put_anonymous(model, &writer);
     else
-        binlog_put_gtid(&writer, &(struct binlog_gtid){.gtid = {source_of_model(), number}}, 0);
+        binlog_put_gtid(&writer,
+                        &(struct binlog_gtid){.gtid = {source_model_gtid_source(), number}}, 0);
     if (number < FILLING) {
         put_statement(&writer, first_statements[number - 1]);
     } else if (number % DDL_PERIOD == 0) {
@@ -152,7 +153,7 @@ static enum status link_open(struct source_link *link, struct waiter *waiter,
 static enum status link_next(struct source_link *link, struct waiter *waiter, uint64_t until_us,
                              struct slice *event_out) {
     struct source_model *model = CONTAINER_OF(link, struct source_model, link);
-    const struct gtid_source source = source_of_model();
+    const struct gtid_source source = source_model_gtid_source();
     model->is_applying_ddl = false;
     if (waiter_must_stop(waiter)) return STATUS_CANCELLED;
     if (waiter->now_us < MIN(model->ready_us, until_us)) {

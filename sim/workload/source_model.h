@@ -34,6 +34,7 @@ struct source_model {
 };
 
 void source_model_open(struct source_model *model, struct chunk_source *source, uint64_t seed);
+struct gtid_source source_model_gtid_source(void);
 /* Returns whether the transaction with this number inserts into the journal. */
 bool source_model_has_rows(uint64_t number);
 
