@@ -201,9 +201,10 @@ static enum status alter_tablespace(struct edit *edit, struct tablespace *entry)
                                                "Tessera keeps all rows in memory");
         return STATUS_OK;
     }
-    /* Tables refer to their tablespace by its name, so only an empty one can get another. */
+    /* Tables refer to their tablespace by its name, so only an empty one can get another. A
+ * channel must go on nevertheless, and leaves the tables without one (TABLESPACE-2). */
     enum status status = check_unused_name(edit, ast->new_name);
-    if (status == STATUS_OK) status = check_empty(edit, entry->name);
+    if (status == STATUS_OK && !edit->session->is_applier) status = check_empty(edit, entry->name);
     entry->name = ast->new_name;
     return status;
 }
