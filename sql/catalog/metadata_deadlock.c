@@ -68,7 +68,8 @@ static void edge_add(struct graph *graph, const struct session_locks *waiter,
         .waiter = (uint32_t)(waiter - graph->sessions.items),
         .holder = (uint32_t)(holder - graph->sessions.items),
         .key = hash_numbers(waiter->id, holder->id, hash_numbers(wait_id, waiter->wait_kind, 0)),
-        .is_soft = is_stopped && holder->wait_kind == METADATA_WAIT_TAKE};
+        .is_soft = waiter->wait_kind != METADATA_WAIT_BACKUP && is_stopped &&
+                   holder->wait_kind == METADATA_WAIT_TAKE};
 }
 
 /* Returns the lock on the table that the session changes, which precedes those on its parents. */

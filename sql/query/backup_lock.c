@@ -76,7 +76,7 @@ bool backup_lock_is_taken(struct session *session) {
 static enum status wait_for_others(struct session *session, struct table_wait *wait) {
     struct table_lock_owner owner;
     enum status status = STATUS_OK;
-    metadata_wait_begin(session, METADATA_WAIT_USE, &(struct metadata_objects){0});
+    metadata_wait_begin(session, METADATA_WAIT_BACKUP, &(struct metadata_objects){0});
     while (status == STATUS_OK && find_other(session, &owner)) {
         if (is_abandoned(session, owner))
             (void)change_object(session, DDL_DROP_OBJECT, owner); /* The loop tries again. */
@@ -140,7 +140,7 @@ enum status lock_instance_run(struct session *session, const struct ast_statemen
     session->table_locks->backup_incarnation = own.incarnation;
     enum status status =
         own.incarnation == 0 ? STATUS_UNAVAILABLE : change_object(session, DDL_PUT_OBJECT, own);
-    metadata_wait_begin(session, METADATA_WAIT_USE, &(struct metadata_objects){0});
+    metadata_wait_begin(session, METADATA_WAIT_BACKUP, &(struct metadata_objects){0});
     while (status == STATUS_OK && (status = poll_definers(session)) == STATUS_BUSY)
         status = table_wait_sleep(session, &wait, WAITING_FOR_BACKUP);
     (void)metadata_wait_end(session);

@@ -36,6 +36,7 @@ enum metadata_lock_kind {
 enum metadata_wait_kind {
     METADATA_WAIT_NONE,
     METADATA_WAIT_USE,    /* A statement waits for the table lock of the session blocker_id. */
+    METADATA_WAIT_BACKUP, /* DDL waits for the backup lock of blocker_id, or the reverse. */
     METADATA_WAIT_NAME,   /* GET_LOCK waits for the holder of the name. */
     METADATA_WAIT_TAKE,   /* A table lock waits for the users of its objects, or for blocker_id. */
     METADATA_WAIT_COMMIT, /* A commit waits for the global read lock of the session blocker_id. */
