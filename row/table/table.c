@@ -306,7 +306,6 @@ struct table_definition *table_of_index(const struct table_definition *table, ui
     *hidden = (struct table_definition){
         .id = own->index_table_id,
         .schema_version = table->schema_version,
-        .bucket_map_version = table->bucket_map_version,
         .base_table_id = table->id,
         .database = table->database,
         .name =

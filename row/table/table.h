@@ -391,8 +391,9 @@ struct table_definition {
     /* The dictionary version in which the table's rows begin to exist. An older snapshot cannot
      * read them. */
     uint64_t creation_version;
-    /* This number is stored with the definition, but no code assigns it a value other than 0. */
-    uint64_t bucket_map_version;
+    /* The id of the table of progress of the restore that has created this table, or 0. The restore
+     * owns this table for as long as that one exists (B2). */
+    uint64_t restore_id;
     /* For a partition or the internal table of a unique index: the owning table. Otherwise 0. */
     uint64_t base_table_id;
     struct slice database, name;

@@ -166,7 +166,7 @@ void table_encode(const struct table_definition *table, struct buffer *out) {
     put_varint(out, table->id);
     put_varint(out, table->schema_version);
     put_varint(out, table->creation_version);
-    put_varint(out, table->bucket_map_version);
+    put_varint(out, table->restore_id);
     put_varint(out, table->base_table_id);
     put_text(out, table->database);
     put_text(out, table->name);
@@ -432,7 +432,7 @@ static void take_head(struct decoder *decoder, struct table_definition *table) {
     table->id = take_number(decoder, UINT64_MAX);
     table->schema_version = take_number(decoder, UINT64_MAX);
     table->creation_version = take_number(decoder, UINT64_MAX);
-    table->bucket_map_version = take_number(decoder, UINT64_MAX);
+    table->restore_id = take_number(decoder, UINT64_MAX);
     table->base_table_id = take_number(decoder, UINT64_MAX);
     table->database = take_text(decoder);
     table->name = take_text(decoder);

@@ -84,7 +84,6 @@ struct table_definition *table_of_physical(const struct table_definition *table,
  * out. */
 static struct slice stored_form(const struct table_definition *table, struct arena *arena) {
     struct table_definition form = {.collation_weights_version = table->collation_weights_version,
-                                    .bucket_map_version = table->bucket_map_version,
                                     .partition_part_count = table->partition_part_count,
                                     .skipped_key_parts = table->skipped_key_parts,
                                     .shard_run_bits = table->shard_run_bits,

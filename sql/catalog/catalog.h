@@ -29,6 +29,8 @@ struct view {
     enum bind_view_check check;
 };
 struct slice view_encode(const struct view *view, struct arena *arena);
+/* Returns false if the bytes are malformed. The view points into them and into `arena`. */
+bool view_decode(struct slice bytes, struct arena *arena, struct view *view_out);
 /* Decodes a view, or returns false if there is none. Its slices point into the dictionary version,
  * and its column list is in the frame's arena. */
 bool view_find(struct session *session, struct slice database, struct slice name,

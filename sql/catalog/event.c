@@ -90,7 +90,10 @@ void event_put_interval(const struct stored_schedule *schedule, struct buffer *o
 }
 
 bool event_schedule_is_legal(const struct stored_schedule *schedule) {
-    if (schedule->unit >= INTERVAL_UNIT_COUNT) return false;
+    if (schedule->unit >= INTERVAL_UNIT_COUNT || schedule->status > AST_EVENT_DISABLED_ON_REPLICA ||
+        (uint64_t)schedule->starts_s > EVENT_TIME_S_MAX ||
+        (uint64_t)schedule->ends_s > EVENT_TIME_S_MAX)
+        return false;
     const struct event_unit *unit = &units[schedule->unit];
     bool has_length = unit->months + unit->days + unit->seconds > 0 && schedule->interval > 0 &&
                       schedule->interval <= EVENT_INTERVAL_MAX;

@@ -15,6 +15,7 @@ struct time_zone;
 
 #define EVENT_NEVER        INT64_MAX
 #define EVENT_INTERVAL_MAX 1000000000
+#define EVENT_TIME_S_MAX 253402300799 /* The end of the year 9999. */
 
 /* Returns the next event of a database, or false after the last. A zeroed cursor starts at the
  * first. The event's slices point into the dictionary version. */
@@ -35,7 +36,7 @@ MUST_USE enum status event_interval_of(uint8_t unit, const struct value *value,
                                        uint64_t *interval_out);
 /* Appends the interval as SQL text, such as 5, or '1:30' for a compound unit. */
 void event_put_interval(const struct stored_schedule *schedule, struct buffer *out);
-/* Returns whether a decoded schedule has a valid unit and interval. */
+/* Returns whether a decoded schedule has a valid status, unit, interval and times. */
 bool event_schedule_is_legal(const struct stored_schedule *schedule);
 /* Returns the status as information_schema.EVENTS shows it, such as "ENABLED". */
 const char *event_status_name(uint8_t status);

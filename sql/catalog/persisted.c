@@ -24,8 +24,6 @@
 #include "sql/catalog/info_schema.h"
 #include "sql/common/quote.h"
 
-#define PERSISTED_PREFIX SLICE_LITERAL("variable/")
-
 struct persisted_list {
     uint32_t version;
     /* For each variable, the random stamp that identifies the last SET PERSIST of it that this

@@ -8,6 +8,8 @@
 #include "cluster/dictionary.h"
 #include "sql/session/session.h"
 
+#define PERSISTED_PREFIX SLICE_LITERAL("variable/")
+
 /* When a value takes effect: at once on all SQL daemons (SET PERSIST), or only on daemons that
  * start later (SET PERSIST_ONLY). */
 enum persisted_from { PERSISTED_FROM_NOW, PERSISTED_FROM_START };

@@ -13,6 +13,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/common/quote.h"
 #include "sql/parse/ast_print.h"
+#include "sql/parse/parse.h"
 
 const char *routine_kind_name(enum ast_routine_kind kind) {
     static const char *const names[] = {[AST_PROCEDURE] = "PROCEDURE",
@@ -27,7 +28,7 @@ static const char *const prefixes[] = {[AST_PROCEDURE] = "procedure/",
                                        [AST_TRIGGER] = "triggers/",
                                        [AST_EVENT] = "event/"};
 
-static bool key_is_of_kind(struct slice key, enum ast_routine_kind kind) {
+bool routine_key_is_of(struct slice key, enum ast_routine_kind kind) {
     struct slice prefix = slice_of_text(prefixes[kind]);
     return key.size > prefix.size && slice_has_prefix(key, prefix);
 }
@@ -49,8 +50,8 @@ bool routine_of_lock_name(struct slice lock_name, enum ast_routine_kind *kind_ou
                           struct slice *name_out) {
     if (lock_name.size == 0 || lock_name.data[0] != 0) return false;
     struct slice key = slice_part(lock_name, 1, lock_name.size);
-    *kind_out = key_is_of_kind(key, AST_FUNCTION) ? AST_FUNCTION : AST_PROCEDURE;
-    if (!key_is_of_kind(key, *kind_out)) return false;
+    *kind_out = routine_key_is_of(key, AST_FUNCTION) ? AST_FUNCTION : AST_PROCEDURE;
+    if (!routine_key_is_of(key, *kind_out)) return false;
     *name_out = slice_part(key, strlen(prefixes[*kind_out]), key.size);
     return true;
 }
@@ -213,7 +214,7 @@ bool trigger_find(struct session *session, struct slice database, struct slice n
     struct slice key, bytes;
     struct schema_cursor cursor = {0};
     while (schema_next_object(session->schema, database, &cursor, &key, &bytes)) {
-        if (!key_is_of_kind(key, AST_TRIGGER)) continue;
+        if (!routine_key_is_of(key, AST_TRIGGER)) continue;
         triggers_decode(arena_copy(arena, bytes), arena, all_out);
         for (*place_out = 0; *place_out < all_out->count; ++*place_out)
             if (slice_equal_nocase(all_out->items[*place_out].name, name)) return true;
@@ -292,6 +293,17 @@ struct slice routine_show_create(const struct stored_routine *routine, struct ar
     }
     buffer_append(&out, routine->body);
     return buffer_slice(&out);
+}
+
+const struct ast_routine *routine_parse(struct session *session,
+                                        const struct stored_routine *routine) {
+    struct arena *arena = session->frame->arena;
+    const struct parse_input input = {
+        .text = routine_show_create(routine, arena),
+        .mode = settings_parse_mode_of(routine->sql_mode) | PARSE_NO_PARAMETERS,
+        .waiter = session->waiter};
+    struct parse_result result;
+    return parse_statement(arena, &input, &result) == STATUS_OK ? result.statement->routine : NULL;
 }
 
 /* ---- privileges ---- */

@@ -57,6 +57,7 @@ const char *routine_kind_name(enum ast_routine_kind kind);
 /* Returns the name of the program's dictionary object. For AST_TRIGGER, `name` is the table's name.
  */
 struct slice routine_key(struct arena *arena, enum ast_routine_kind kind, struct slice name);
+bool routine_key_is_of(struct slice key, enum ast_routine_kind kind);
 /* Returns the name under which a procedure or function is locked (struct table_access). */
 struct slice routine_lock_name(struct arena *arena, enum ast_routine_kind kind, struct slice name);
 /* Undoes routine_lock_name, or returns false if `lock_name` does not name a routine. */
@@ -93,6 +94,9 @@ bool trigger_find(struct session *session, struct slice database, struct slice n
 void routine_put_creator(const struct stored_routine *routine, struct buffer *out);
 /* Returns the CREATE statement of a stored program. */
 struct slice routine_show_create(const struct stored_routine *routine, struct arena *arena);
+/* Parses that statement in the program's SQL mode into the frame's arena, or returns NULL. */
+const struct ast_routine *routine_parse(struct session *session,
+                                        const struct stored_routine *routine);
 /* Requires EXECUTE or ALTER ROUTINE on the routine. Fails with ER_PROCACCESS_DENIED_ERROR (1370).
  */
 MUST_USE enum status routine_check(struct session *session, uint64_t privilege,

@@ -19,8 +19,6 @@
 #include "sql/common/engine.h"
 #include "sql/common/quote.h"
 
-#define TABLESPACES_OBJECT SLICE_LITERAL("tablespaces")
-
 /* ---- the stored format ---- */
 
 static void put_entry(struct buffer *out, const struct tablespace *entry) {
@@ -52,18 +50,27 @@ static bool take_entry(struct reader *reader, struct arena *arena, struct tables
     return !reader->failed;
 }
 
+bool tablespaces_decode(struct slice bytes, struct arena *arena, struct tablespaces *all_out) {
+    struct reader reader = reader_of(bytes);
+    struct tablespace entry;
+    *all_out = (struct tablespaces){0};
+    if (reader_varint(&reader) != FORMAT_LEVEL) return false;
+    while (reader_left(&reader) > 0) {
+        if (all_out->count == TABLESPACE_COUNT_MAX || !take_entry(&reader, arena, &entry))
+            return false;
+        all_out->items =
+            array_grow(arena, all_out->items, all_out->count, &all_out->capacity, sizeof entry);
+        all_out->items[all_out->count++] = entry;
+    }
+    return true;
+}
+
 struct tablespaces tablespaces_read(struct session *session) {
     struct arena *arena = session->frame->arena;
     struct tablespaces all = {0};
     struct slice bytes;
-    if (!schema_object(session->schema, SYSTEM_DATABASE, TABLESPACES_OBJECT, &bytes)) return all;
-    struct reader reader = reader_of(arena_copy(arena, bytes));
-    struct tablespace entry;
-    if (reader_varint(&reader) != FORMAT_LEVEL) return all;
-    while (reader_left(&reader) > 0 && take_entry(&reader, arena, &entry)) {
-        all.items = array_grow(arena, all.items, all.count, &all.capacity, sizeof *all.items);
-        all.items[all.count++] = entry;
-    }
+    if (schema_object(session->schema, SYSTEM_DATABASE, TABLESPACES_OBJECT, &bytes))
+        (void)tablespaces_decode(arena_copy(arena, bytes), arena, &all);
     return all;
 }
 

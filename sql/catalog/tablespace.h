@@ -15,6 +15,8 @@
 
 #include "sql/session/session.h"
 
+#define TABLESPACES_OBJECT SLICE_LITERAL("tablespaces")
+
 #define TABLESPACE_COUNT_MAX      256 /* This includes the log file groups. */
 #define TABLESPACE_FILE_COUNT_MAX 1024
 
@@ -50,6 +52,8 @@ static inline bool tablespace_is_group(const struct tablespace *tablespace) {
     return tablespace->kind == TABLESPACE_LOGFILE_GROUP;
 }
 
+/* Returns false if the bytes are malformed. The entries point into them and into `arena`. */
+bool tablespaces_decode(struct slice bytes, struct arena *arena, struct tablespaces *all_out);
 /* Copies all entries of the session's dictionary version into the frame's arena. */
 struct tablespaces tablespaces_read(struct session *session);
 /* Replaces the entries. Returns the status of dictionary_change, which is OLD_SCHEMA if another

@@ -45,10 +45,7 @@ static void decode_options(struct reader *reader, struct arena *arena, struct vi
         view->columns.items[view->columns.count++] = reader_slice(reader);
 }
 
-bool view_find(struct session *session, struct slice database, struct slice name,
-               struct view *view_out) {
-    struct slice bytes;
-    if (!catalog_view(session, database, name, &bytes)) return false;
+bool view_decode(struct slice bytes, struct arena *arena, struct view *view_out) {
     struct reader reader = reader_of(bytes);
     uint8_t format = reader_u8(&reader);
     *view_out = (struct view){.is_invoker = reader_u8(&reader)};
@@ -56,9 +53,16 @@ bool view_find(struct session *session, struct slice database, struct slice name
     view_out->database = reader_slice(&reader);
     view_out->algorithm = reader_slice(&reader);
     view_out->text = reader_slice(&reader);
-    decode_options(&reader, session->frame->arena, view_out);
+    decode_options(&reader, arena, view_out);
     view_out->collation = reader_u16(&reader);
     return format == FORMAT_LEVEL && !reader.failed && collation_find(view_out->collation) != NULL;
+}
+
+bool view_find(struct session *session, struct slice database, struct slice name,
+               struct view *view_out) {
+    struct slice bytes;
+    return catalog_view(session, database, name, &bytes) &&
+           view_decode(bytes, session->frame->arena, view_out);
 }
 
 /* Consumes a name in backticks, in which two backticks stand for one. */

@@ -222,6 +222,9 @@ bool ddl_expressions_read(const struct ddl_table *table, const uint8_t *columns)
 /* Returns whether the call is deterministic: its result depends only on its arguments, not on the
  * time or the session. */
 bool ddl_call_is_deterministic(const struct ast_expr *call);
+/* Returns whether every writer of a table can safely evaluate the expression. It then has no
+ * subquery, variable or stored function, and no call that acts with the writer's privileges. */
+bool ddl_expression_is_harmless(const struct ast_expr *expr);
 /* Returns the built-in function that the call names, or NULL if it can only be a stored one. */
 const struct function *ddl_call_builtin(const struct ast_expr *call);
 /* Refuses a partition's value unless every copy of the table would compute the same. */

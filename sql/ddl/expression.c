@@ -173,6 +173,24 @@ static enum status check_nodes(const struct expression_check *check, const struc
     return STATUS_OK;
 }
 
+bool ddl_expression_is_harmless(const struct ast_expr *expr) {
+    switch ((int)expr->kind) {
+    case AST_EXPR_PARAMETER:
+    case AST_EXPR_SUBQUERY:
+    case AST_EXPR_EXISTS:
+    case AST_EXPR_IN_QUERY:
+    case AST_EXPR_QUANTIFIED:
+    case AST_EXPR_USER_VARIABLE:
+    case AST_EXPR_ASSIGN:
+    case AST_EXPR_SYSTEM_VARIABLE: return false;
+    case AST_EXPR_CALL:
+        if (!default_may_call(expr) && !ddl_call_is_deterministic(expr)) return false;
+    }
+    for (uint32_t i = 0; i < expr->arg_count; i++)
+        if (!ddl_expression_is_harmless(expr->args[i])) return false;
+    return true;
+}
+
 static enum status check_text(const struct expression_check *check, struct slice text) {
     struct parse_input input = {.text = text};
     struct parse_result result;

@@ -22,6 +22,8 @@ sources = files(
     'grant_named.c',
     'grant_show.c',
     'index.c',
+    'install.c',
+    'install_authorize.c',
     'invisible_key.c',
     'ndb_comment.c',
     'partition.c',

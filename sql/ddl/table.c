@@ -400,7 +400,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     ddl_table_of(table, table->session, &shown);
     table->definition.database = database;
     table->definition.name = name;
-    table->definition.id = table->definition.schema_version = 0;
+    table->definition.id = table->definition.schema_version = table->definition.restore_id = 0;
     table->definition.auto_increment = table->definition.creation_version = 0;
     table->definition.options &= TABLE_REPLICATED;
     for (uint32_t i = 0; i < table->column_count; i++)
