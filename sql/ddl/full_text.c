@@ -16,10 +16,12 @@
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "sql/expr/full_text.h"
 #include "sql/query/answer.h"
 
-#define STOP_WORDS_MAX 10000
+#define STOP_WORDS_MAX  10000
+#define NGRAM_CHARS_MAX 10 /* The limit of ngram_token_size. */
 
 /* ---- tokenizer rules ---- */
 
@@ -29,11 +31,11 @@ static uint32_t size_setting(struct session *session, enum variable variable) {
 }
 
 /* Returns whether a stop word can be stored in the index's list of stop words, which is a quoted,
- * space-separated string. Other stop words are skipped, because the tokenizer never produces them.
- */
+ * space-separated string that SHOW CREATE TABLE prints inside a comment. Other stop words are
+ * skipped, because the tokenizer never produces them. */
 static bool is_plain(struct slice word) {
     for (size_t i = 0; i < word.size; i++)
-        if (word.data[i] <= ' ' || word.data[i] == '\'' || word.data[i] == '\\') return false;
+        if (word.data[i] <= ' ' || strchr("'\\*", word.data[i]) != NULL) return false;
     return word.size > 0;
 }
 
@@ -85,14 +87,45 @@ static enum status stop_words(struct ddl_table *table, struct slice *out) {
     return read_stop_words(table, arena_copy(table->arena, value_slice(&own)), out);
 }
 
-static enum status rules_make(struct ddl_table *table, struct slice parser,
+/* Reads the option WORD_RULES: the least and the greatest length of a word, and the stop words. */
+static enum status rules_parse(struct ddl_table *table, struct slice text,
+                               struct full_text_rules *out) {
+    struct buffer words = buffer_of(table->arena);
+    uint64_t sizes[2] = {0};
+    bool is_legal = true;
+    for (size_t at = 0, count = 0; at < text.size && is_legal; count++) {
+        const uint8_t *end = memchr(text.data + at, ' ', text.size - at);
+        const struct slice word =
+            slice_part(text, at, end == NULL ? text.size : (size_t)(end - text.data) - at);
+        at += word.size + 1;
+        if (count < ARRAY_COUNT(sizes)) {
+            is_legal = text_parse_u64(word, &sizes[count]) == STATUS_OK;
+            continue;
+        }
+        is_legal = is_plain(word) && count < ARRAY_COUNT(sizes) + STOP_WORDS_MAX;
+        buffer_append_byte(&words, ' ');
+        buffer_append(&words, word);
+    }
+    if (!is_legal || MIN(sizes[0], sizes[1]) == 0 ||
+        MAX(sizes[0], sizes[1]) > FULL_TEXT_CHARS_MAX ||
+        (out->parser == WORD_PARSER_NGRAM && (sizes[0] != sizes[1] || sizes[0] > NGRAM_CHARS_MAX)))
+        return diagnostics_error(table->diagnostics, ER_WRONG_ARGUMENTS, "WORD_RULES");
+    out->chars_min = (uint32_t)sizes[0];
+    out->chars_max = (uint32_t)sizes[1];
+    out->stop_words = buffer_slice(&words);
+    return STATUS_OK;
+}
+
+static enum status rules_make(struct ddl_table *table, const struct ast_key *key,
                               struct full_text_rules *out) {
     struct session *session = table->session;
+    const struct slice parser = key->parser;
     bool is_ngram = slice_equal_nocase(parser, SLICE_LITERAL("ngram"));
     if (parser.size > 0 && !is_ngram)
         return diagnostics_error(table->diagnostics, ER_FUNCTION_NOT_DEFINED,
                                  ddl_text(table, parser));
     out->parser = is_ngram ? WORD_PARSER_NGRAM : WORD_PARSER_PLAIN;
+    if (key->word_rules.size > 0) return rules_parse(table, key->word_rules, out);
     out->chars_min = size_setting(session, is_ngram ? VARIABLE_ngram_token_size
                                                     : VARIABLE_innodb_ft_min_token_size);
     out->chars_max =
@@ -231,7 +264,7 @@ enum status ddl_full_text_parts(struct ddl_table *table, const struct ast_key *k
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < key->parts.count && status == STATUS_OK; i++)
         status = part_make(table, &key->parts.items[i], index);
-    if (status == STATUS_OK) status = rules_make(table, key->parser, &rules);
+    if (status == STATUS_OK) status = rules_make(table, key, &rules);
     if (status != STATUS_OK) return status;
     uint16_t place = column_add(table);
     ((struct index_part *)(uintptr_t)index->parts)[0].column = place;

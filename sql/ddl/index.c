@@ -177,6 +177,8 @@ enum status ddl_index_add(struct ddl_table *table, const struct ast_key *key) {
     struct index_definition made = {.kind =
                                         key->kind == AST_KEY_UNIQUE ? INDEX_UNIQUE : INDEX_ORDERED};
     struct index_part *parts = NULL;
+    if (key->kind != AST_KEY_FULLTEXT && key->word_rules.size > 0)
+        return diagnostics_error(table->diagnostics, ER_WRONG_ARGUMENTS, "WORD_RULES");
     if (key->kind == AST_KEY_FOREIGN && key->is_global)
         return diagnostics_unsupported(table->diagnostics, "GLOBAL on a foreign key");
     if (key->kind == AST_KEY_FOREIGN) return ddl_foreign_key_add(table, key);

@@ -28,6 +28,13 @@ void full_text_rules_print(const struct full_text_rules *rules, struct buffer *o
     buffer_append(out, rules->stop_words);
 }
 
+bool full_text_rules_are_default(const struct full_text_rules *rules) {
+    const bool is_ngram = rules->parser == WORD_PARSER_NGRAM;
+    return rules->chars_min == (is_ngram ? 2 : 3) &&
+           rules->chars_max == (is_ngram ? 2 : FULL_TEXT_CHARS_MAX) &&
+           slice_equal(rules->stop_words, slice_of_text(full_text_stop_words));
+}
+
 /* Skips spaces, and then removes and returns the next word of *rest. */
 static struct slice take_word(struct slice *rest) {
     while (rest->size > 0 && rest->data[0] == ' ') *rest = slice_part(*rest, 1, rest->size);

@@ -40,6 +40,8 @@ void full_text_rules_print(const struct full_text_rules *rules, struct buffer *o
 /* Extracts the rules from the stored expression of a hidden column. Returns false if it is not a
  * call of FULL_TEXT_KEYS. */
 bool full_text_rules_of(struct slice expression, struct full_text_rules *out);
+/* Returns whether the rules are those of a server with the default settings. */
+bool full_text_rules_are_default(const struct full_text_rules *rules);
 /* InnoDB's default stop words, in the format of full_text_rules.stop_words. */
 extern const char *const full_text_stop_words;
 

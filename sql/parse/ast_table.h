@@ -62,6 +62,7 @@ struct ast_key {
     struct ast_foreign_key *foreign_key; /* The REFERENCES clause of an AST_KEY_FOREIGN. */
     struct slice comment, parser;
     enum ast_tristate visible;
+    struct slice word_rules; /* The option WORD_RULES of a FULLTEXT key, or empty. */
     bool is_global;
     uint64_t block_size;
 };

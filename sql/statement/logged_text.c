@@ -87,6 +87,7 @@ static bool is_at_clause(const struct copier *copier) {
 /* Returns the feature comment for the clause that begins with this token, or NULL to omit it. */
 static const char *feature_of(uint16_t kind) {
     if (kind == TOKEN_AUTO_ID_CACHE) return "auto_id_cache";
+    if (kind == TOKEN_WORD_RULES) return "word_rules";
     if (kind == TOKEN_SHARD_RUN_LENGTH) return "shard_run_length";
     return kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL ? "global_index" : NULL;
 }
@@ -130,7 +131,9 @@ enum comma { COMMA_NONE, COMMA_BEFORE };
  * next to them must be hidden too. `before` says whether a comma has just been consumed. */
 static void clauses_hide(struct copier *copier, enum comma before) {
     struct buffer hidden = buffer_of(copier->out.arena);
-    bool is_table_option = copier->token.kind != TOKEN_GLOBAL && copier->token.kind != TOKEN_LOCAL;
+    bool is_table_option = copier->token.kind != TOKEN_GLOBAL &&
+                           copier->token.kind != TOKEN_LOCAL &&
+                           copier->token.kind != TOKEN_WORD_RULES;
     const char *feature = clauses_take(copier, &hidden);
     bool is_create = copier->statement->kind == AST_CREATE_TABLE;
     /* The options of CREATE TABLE need no commas at all. */

@@ -171,6 +171,11 @@ static void put_parser(struct buffer *out, const struct table_definition *defini
         full_text_rules_of(definition->columns[index->parts[0].column].default_text, &rules);
     if (is_read && rules.parser == WORD_PARSER_NGRAM)
         buffer_append_text(out, " /*!50100 WITH PARSER `ngram` */ ");
+    if (!is_read || full_text_rules_are_default(&rules)) return;
+    buffer_printf(out, " /*T![word_rules] WORD_RULES='%u %u", (unsigned)rules.chars_min,
+                  (unsigned)rules.chars_max);
+    buffer_append(out, rules.stop_words);
+    buffer_append_text(out, "' */");
 }
 
 static void put_index(struct session *session, struct buffer *out,

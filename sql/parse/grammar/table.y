@@ -151,6 +151,7 @@ key_option ::= key_method(M). { p->key->method = M; }
 key_option ::= KEY_BLOCK_SIZE equal_opt number(N). { p->key->block_size = N; }
 key_option ::= COMMENT text(T). { p->key->comment = T; }
 key_option ::= WITH PARSER ident(N). { p->key->parser = N; }
+key_option ::= WORD_RULES(T) equal_opt text(R). { p->key->word_rules = R; build_local_clause(p, &T); }
 key_option ::= VISIBLE. { p->key->visible = AST_YES; }
 key_option ::= INVISIBLE. { p->key->visible = AST_NO; }
 key_option ::= GLOBAL(T). { p->key->is_global = true; build_local_clause(p, &T); }
