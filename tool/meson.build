@@ -24,6 +24,7 @@ tool_sources = files(
     'backup/restore.c',
     'backup/restore_define.c',
     'backup/restore_load.c',
+    'backup/restore_standby.c',
     'backup/schedule.c',
     'backup/stored.c',
     'backup/take.c',

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 
 /* The longest key is that of an account, which has a user and a host. */
-#define KEY_BYTES_MAX (8 * IDENTIFIER_BYTES_MAX)
+#define ITEM_KEY_BYTES_MAX (8 * IDENTIFIER_BYTES_MAX)
 
 struct slice backup_item_encode(const struct backup_item *item, struct arena *arena) {
     struct buffer out = buffer_of(arena);
@@ -34,16 +34,21 @@ bool backup_item_decode(struct reader *reader, struct backup_item *item_out) {
     item_out->name = backup_item_name(item_out->kind, item_out->key);
     item_out->bytes = reader_slice(reader);
     return !reader->failed && item_out->database.size <= IDENTIFIER_BYTES_MAX &&
-           item_out->key.size <= KEY_BYTES_MAX;
+           item_out->key.size <= ITEM_KEY_BYTES_MAX;
 }
 
 const char *backup_item_noun(enum backup_item_kind kind) {
-    static const char *const nouns[] = {
-        [ITEM_TABLESPACES] = "list",     [ITEM_DATABASE] = "database",
-        [ITEM_TABLE] = "table",          [ITEM_UNSHARDED_TABLE] = "table",
-        [ITEM_UNFINISHED_TABLE] = "table", [ITEM_VIEW] = "view",
-        [ITEM_PROCEDURE] = "procedure",  [ITEM_FUNCTION] = "function",
-        [ITEM_TRIGGERS] = "triggers of", [ITEM_EVENT] = "event",
-        [ITEM_ACCOUNT] = "account",      [ITEM_VARIABLE] = "variable"};
+    static const char *const nouns[] = {[ITEM_TABLESPACES] = "list",
+                                        [ITEM_DATABASE] = "database",
+                                        [ITEM_TABLE] = "table",
+                                        [ITEM_UNSHARDED_TABLE] = "table",
+                                        [ITEM_UNFINISHED_TABLE] = "table",
+                                        [ITEM_VIEW] = "view",
+                                        [ITEM_PROCEDURE] = "procedure",
+                                        [ITEM_FUNCTION] = "function",
+                                        [ITEM_TRIGGERS] = "triggers of",
+                                        [ITEM_EVENT] = "event",
+                                        [ITEM_ACCOUNT] = "account",
+                                        [ITEM_VARIABLE] = "variable"};
     return nouns[kind] != NULL ? nouns[kind] : "item";
 }

@@ -17,7 +17,7 @@ enum backup_item_kind {
     ITEM_TIME,
     ITEM_LEVEL,
     /* The snapshot's place in the binlog. The stream's UUID is in `database`, the file in `key`,
-     * the position in `number`, and the GTIDs in `bytes`. */
+     * the position and the count of transactions in the numbers, and the GTIDs in `bytes`. */
     ITEM_BINLOG,
     ITEM_BINLOG_ERROR, /* `bytes` says why that place is unknown. */
     ITEM_BUCKETS,      /* `bytes` is the set of buckets of one shard. */
@@ -69,13 +69,13 @@ MUST_USE bool backup_item_decode(struct reader *reader, struct backup_item *item
 enum restore_flag {
     RESTORE_COPIES_TABLE = 1, /* The table is a copy beside its original. */
     RESTORE_DISABLES_EVENTS = 2,
-    RESTORE_SEEDS_STANDBY = 4, /* Events are disabled as on a replica. */
-    RESTORE_REPLACES = 8,      /* An existing account or database takes the item's entry. */
+    /* Events are disabled as on a replica, and existing accounts and databases are replaced. */
+    RESTORE_SEEDS_STANDBY = 4,
     /* The call fails with ER_VIEW_INVALID (1356) if a MySQL replica could not create the view yet.
      */
-    RESTORE_DEFERS_VIEW = 16,
+    RESTORE_DEFERS_VIEW = 8,
     /* The account is installed, and the call writes its grants to the binlog. */
-    RESTORE_LOGS_GRANTS = 32,
+    RESTORE_LOGS_GRANTS = 16,
 };
 
 #endif

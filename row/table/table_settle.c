@@ -19,7 +19,8 @@ static void indexes_settle(struct table_definition *table, struct arena *arena) 
 
 static void indexes_renumber(struct table_definition *table, const uint16_t *places,
                              struct arena *arena) {
-    struct index_definition *moved = arena_array(arena, struct index_definition, table->index_count);
+    struct index_definition *moved =
+        arena_array(arena, struct index_definition, table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) {
         moved[i] = table->indexes[i];
         struct index_part *parts = arena_array(arena, struct index_part, moved[i].part_count);

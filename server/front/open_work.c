@@ -1,8 +1,11 @@
 /* open_work.c: describes the oldest open transactions, locks and statements of a SQL daemon. */
 #include "server/front/open_work.h"
 
+#include "cluster/dictionary.h"
 #include "cluster/kept/kept.h"
+#include "cluster/table.h"
 #include "row/json/json_build.h"
+#include "row/table/backup_item.h"
 #include "server/front/connection.h"
 #include "wire/admin_command.h"
 
@@ -36,6 +39,27 @@ static void work_describe(const struct connection *connection, uint64_t now_us,
     json_add(list, NULL, &json.value);
 }
 
+enum { RESTORES_LISTED_MAX = 20 };
+
+/* Lists the first unfinished restores, each of which has a table of progress (B2). */
+static void restores_describe(const struct schema *schema, struct json_builder *json) {
+    const struct slice database = SLICE_LITERAL("mysql");
+    struct json_builder list = json_build_array(json->arena);
+    struct schema_cursor cursor = {0};
+    struct slice name;
+    while (json_array_length(&list.value) < RESTORES_LISTED_MAX &&
+           schema_next_table(schema, database, &cursor, &name)) {
+        if (!slice_has_prefix(name, SLICE_LITERAL(RESTORE_TABLE_PREFIX))) continue;
+        const struct table *table = schema_table(schema, database, name);
+        if (table == NULL) continue;
+        struct json_builder restore = json_build_object(json->arena);
+        json_add_slice(&restore, "table", name);
+        json_add_slice(&restore, "subject", table->definition->comment);
+        json_add(&list, NULL, &restore.value);
+    }
+    json_add(json, "restores", &list.value);
+}
+
 void open_work_describe(const struct front *front, struct json_builder *json) {
     struct oldest oldest = {0};
     LIST_EACH(link, &front->connections) {
@@ -46,6 +70,8 @@ void open_work_describe(const struct front *front, struct json_builder *json) {
     uint64_t now_us = clock_monotonic_us();
     for (uint32_t i = 0; i < oldest.count; i++) work_describe(oldest.connections[i], now_us, &list);
     json_add(json, "open_work", &list.value);
+    const struct schema *schema = schema_current(front->options.cluster);
+    if (schema != NULL) restores_describe(schema, json);
 }
 
 void open_work_find_blockers(struct front *front, const struct admin *request,

@@ -153,6 +153,8 @@ struct database_options database_options_of(const struct schema *schema, struct 
 /* Fails with ER_SCHEMA_READ_ONLY (3989) if the database is READ ONLY in the newest dictionary.
  * Replication and restores are exempt. */
 MUST_USE enum status database_check_writable(struct session *session, struct slice database);
+/* Returns the defaults if the bytes are malformed. */
+struct database_options database_options_decode(struct slice bytes);
 /* Encodes a database's options for the dictionary, in the frame's arena. */
 struct slice database_options_encode(struct session *session, struct database_options options);
 

@@ -28,12 +28,17 @@ struct slice database_options_encode(struct session *session, struct database_op
     return slice_of(bytes, OPTIONS_BYTES);
 }
 
-struct database_options database_options_of(const struct schema *schema, struct slice database) {
-    struct slice bytes;
-    if (!schema_object(schema, database, SLICE_EMPTY, &bytes) || bytes.size != OPTIONS_BYTES ||
-        bytes.data[0] != FORMAT_LEVEL || collation_find(load_le16(bytes.data + 1)) == NULL)
+struct database_options database_options_decode(struct slice bytes) {
+    if (bytes.size != OPTIONS_BYTES || bytes.data[0] != FORMAT_LEVEL ||
+        collation_find(load_le16(bytes.data + 1)) == NULL)
         return (struct database_options){.collation = COLLATION_DEFAULT};
     return (struct database_options){load_le16(bytes.data + 1), bytes.data[3] != 0};
+}
+
+struct database_options database_options_of(const struct schema *schema, struct slice database) {
+    struct slice bytes;
+    return database_options_decode(
+        schema_object(schema, database, SLICE_EMPTY, &bytes) ? bytes : SLICE_EMPTY);
 }
 
 uint16_t database_collation(struct session *session, struct slice database) {

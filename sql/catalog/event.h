@@ -9,13 +9,14 @@
 
 struct event_run;
 struct schema_cursor;
+struct txn;
 struct time_zone;
 
 /* ---- schedules (event.c) ---- */
 
 #define EVENT_NEVER        INT64_MAX
 #define EVENT_INTERVAL_MAX 1000000000
-#define EVENT_TIME_S_MAX 253402300799 /* The end of the year 9999. */
+#define EVENT_TIME_S_MAX   253402300799 /* The end of the year 9999. */
 
 /* Returns the next event of a database, or false after the last. A zeroed cursor starts at the
  * first. The event's slices point into the dictionary version. */
@@ -76,6 +77,9 @@ MUST_USE enum status event_run_claim(const struct event_runs *runs, const struct
 /* Reads the event's last run. Returns NOT_FOUND if it never ran. */
 MUST_USE enum status event_run_last(const struct event_runs *runs, uint64_t event,
                                     struct event_run *last_out);
+/* Does the same at the snapshot of `txn`. */
+MUST_USE enum status event_run_read(const struct event_runs *runs, struct txn *txn, uint64_t event,
+                                    struct event_run *last_out);
 /* Reads the last runs of all events into the arena. */
 MUST_USE enum status event_run_all(const struct event_runs *runs, struct event_run **items_out,
                                    uint32_t *count_out);
@@ -118,5 +122,8 @@ MUST_USE enum status event_disable(const struct event_change *how, struct slice 
 /* Creates the missing system tables of events. The caller holds no schema. */
 MUST_USE enum status event_tables_make(struct sql_server *server, struct waiter *waiter,
                                        uint32_t wait_s);
+/* Does the same for a session. It releases its dictionary version meanwhile, because a schema
+ * change waits until no session uses an older one. */
+MUST_USE enum status event_tables_ensure(struct session *session);
 
 #endif

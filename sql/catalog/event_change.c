@@ -90,3 +90,16 @@ enum status event_tables_make(struct sql_server *server, struct waiter *waiter, 
     if (status == STATUS_UNKNOWN_OUTCOME) return STATUS_UNAVAILABLE;
     return status == STATUS_END ? STATUS_OK : status;
 }
+
+enum status event_tables_ensure(struct session *session) {
+    struct cluster *cluster = session_cluster(session);
+    if (system_table_find(session->schema, SYSTEM_EVENT_RUN) != NULL &&
+        system_table_find(session->schema, SYSTEM_EVENT_ATTEMPT) != NULL)
+        return STATUS_OK;
+    schema_release(cluster, session->schema);
+    session->schema = NULL;
+    enum status status =
+        event_tables_make(session->server, session->waiter, session->settings->table_lock_wait_s);
+    session->schema = schema_hold(cluster);
+    return status;
+}

@@ -97,15 +97,21 @@ static struct txn *begin(const struct event_runs *runs) {
     return txn;
 }
 
+enum status event_run_read(const struct event_runs *runs, struct txn *txn, uint64_t event,
+                           struct event_run *last_out) {
+    struct slice row;
+    const enum status status = find_row(runs, txn, event, LOCK_NONE, &row);
+    if (status == STATUS_OK) *last_out = run_of(runs, row);
+    return status == STATUS_END ? STATUS_NOT_FOUND : status;
+}
+
 enum status event_run_last(const struct event_runs *runs, uint64_t event,
                            struct event_run *last_out) {
     struct txn *txn = begin(runs);
-    struct slice row;
     uint64_t floor;
-    enum status status = find_row(runs, txn, event, LOCK_NONE, &row);
-    if (status == STATUS_OK) *last_out = run_of(runs, row);
+    const enum status status = event_run_read(runs, txn, event, last_out);
     txn_rollback(txn, &floor);
-    return status == STATUS_END ? STATUS_NOT_FOUND : status;
+    return status;
 }
 
 struct row_list {

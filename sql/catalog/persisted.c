@@ -22,7 +22,8 @@
 #include "row/text/collation.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
-#include "sql/common/quote.h"
+
+#define STAMP_OFFSET 11
 
 struct persisted_list {
     uint32_t version;
@@ -74,7 +75,7 @@ static struct slice encode(const struct persisted *persisted, struct arena *aren
     uint8_t head[19] = {FORMAT_LEVEL, (uint8_t)persisted->from, (uint8_t)value->kind};
     bool is_text = value->kind == VALUE_STRING;
     store_le64(head + 3, is_text || value_is_null(value) ? 0 : value->u);
-    store_le64(head + 11, persisted->stamp);
+    store_le64(head + STAMP_OFFSET, persisted->stamp);
     buffer_append(&out, slice_of(head, sizeof head));
     if (is_text) buffer_append(&out, value_slice(value));
     return buffer_slice(&out);
@@ -116,6 +117,14 @@ static bool decode(struct slice bytes, enum variable variable, struct persisted 
     }
     if (variable_info(variable)->type == VARIABLE_DOUBLE) out->value.scale = 6;
     return fits(variable, &out->value);
+}
+
+struct slice persisted_restamp(struct session *session, struct slice bytes) {
+    struct buffer out = buffer_of(session->frame->arena);
+    buffer_append(&out, bytes);
+    if (out.size >= STAMP_OFFSET + sizeof(uint64_t))
+        store_le64(out.data + STAMP_OFFSET, random_u64(&session->server->random) | 1);
+    return buffer_slice(&out);
 }
 
 /* ---- applying the values ---- */
@@ -227,27 +236,6 @@ enum status persisted_forget(struct session *session, struct slice name) {
 }
 
 /* ---- listing the values ---- */
-
-bool persisted_next_statement(const struct schema *schema, struct schema_cursor *cursor,
-                              struct arena *arena, struct slice *name_out,
-                              struct slice *statement_out) {
-    struct persisted persisted;
-    const enum variable variable = next(schema, cursor, &persisted);
-    if (variable == VARIABLE_COUNT) return false;
-    const char *name = variable_info(variable)->name;
-    struct buffer out = buffer_of(arena);
-    buffer_printf(&out, "SET PERSIST%s %s = ", persisted.from == PERSISTED_FROM_NOW ? "" : "_ONLY",
-                  name);
-    if (persisted.value.kind == VALUE_STRING)
-        quote_string(&out, value_slice(&persisted.value));
-    else if (value_is_null(&persisted.value))
-        buffer_printf(&out, "NULL");
-    else
-        buffer_append(&out, variable_text(variable, &persisted.value, arena));
-    *name_out = slice_of_text(name);
-    *statement_out = buffer_slice(&out);
-    return true;
-}
 
 enum status info_persisted_variables(struct info_row *row) {
     struct schema_cursor cursor = {0};

@@ -42,11 +42,9 @@ MUST_USE enum status persisted_commit(const struct dictionary_list *list);
 /* Removes a persisted value for RESET PERSIST, or all of them if `name` is empty. Running daemons
  * keep their current values. Suspends the fiber. */
 MUST_USE enum status persisted_forget(struct session *session, struct slice name);
-/* Returns the next persisted variable of `schema` with the SET statement that stores its value, or
- * false after the last. The statement is in `arena`. */
-bool persisted_next_statement(const struct schema *schema, struct schema_cursor *cursor,
-                              struct arena *arena, struct slice *name_out,
-                              struct slice *statement_out);
+/* Returns a copy of a stored value that every daemon applies, even one that has seen the original.
+ */
+struct slice persisted_restamp(struct session *session, struct slice bytes);
 bool persisted_has(const struct session *session, struct slice name);
 
 #endif

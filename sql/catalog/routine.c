@@ -298,10 +298,10 @@ struct slice routine_show_create(const struct stored_routine *routine, struct ar
 const struct ast_routine *routine_parse(struct session *session,
                                         const struct stored_routine *routine) {
     struct arena *arena = session->frame->arena;
-    const struct parse_input input = {
-        .text = routine_show_create(routine, arena),
-        .mode = settings_parse_mode_of(routine->sql_mode) | PARSE_NO_PARAMETERS,
-        .waiter = session->waiter};
+    const struct parse_input input = {.text = routine_show_create(routine, arena),
+                                      .mode = settings_parse_mode_of(routine->sql_mode) |
+                                              PARSE_NO_PARAMETERS,
+                                      .waiter = session->waiter};
     struct parse_result result;
     return parse_statement(arena, &input, &result) == STATUS_OK ? result.statement->routine : NULL;
 }

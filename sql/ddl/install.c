@@ -15,10 +15,12 @@
 #include "sql/catalog/account.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/routine.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/catalog/tablespace.h"
 #include "sql/ddl/ddl.h"
 #include "sql/ddl/user.h"
 #include "sql/expr/full_text.h"
+#include "sql/parse/lexer.h"
 
 enum status install_refuse(struct session *session) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -45,13 +47,29 @@ static struct slice name_or(struct slice name, struct slice otherwise) {
     return name.size > 0 ? name : otherwise;
 }
 
+/* Definitions are printed into dumps and for MySQL replicas. There a word without quotes, or a
+ * comment in a text, could turn a part of the definition into further clauses. */
+static bool word_is_plain(struct slice word) {
+    for (size_t i = 0; i < word.size; i++) {
+        const uint8_t byte = word.data[i], lower = byte | 0x20;
+        if (byte != '_' && (byte < '0' || byte > '9') && (lower < 'a' || lower > 'z')) return false;
+    }
+    return true;
+}
+
+static bool has_comment(struct slice text) {
+    struct lexer lexer = lexer_of(text, 0, 0);
+    while (lexer.at < lexer.end && lexer_next(&lexer).size > 0) continue;
+    return lexer.saw_comment || lexer.saw_executable;
+}
+
 /* ---- tables ---- */
 
 static const struct ast_expr *expression_of(struct session *session, struct slice text) {
     const struct parse_input input = {.text = text, .waiter = session->waiter};
     struct parse_result result;
     if (parse_expression(session->frame->arena, &input, &result) != STATUS_OK) return NULL;
-    return ddl_expression_is_harmless(result.expr) ? result.expr : NULL;
+    return ddl_expression_is_harmless(result.expr) && !has_comment(text) ? result.expr : NULL;
 }
 
 static bool key_list_is_sound(struct session *session, const struct table_definition *table,
@@ -93,6 +111,11 @@ static bool table_is_sound(struct session *session, const struct table_definitio
             is_sound &= column->default_kind <= DEFAULT_VALUE &&
                         (column->options & (COLUMN_AUTO_INCREMENT | COLUMN_ON_UPDATE_NOW)) == 0;
     }
+    for (enum storage_option option = 0; option < STORAGE_OPTION_COUNT; option++) {
+        const struct slice value = storage_option_get(table, option);
+        is_sound &= word_is_plain(value) ||
+                    (option == STORAGE_OPTION_TABLESPACE && tablespace_name_is_plain(value));
+    }
     for (uint32_t i = 0; i < table->check_count && is_sound; i++)
         is_sound = expression_of(session, table->checks[i].text) != NULL;
     for (uint32_t i = 1; i < table->index_count && is_sound; i++)
@@ -124,7 +147,8 @@ static void table_rename(struct table_definition *table, const struct install_ta
     for (uint32_t i = 0; i < table->check_count; i++) {
         checks[i] = table->checks[i];
         if (target->is_copy) checks[i].ordinal = i + 1;
-        if (checks[i].ordinal != 0) checks[i].name = table_check_name(name, checks[i].ordinal, arena);
+        if (checks[i].ordinal != 0)
+            checks[i].name = table_check_name(name, checks[i].ordinal, arena);
     }
     table->foreign_keys = keys;
     table->checks = checks;
@@ -161,7 +185,8 @@ static bool view_map(struct session *session, const struct install_target *targe
     role_put_name(&definer, user, host);
     const struct parse_input input = {
         .text = view.text, .mode = PARSE_NO_PARAMETERS, .waiter = session->waiter};
-    if (host.size == 0 || !slice_equal(buffer_slice(&definer), view.definer) ||
+    if (host.size == 0 || !word_is_plain(view.algorithm) ||
+        !slice_equal(buffer_slice(&definer), view.definer) ||
         parse_single_statement(arena, &input, &parsed) != STATUS_OK ||
         parsed.statement->kind != AST_SELECT)
         return false;
@@ -222,22 +247,21 @@ static bool account_is_sound(const struct pack_change *change, struct arena *are
     if (account_decode(change->object, arena, &account) != STATUS_OK) return false;
     for (uint32_t i = 0; i < account.routine_count; i++)
         if (account.routines[i].kind > AST_FUNCTION) return false;
-    return account.tls <= ACCOUNT_TLS_X509 &&
+    return word_is_plain(account.plugin) && account.tls <= ACCOUNT_TLS_X509 &&
            slice_equal(change->name, account_object_name(account.user, account.host, arena));
 }
 
 bool install_kind_of(struct slice database, struct slice key, enum backup_item_kind *kind_out) {
     const bool is_system = slice_equal(database, SYSTEM_DATABASE);
-    const bool matches[] = {
-        [ITEM_TABLESPACES] = is_system && slice_equal(key, TABLESPACES_OBJECT),
-        [ITEM_DATABASE] = key.size == 0,
-        [ITEM_VIEW] = slice_has_prefix(key, VIEW_PREFIX),
-        [ITEM_PROCEDURE] = routine_key_is_of(key, AST_PROCEDURE),
-        [ITEM_FUNCTION] = routine_key_is_of(key, AST_FUNCTION),
-        [ITEM_TRIGGERS] = routine_key_is_of(key, AST_TRIGGER),
-        [ITEM_EVENT] = routine_key_is_of(key, AST_EVENT),
-        [ITEM_ACCOUNT] = is_system && slice_has_prefix(key, ACCOUNT_PREFIX),
-        [ITEM_VARIABLE] = is_system && slice_has_prefix(key, PERSISTED_PREFIX)};
+    const bool matches[] = {[ITEM_TABLESPACES] = is_system && slice_equal(key, TABLESPACES_OBJECT),
+                            [ITEM_DATABASE] = key.size == 0,
+                            [ITEM_VIEW] = slice_has_prefix(key, VIEW_PREFIX),
+                            [ITEM_PROCEDURE] = routine_key_is_of(key, AST_PROCEDURE),
+                            [ITEM_FUNCTION] = routine_key_is_of(key, AST_FUNCTION),
+                            [ITEM_TRIGGERS] = routine_key_is_of(key, AST_TRIGGER),
+                            [ITEM_EVENT] = routine_key_is_of(key, AST_EVENT),
+                            [ITEM_ACCOUNT] = is_system && slice_has_prefix(key, ACCOUNT_PREFIX),
+                            [ITEM_VARIABLE] = is_system && slice_has_prefix(key, PERSISTED_PREFIX)};
     for (size_t i = 0; i < ARRAY_COUNT(matches); i++) {
         *kind_out = (enum backup_item_kind)i;
         if (matches[i]) return true;
@@ -255,7 +279,9 @@ static bool object_map(struct session *session, const struct install_target *tar
     case ITEM_ACCOUNT: return account_is_sound(change, arena);
     /* The readers of these two ignore what they cannot use. */
     case ITEM_DATABASE: return true;
-    case ITEM_VARIABLE: return change->object.size > 0;
+    case ITEM_VARIABLE:
+        change->object = persisted_restamp(session, change->object);
+        return change->object.size > 0;
     }
     return programs_map(session, target, change);
 }

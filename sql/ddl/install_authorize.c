@@ -33,7 +33,8 @@ static enum status check_constraint_name(struct session *session,
         (table->restore_id != 0 && other->definition->restore_id == table->restore_id))
         return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics,
-                             kind == CONSTRAINT_CHECK ? ER_CHECK_CONSTRAINT_DUP_NAME : ER_FK_DUP_NAME,
+                             kind == CONSTRAINT_CHECK ? ER_CHECK_CONSTRAINT_DUP_NAME
+                                                      : ER_FK_DUP_NAME,
                              session_text(session, name));
 }
 
@@ -42,8 +43,8 @@ enum status install_check_new_table(struct session *session,
     enum status status =
         for_name(session, PRIVILEGE(CREATE), definition->database, definition->name);
     for (uint32_t i = 0; i < definition->check_count && status == STATUS_OK; i++)
-        status =
-            check_constraint_name(session, definition, CONSTRAINT_CHECK, definition->checks[i].name);
+        status = check_constraint_name(session, definition, CONSTRAINT_CHECK,
+                                       definition->checks[i].name);
     for (uint32_t i = 0; i < definition->foreign_key_count && status == STATUS_OK; i++) {
         const struct foreign_key_definition *key = &definition->foreign_keys[i];
         const struct ast_name parent = {.schema = key->database, .object = key->table};

@@ -134,7 +134,7 @@ static enum status fill_given(struct insertion *insertion, uint32_t place,
                               const struct value *given) {
     uint32_t column = insertion->plan->columns[place];
     const struct column_definition *definition = &insertion->table->definition->columns[column];
-    /* VALUES cannot set a generated column (BIND-CHANGE-4), but the query of a restore can. */
+    /* VALUES cannot set a generated column (BIND-CHANGE-4), but the query of a copy can. */
     if ((definition->options & COLUMN_GENERATED) != 0 && insertion->plan->query == NULL)
         return STATUS_OK;
     if ((int32_t)column == insertion->counter_column) {

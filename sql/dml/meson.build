@@ -24,6 +24,7 @@ sources = files(
     'row.c',
     'on_duplicate.c',
     'source.c',
+    'stored_rows.c',
     'trigger.c',
     'update_row.c',
 )

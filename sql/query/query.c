@@ -25,6 +25,7 @@
 #include "sql/dml/copy.h"
 #include "sql/dml/dml.h"
 #include "sql/dml/replay.h"
+#include "sql/dml/stored_rows.h"
 #include "sql/explain/explain.h"
 #include "sql/expr/in_set.h"
 #include "sql/parse/hint.h"
@@ -219,6 +220,8 @@ static enum status attempt_exec(struct attempt *attempt) {
         status = exec_query(&context, &attempt->result);
     } else if (attempt->query->replay != NULL) {
         status = dml_replay(&context, attempt->query->replay);
+    } else if (attempt->query->stored != NULL) {
+        status = dml_insert_stored(&context, attempt->query->stored);
     } else if (attempt->query->purge != NULL) {
         status = purge_execute(session, &context, attempt->query->purge);
     } else {
@@ -323,7 +326,7 @@ static enum status attempt_exec_ordered(struct attempt *attempt, struct retry_st
 static enum status attempt_exec_outermost(struct attempt *attempt, struct retry_state *retry) {
     bool is_ordered = attempt->entry->plan->has_lock_steps && !attempt->query->is_explained &&
                       attempt->query->replay == NULL && attempt->query->purge == NULL &&
-                      !runs_once(attempt->session->frame);
+                      attempt->query->stored == NULL && !runs_once(attempt->session->frame);
     return is_ordered ? attempt_exec_ordered(attempt, retry) : attempt_exec(attempt);
 }
 
@@ -341,7 +344,7 @@ static enum status query_attempt(struct session *session, const struct query *qu
     if (status == STATUS_OK) {
         transaction_set_reads(session, reads_of(session, query, bound));
         /* Another server has decided on row events, and a copy must have every stored row. */
-        if (query->replay != NULL || session->frame->copy != NULL)
+        if (query->replay != NULL || query->stored != NULL || session->frame->copy != NULL)
             txn_set_expired(session->transaction->txn, EXPIRED_SHOWN);
         if (may_read_nearest(session, query, bound)) txn_read_nearest(session->transaction->txn);
         if (!query->is_explained) time_limit_begin(session, entry->ast);

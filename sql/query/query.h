@@ -62,6 +62,8 @@ struct query {
     const struct replay *replay;
     /* Expired rows that are deleted in place of the statement's rows (purge.h), or NULL. */
     struct purge_batch *purge;
+    /* Rows of a backup that are inserted in place of the statement's rows, or NULL. */
+    const struct stored_rows *stored;
 };
 /* Plans and executes the statement in the session's transaction, and sends its rows to
  * session->frame->sink. It retries after a schema change or a failover if the client cannot notice

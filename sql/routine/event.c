@@ -147,22 +147,6 @@ static enum status unknown(struct session *session, struct slice name) {
 
 /* ---- CREATE ---- */
 
-/* Creates mysql.event_run and mysql.event_attempt if they are missing. The session releases its
- * dictionary version meanwhile, because a schema change waits until no session uses an older
- * version. */
-static enum status make_tables(struct session *session) {
-    struct cluster *cluster = session_cluster(session);
-    if (system_table_find(session->schema, SYSTEM_EVENT_RUN) != NULL &&
-        system_table_find(session->schema, SYSTEM_EVENT_ATTEMPT) != NULL)
-        return STATUS_OK;
-    schema_release(cluster, session->schema);
-    session->schema = NULL;
-    enum status status =
-        event_tables_make(session->server, session->waiter, session->settings->table_lock_wait_s);
-    session->schema = schema_hold(cluster);
-    return status;
-}
-
 static enum status create(struct session *session, const struct ast_routine *ast,
                           struct slice database) {
     struct stored_routine stored =
@@ -182,7 +166,7 @@ static enum status create(struct session *session, const struct ast_routine *ast
     if (status == STATUS_NOT_FOUND) return STATUS_OK;
     if (status != STATUS_OK) return status;
     database = arena_copy(session->frame->arena, database);
-    status = make_tables(session);
+    status = event_tables_ensure(session);
     return status == STATUS_OK ? define_put(session, DDL_ADD_OBJECT, database, &stored)
                                : ddl_refused(session, status);
 }

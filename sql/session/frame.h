@@ -85,7 +85,7 @@ struct frame {
     /* The account on whose authority the statement runs. Read it with session_principal
      * (PRINCIPAL-1). */
     struct principal *principal;
-    bool loads_backup; /* The statement inserts the rows of a backup (PRINCIPAL-3). */
+    bool loads_backup; /* The statement installs a part of a backup (PRINCIPAL-3). */
     /* The latest query or DML statement treats failed conversions as errors. The conditions of its
      * stored functions and triggers then do so too. */
     uint8_t is_strict;

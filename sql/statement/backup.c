@@ -11,6 +11,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/session/stage.h"
 #include "sql/statement/authorize.h"
+#include "sql/statement/restore_item.h"
 
 #define ARGUMENTS_MAX 8
 #define LEASE_S_MAX   86400
@@ -125,13 +126,23 @@ static enum status table_find(struct session *session, const struct argument *ar
                              arena_text(session->frame->arena, name.object));
 }
 
+/* Rows and definitions in their stored form skip the validation of SQL, so a tenant may not send
+ * them. A restore needs this privilege anyway, for its progress. */
+static enum status restore_authorize(struct session *session) {
+    return privilege_check_database(session, PRIVILEGE(INSERT), SYSTEM_DATABASE);
+}
+
+static enum status run_item(struct session *session, const struct argument *arguments) {
+    const struct restore_request request = {arguments[0].bytes, arguments[1].bytes,
+                                            arguments[2].bytes, arguments[3].number};
+    const enum status status = restore_authorize(session);
+    return status == STATUS_OK ? restore_item(session, &request) : status;
+}
+
 static enum status run_restore(struct session *session, const struct argument *arguments) {
     const struct table *table = NULL;
     enum status status = table_find(session, arguments, PRIVILEGE(INSERT), &table);
-    /* Rows in their stored form skip the parsers of SQL, so a tenant may not send them. A restore
-     * needs this privilege anyway, for its progress. */
-    if (status == STATUS_OK)
-        status = privilege_check_database(session, PRIVILEGE(INSERT), SYSTEM_DATABASE);
+    if (status == STATUS_OK) status = restore_authorize(session);
     return status == STATUS_OK ? restore_rows(session, table) : status;
 }
 
@@ -184,6 +195,7 @@ static const struct procedure {
     {"tessera_backup_renew", "nnn", true, run_renew},
     {"tessera_backup_rows", "nnnbbn", true, run_rows},
     {"tessera_backup_end", "nn", true, run_end},
+    {"tessera_restore_item", "bbbn", false, run_item},
     {"tessera_restore_rows", "bb", false, run_restore},
     {"tessera_restore_checksum", "bb", false, run_checksum},
     {"tessera_report_progress", "bbbbnnnn", false, run_report},

@@ -4,13 +4,15 @@
  *     mysql.tessera_backup_renew(cluster, snapshot, lease_s)  keeps it on this SQL daemon too
  *     mysql.tessera_backup_rows(cluster, snapshot, table_id, buckets, cursor, bytes_max)
  *     mysql.tessera_backup_end(cluster, snapshot)
+ *     mysql.tessera_restore_item(progress, database, table, flags)  installs a definition
  *     mysql.tessera_restore_rows(database, table)             inserts rows that the client sends
  *     mysql.tessera_restore_checksum(database, table)
  *     mysql.tessera_report_progress(kind, target, step, unit, done, total, gained, elapsed_us)
  *
- * The first four need BACKUP_ADMIN and SELECT on everything. The next two need INSERT and SELECT on
- * their table, and tessera_restore_rows also needs INSERT on `mysql`. The last one makes the
- * connection a row of tessera.operations, and needs BACKUP_ADMIN, SUPER or INSERT on `mysql`.
+ * The first four need BACKUP_ADMIN and SELECT on everything. The next three need the privileges of
+ * CREATE, INSERT and SELECT for their object, and those that write also need INSERT on `mysql`. The
+ * last one makes the connection a row of tessera.operations, and needs BACKUP_ADMIN, SUPER or
+ * INSERT on `mysql`.
  * docs/internals/formats.md describes the results.
  */
 #ifndef SQL_STATEMENT_BACKUP_H
@@ -39,15 +41,6 @@ MUST_USE enum status backup_list(struct session *session, const struct kept_name
 
 /* ---- backup_rows.c ---- */
 
-/* The form of a table's rows in a backup. It has the declared columns that are not VIRTUAL, in
- * the row format of a new table with only those. It thus follows from CREATE TABLE alone. */
-struct backup_form {
-    const uint16_t *columns; /* The positions in the table. */
-    const struct row_layout *layout;
-};
-struct backup_form backup_form_of(const struct table_definition *definition,
-                                  const struct row_layout *layout, struct arena *arena);
-
 struct backup_read {
     struct kept_name name;
     uint32_t table_id;
@@ -60,8 +53,9 @@ MUST_USE enum status backup_send_checksum(struct session *session, const struct 
 /* ---- restore_rows.c ---- */
 
 MUST_USE enum status restore_rows(struct session *session, const struct table *table);
-
-/* Returns whether `tessera restore` records its progress in this table of the database `mysql`. */
-bool backup_names_progress_table(struct slice name);
+/* Asks the client for a file that has one item, and reads it into the frame's arena. */
+MUST_USE enum status restore_receive(struct session *session, struct slice *bytes_out);
+/* Returns whether an unfinished restore has created the table. */
+bool restore_owns(const struct schema *schema, const struct table_definition *table);
 
 #endif

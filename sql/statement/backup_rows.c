@@ -6,6 +6,8 @@
  *     stream   | size: u32 | row | size: u32 | row | ..
  *     cursor   | partition: u16 | the last row's primary key |      empty at the start and the end
  *
+ * The rows have the layout of the table's settled definition, with the hidden columns and row ids.
+ *
  *   (BACKUP-ROWS-1) Equal values give equal bytes, whatever ALTERs the table has been through
  *       (ROW-1). The checksum is the sum of the rows' hashes, so it depends neither on their order
  *       nor on how they are divided among shards and files.
@@ -17,28 +19,20 @@
 #include "cluster/transaction.h"
 #include "cluster/txn_options.h"
 #include "row/format/key.h"
+#include "row/table/table_settle.h"
 #include "sql/statement/backup.h"
 
 #define BLOCK_BYTES (256 * KIB)
 /* A read waits this long for the outcome of a prepared transaction (T7). */
 #define PREPARE_WAIT_MS 50000
 
-struct backup_form backup_form_of(const struct table_definition *definition,
-                                  const struct row_layout *layout, struct arena *arena) {
-    uint16_t *columns = arena_array(arena, uint16_t, definition->column_count);
-    uint32_t count = 0;
-    for (uint16_t i = 0; i < definition->column_count; i++)
-        if ((definition->columns[i].options & (COLUMN_HIDDEN | COLUMN_GENERATED_VIRTUAL)) == 0)
-            columns[count++] = i;
-    return (struct backup_form){columns, row_layout_project(layout, columns, count, arena)};
-}
-
 struct table_reader {
     struct session *session;
     struct txn *txn;
     const struct table *table;
-    struct backup_form form;
-    bool is_stored_in_form; /* The stored rows need no projection. */
+    /* The layout in the backup and the source of each column, unless the rows are stored so. */
+    const struct row_layout *settled;
+    const uint16_t *sources;
     struct bucket_scan_spec spec;
     struct arena *row_arena; /* Holds one projected row. */
     /* The bytes that have not been sent yet. Its arena is NULL if only the checksum is wanted. */
@@ -47,13 +41,22 @@ struct table_reader {
     struct buffer cursor; /* It stays empty unless the reader stops at bytes_max. */
 };
 
-static bool table_is_stored_in_form(const struct table *table, const struct backup_form *form) {
-    const struct table_definition *definition = table->definition;
-    if (definition->slots != NULL || form->layout->column_count != definition->column_count)
-        return false;
-    for (uint32_t i = 0; i < definition->column_count; i++)
-        if (!value_is_null(&definition->columns[i].absent_value)) return false;
-    return true;
+static void reader_choose_layout(struct table_reader *reader) {
+    const struct table_definition *table = reader->table->definition;
+    const struct table_definition *settled =
+        table_settle(table, reader->row_arena, &reader->sources);
+    bool is_altered = table->slots != NULL || settled->column_count != table->column_count;
+    for (uint32_t i = 0; i < table->column_count; i++)
+        is_altered |= !value_is_null(&table->columns[i].absent_value);
+    if (is_altered) reader->settled = row_layout_of_table(settled, reader->row_arena);
+}
+
+static enum status reader_settle(const struct table_reader *reader, struct slice *row_io) {
+    struct buffer out = buffer_of(reader->row_arena);
+    struct value *values = arena_array(out.arena, struct value, reader->settled->column_count);
+    for (uint32_t i = 0; i < reader->settled->column_count; i++)
+        values[i] = row_value(reader->table->layout, *row_io, reader->sources[i], out.arena);
+    return row_encode(reader->settled, values, &out, row_io);
 }
 
 /* ---- sending ---- */
@@ -79,18 +82,13 @@ static enum status reader_send(struct table_reader *reader, struct slice bytes) 
 
 static enum status reader_add(struct table_reader *reader, struct slice row) {
     const struct arena_mark mark = arena_mark(reader->row_arena);
-    if (!reader->is_stored_in_form) {
-        struct buffer projected = buffer_of(reader->row_arena);
-        row_project(reader->table->layout, row, reader->form.columns, reader->form.layout,
-                    &projected);
-        row = buffer_slice(&projected);
-    }
+    enum status status = reader->settled == NULL ? STATUS_OK : reader_settle(reader, &row);
+    if (status != STATUS_OK) return backup_refuse(reader->session, status);
     uint8_t size[sizeof(uint32_t)];
     store_le32(size, (uint32_t)row.size);
     reader->row_count++;
     reader->checksum += hash_bytes(row);
     reader->bytes += sizeof size + row.size;
-    enum status status = STATUS_OK;
     if (reader->block.arena != NULL) status = reader_send(reader, slice_of(size, sizeof size));
     if (reader->block.arena != NULL && status == STATUS_OK) status = reader_send(reader, row);
     arena_release(reader->row_arena, &mark);
@@ -135,9 +133,7 @@ static enum status reader_read(struct table_reader *reader) {
     const struct partitioning *partitioning = reader->table->definition->partitioning;
     reader->row_arena = session->frame->arena;
     reader->cursor = buffer_of(session->frame->arena);
-    reader->form =
-        backup_form_of(reader->table->definition, reader->table->layout, session->frame->arena);
-    reader->is_stored_in_form = table_is_stored_in_form(reader->table, &reader->form);
+    reader_choose_layout(reader);
     reader->spec.table = reader->table;
     if (partitioning != NULL && reader->spec.partition == 0) reader->spec.partition = 1;
     for (;;) {

@@ -174,14 +174,20 @@ static void event_append(const struct binlog_query *query, const struct binlog_o
 
 enum status logged_attach(struct session *session, struct ddl_change *change) {
     const struct ast_statement *statement = session->frame->statement;
-    struct arena *arena = session->frame->arena;
-    struct binlog_query query = {0}, undo = {0};
-    change->logged = SLICE_EMPTY;
+    struct binlog_query query = {0};
     if (is_logged(statement->kind, change) && session->origin_server_id != TXN_ORIGIN_UNLOGGED) {
         query = query_of(session, statement->kind);
         put_text(session, change, &query);
     }
     if (statement->kind == AST_FLUSH) query.text = SLICE_LITERAL(LOGGED_ROTATION);
+    return logged_attach_query(session, change, &query);
+}
+
+enum status logged_attach_query(struct session *session, struct ddl_change *change,
+                                const struct binlog_query *given) {
+    struct arena *arena = session->frame->arena;
+    struct binlog_query query = *given, undo = {0};
+    change->logged = SLICE_EMPTY;
     /* The event has one byte for the size of the database's name. */
     if (query.text.size > TEXT_BYTES_MAX || query.database.size > UINT8_MAX) {
         if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;

@@ -10,9 +10,14 @@
 
 #include "sql/catalog/catalog.h"
 
+struct binlog_query;
+
 /* Sets change->logged for a change that the frame's statement makes. It fails with
  * ER_BINLOG_LOGGING_IMPOSSIBLE (1598) if the binlog is on and the statement is too long for it. */
 MUST_USE enum status logged_attach(struct session *session, struct ddl_change *change);
+/* Does the same with the caller's own event. A query without a text logs nothing. */
+MUST_USE enum status logged_attach_query(struct session *session, struct ddl_change *change,
+                                         const struct binlog_query *query);
 /* Does the same for the change with which the scheduler drops an event that has expired. */
 void logged_attach_expiry(const struct sql_server *server, struct slice name, struct arena *arena,
                           struct ddl_change *change);

@@ -11,6 +11,8 @@ sources = files(
     'backup_rows.c',
     'replica/adapt.c',
     'replica/position.c',
+    'restore_item.c',
+    'restore_logged.c',
     'restore_rows.c',
     'describe.c',
     'event_guard.c',

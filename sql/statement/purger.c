@@ -52,9 +52,7 @@ struct purger {
     struct waiter *waiter;
     struct map tables; /* Maps a table id to its struct purged_table. */
     struct deadline_heap due;
-    uint32_t version; /* The dictionary version in which the tables were last listed. */
-    /* The tables with higher ids are not purged, because a restore may own them (PURGER-3). */
-    uint64_t table_id_max;
+    uint32_t version;        /* The dictionary version in which the tables were last listed. */
     struct session *session; /* NULL while the purger sleeps. */
     struct recorder discard;
 };
@@ -130,18 +128,6 @@ void purger_close(struct purger *purger) {
     deadline_close(&purger->due);
 }
 
-/* Returns the id of the oldest table in which a restore records its progress, or UINT64_MAX. */
-static uint64_t oldest_restore(const struct schema *schema) {
-    struct schema_cursor cursor = {0};
-    uint64_t oldest = UINT64_MAX;
-    for (struct slice name; schema_next_table(schema, SYSTEM_DATABASE, &cursor, &name);) {
-        const struct table *progress =
-            backup_names_progress_table(name) ? schema_table(schema, SYSTEM_DATABASE, name) : NULL;
-        if (progress != NULL) oldest = MIN(oldest, progress->definition->id);
-    }
-    return oldest;
-}
-
 /* Adds the tables that have got a time to live. The others leave when they are next due. */
 static void tables_renew(struct purger *purger, const struct schema *schema) {
     struct chunk_source *source = purger->server->source;
@@ -154,7 +140,6 @@ static void tables_renew(struct purger *purger, const struct schema *schema) {
         map_put(&purger->tables, id, table);
         deadline_arm(&purger->due, &table->due, purger->waiter->now_us + FIRST_PASS_US);
     }
-    if (purger->tables.count > 0) purger->table_id_max = oldest_restore(schema);
 }
 
 /* ---- a batch ---- */
@@ -171,8 +156,10 @@ static struct share share_of(const struct purger *purger, const struct table *ta
     const struct sql_server *server = purger->server;
     struct share share = {.total_count = cluster_shard_count(server->options.cluster, table)};
     const struct table_definition *definition = table->definition;
+    const struct schema *schema = schema_current(server->options.cluster);
     if (server->is_read_only || !persisted_is_loaded(server) || !table_expires(definition) ||
-        (definition->options & TABLE_FROZEN) != 0 || definition->id > purger->table_id_max)
+        (definition->options & TABLE_FROZEN) != 0 || schema == NULL ||
+        restore_owns(schema, definition))
         return share;
     share.count = cluster_purge_shards(server->options.cluster, table, SHARDS_OWN,
                                        purger->session->frame->arena, &share.shards);

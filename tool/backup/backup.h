@@ -102,6 +102,7 @@ struct restore_options {
      * names may be NULL. */
     const char *database, *table, *new_database, *new_table;
     bool disables_events;
+    bool seeds_standby; /* The cluster is to follow the backup's source from that moment on. */
     /* Unless it is NULL, the caller goes on with the binlog, which has the rest of any unfinished
      * table. The restore then leaves its table of progress for the caller to drop, and writes the
      * name here. While that table exists, a repeated restore returns true and does nothing. */

@@ -255,11 +255,17 @@ int tool_restore(int argument_count, char **arguments) {
                     "Give the database or the table this name. A table's may be DATABASE.TABLE."),
                 tool_text_setting("until", &until, "TIME|GTID|latest",
                                   "Apply the uploaded binlog up to this moment. A time is in UTC."),
+                tool_flag_setting("standby", &options.seeds_standby,
+                                  "Make this cluster a read-only copy that can follow the source."),
                 tool_flag_setting("disable-events", &options.disables_events,
                                   "Restore scheduled events as disabled. --as implies this.")}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
     options.id = id;
     if (!restore_choose(database, table, as, &options)) return 1;
+    if (options.seeds_standby && (options.database != NULL || until != NULL)) {
+        log_error("--standby takes the whole backup, without --database, --table or --until.");
+        return 1;
+    }
     if (until != NULL) return restore_until(&call.access, &options, until) ? 0 : 1;
     return restore_run(&call.access, &options) ? 0 : 1;
 }

@@ -2,12 +2,14 @@
  *
  *     names are free? --> tables --> rows --> checksums --> programs, views, accounts, events
  *
- *   (RESTORE-1) A restore changes nothing that it has not created. It claims each name in its table
- *       of progress before it creates the object, so a later run knows its own objects.
+ *   (RESTORE-1) A restore changes nothing that it has not created, unless it seeds a standby. The
+ *       SQL daemon tells its objects from others (RESTORE-ITEM-1).
  *   (RESTORE-2) A file is recorded in the transaction that inserts its rows. Its rows are thus
  *       inserted once, even if the outcome of a commit is unknown.
  *   (RESTORE-3) Triggers and events are created after the rows have been compared with the
  *       manifest, so neither changes a table before that.
+ *   (RESTORE-4) An item that fails stops no other. The restore then stays unfinished, and a later
+ *       run tries only what is not complete.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,14 +22,17 @@
 /* The checksum of a table is one statement, which sends nothing until it has read all rows. */
 enum { RESTORE_TIMEOUT_S = 3600 };
 
+#define SETUP                                                                                      \
+    "SET sql_mode = '', time_zone = '+00:00', NAMES utf8mb4, autocommit = 1, "                     \
+    "completion_type = NO_CHAIN, transaction_read_only = 0, foreign_key_checks = 0, "              \
+    "max_execution_time = 0, sql_safe_updates = 0, sql_big_selects = 1, "                          \
+    "sql_select_limit = 18446744073709551615"
+
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index) {
     backup_job_open(job, restore->access, index, RESTORE_TIMEOUT_S);
     job->has_connected = job != &restore->main;
-    job->setup = SLICE_LITERAL(
-        "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', "
-        "collation_connection = utf8mb4_0900_ai_ci, autocommit = 1, foreign_key_checks = 0, "
-        "sql_require_primary_key = 0, sql_generate_invisible_primary_key = 0, "
-        "restrict_fk_on_non_standard_key = 0, sql_select_limit = 18446744073709551615");
+    /* A standby must have no transactions of its own, which its source would lack. */
+    job->setup = slice_of_text(restore->options->seeds_standby ? SETUP ", sql_log_bin = 0" : SETUP);
 }
 
 /* ---- the objects and their names ---- */
@@ -43,17 +48,28 @@ bool restore_renames(const struct restore *restore) {
            (options->new_table != NULL && strcmp(options->new_table, options->table) != 0);
 }
 
+/* These variables describe the role of the old cluster, and would stop the restore itself. A
+ * standby with its source's server_id would skip the source's transactions. */
+static bool variable_stays(const struct restore_options *options, struct slice name) {
+    return text_is(name, "read_only") || text_is(name, "super_read_only") ||
+           text_is(name, "transaction_read_only") ||
+           (options->seeds_standby && text_is(name, "server_id"));
+}
+
 bool restore_wants(const struct restore *restore, const struct backup_item *item) {
     const struct restore_options *options = restore->options;
-    if (item->kind < ITEM_DATABASE) return false;
-    if (item->kind == ITEM_UNFINISHED_TABLE && options->progress_table_out == NULL) return false;
+    if (item->kind < ITEM_TABLESPACES) return false;
+    if (item->kind == ITEM_UNFINISHED_TABLE && options->progress_table_out == NULL &&
+        !options->seeds_standby)
+        return false;
+    if (item->kind == ITEM_VARIABLE && variable_stays(options, item->name)) return false;
     /* Tablespaces belong to no database, and any table may need them. */
-    if (options->database == NULL || item->kind == ITEM_TABLESPACE) return true;
-    if (!text_is(item->database, options->database)) return false;
+    if (options->database == NULL || item->kind == ITEM_TABLESPACES) return true;
+    if (item->kind >= ITEM_ACCOUNT || !text_is(item->database, options->database)) return false;
     if (options->table == NULL || item->kind == ITEM_DATABASE) return true;
     /* The names of triggers are unique in a database, and a copy must not act on other tables. */
     bool is_of_table =
-        item_is_table(item) || (item->kind == ITEM_TRIGGER && !restore_renames(restore));
+        item_is_table(item) || (item->kind == ITEM_TRIGGERS && !restore_renames(restore));
     return is_of_table && text_is(item->name, options->table);
 }
 
@@ -65,6 +81,8 @@ struct slice restore_database_of(const struct restore *restore, struct slice dat
 
 struct target restore_target_of(const struct restore *restore, const struct backup_item *item) {
     const char *new_table = restore->options->new_table;
+    if (item->kind >= ITEM_ACCOUNT || item->kind == ITEM_TABLESPACES)
+        return (struct target){SLICE_EMPTY, item->name};
     return (struct target){restore_database_of(restore, item->database),
                            new_table != NULL && item_is_table(item) ? slice_of_text(new_table)
                                                                     : item->name};
@@ -80,6 +98,17 @@ const char *target_action(struct job *job, const char *verb, struct target targe
     return arena_printf(&job->arena, "%s %s%s%s", verb, arena_text(&job->arena, target.database),
                         target.database.size > 0 && target.name.size > 0 ? "." : "",
                         arena_text(&job->arena, target.name));
+}
+
+bool restore_goes_on(const struct restore *restore, struct job *job, enum status status,
+                     uint32_t item) {
+    const struct backup_item *failed = &restore->backup.definitions.items[item];
+    const char *verb = arena_printf(&job->arena, "restore the %s", backup_item_noun(failed->kind));
+    const char *action = target_action(job, verb, restore_target_of(restore, failed));
+    if (job_report(job, status, action)) return true;
+    if (status == STATUS_INVALID) log_error("cannot %s.", action);
+    /* job_run leaves the link closed if it has given up on a failure that may pass. */
+    return status == STATUS_INVALID ? !job_is_cancelled(job) : sql_link_is_open(&job->link);
 }
 
 static bool restore_check_choice(const struct restore *restore) {
@@ -108,10 +137,11 @@ static void progress_name(struct restore *restore) {
                                  options->new_table};
     uint64_t hash = hash_pair(manifest->cluster_id, manifest->snapshot);
     hash = hash_pair(hash, options->progress_table_out != NULL);
+    hash = hash_pair(hash, options->seeds_standby);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         hash = hash_pair(hash, names[i] == NULL ? 0 : hash_bytes(slice_of_text(names[i])));
     snprintf(restore->progress_table, sizeof restore->progress_table,
-             "mysql.tessera_restore_%016" PRIx64, hash);
+             "mysql." RESTORE_TABLE_PREFIX "%016" PRIx64, hash);
 }
 
 struct slice restore_step_statement(const struct restore *restore, uint32_t item, uint32_t file,
@@ -120,15 +150,13 @@ struct slice restore_step_statement(const struct restore *restore, uint32_t item
                                       restore->progress_table, item, file));
 }
 
-bool restore_record(struct restore *restore, uint32_t item) {
-    struct job *job = &restore->main;
-    enum status status =
+enum status restore_record(const struct restore *restore, struct job *job, uint32_t item) {
+    const enum status status =
         job_run_statement(job, restore_step_statement(restore, item, 0, &job->arena));
-    if (status == STATUS_ABORTED && job->link.error_number == ER_DUP_ENTRY) return true;
-    return job_report(job, status, "record the progress");
+    return status == STATUS_ABORTED && job->link.error_number == ER_DUP_ENTRY ? STATUS_OK : status;
 }
 
-bool restore_forget(struct restore *restore, uint32_t item) {
+static bool progress_forget(struct restore *restore, uint32_t item) {
     struct job *job = &restore->main;
     const char *statement = arena_printf(&job->arena, "DELETE FROM %s WHERE item = %" PRIu32,
                                          restore->progress_table, item);
@@ -137,11 +165,9 @@ bool restore_forget(struct restore *restore, uint32_t item) {
 
 static void progress_note(struct restore *restore, uint64_t item, uint64_t file) {
     if (item == ITEM_DONE)
-        restore->stage = RESTORE_DONE;
-    else if (item == ITEM_LOADED && restore->stage == RESTORE_LOADING)
-        restore->stage = RESTORE_LOADED;
+        restore->is_done = true;
     else if (file == 0 && item < restore->backup.definitions.item_count)
-        restore->is_claimed[item] = true;
+        restore->states[item] = ITEM_IS_COMPLETE;
     else if (file > 0 && file <= restore->backup.manifest.file_count)
         restore->is_loaded[file - 1] = true;
 }
@@ -163,13 +189,29 @@ static enum status progress_read(struct job *job, void *context) {
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+/* Returns the options as `tessera status` shows them, in characters that need no escape. */
+static const char *progress_comment(const struct restore *restore, struct arena *arena) {
+    const struct restore_options *options = restore->options;
+    struct buffer out = buffer_of(arena);
+    buffer_printf(&out, "backup %s", restore->backup.id);
+    if (options->seeds_standby) buffer_printf(&out, " for a standby");
+    if (options->database != NULL) {
+        buffer_printf(&out, " into ");
+        restore_put_choice(&out, options);
+    }
+    for (size_t i = 0; i < out.size; i++)
+        if (out.data[i] < ' ' || out.data[i] > '~' || strchr("'\\=", out.data[i]) != NULL)
+            out.data[i] = '?';
+    return arena_text(arena, buffer_slice(&out));
+}
+
 static bool progress_create(struct restore *restore) {
     struct job *job = &restore->main;
     const char *statement =
         arena_printf(&job->arena,
                      "CREATE TABLE IF NOT EXISTS %s (item INT UNSIGNED, file INT UNSIGNED, "
-                     "PRIMARY KEY (item, file))",
-                     restore->progress_table);
+                     "PRIMARY KEY (item, file)) ENGINE InnoDB COMMENT '%s'",
+                     restore->progress_table, progress_comment(restore, &job->arena));
     restore->has_progress_table =
         job_report(job, job_run_statement(job, slice_of_text(statement)), "record the progress");
     return restore->has_progress_table;
@@ -179,17 +221,18 @@ static bool progress_drop(struct restore *restore) {
     struct job *job = &restore->main;
     const char *statement =
         arena_printf(&job->arena, "DROP TABLE IF EXISTS %s", restore->progress_table);
-    return job_report(job, job_run_statement(job, slice_of_text(statement)), "end the restore");
+    restore->has_progress_table =
+        !job_report(job, job_run_statement(job, slice_of_text(statement)), "end the restore");
+    return !restore->has_progress_table;
 }
 
 /* ---- the names in the cluster (RESTORE-1) ---- */
 
-/* Forgets a table that an earlier run has claimed, but that does not exist (any more). */
+/* Forgets what an earlier run has recorded about a table that does not exist (any more). */
 static bool table_forget(struct restore *restore, uint32_t item) {
     const struct stored_backup *backup = &restore->backup;
-    if (!restore_forget(restore, ITEM_LOADED) || !restore_forget(restore, item)) return false;
-    restore->stage = RESTORE_LOADING;
-    restore->is_claimed[item] = false;
+    if (!progress_forget(restore, item)) return false;
+    restore->states[item] = ITEM_IS_WAITING;
     for (uint32_t i = 0; i < backup->manifest.file_count; i++)
         if (backup->definitions.tables[backup->manifest.files[i].table] == item)
             restore->is_loaded[i] = false;
@@ -206,9 +249,11 @@ static bool name_check(struct restore *restore, uint32_t place) {
     const enum status status = job_run_statement(job, buffer_slice(&probe));
     const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
     if (error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR)
-        return !restore->is_claimed[place] || !item_is_table(item) || table_forget(restore, place);
+        return !restore->has_progress_table || !item_is_table(item) || table_forget(restore, place);
+    /* The installation of the item reports a refusal, or a name that was taken since. */
+    if (status == STATUS_ABORTED && sql_link_is_open(&job->link)) return true;
     if (!job_report(job, status, target_action(job, "look for", target))) return false;
-    if (restore->is_claimed[place]) return true;
+    if (restore->has_progress_table) return true;
     log_error("%s exists already, and a restore replaces nothing. Drop or rename it, or restore "
               "under another name with --as.",
               target_action(job, "the table or view", target));
@@ -219,7 +264,7 @@ static bool names_check(struct restore *restore) {
     const struct definitions *definitions = &restore->backup.definitions;
     for (uint32_t i = 0; i < definitions->item_count; i++) {
         const struct backup_item *item = &definitions->items[i];
-        bool has_name = item->kind >= ITEM_TABLE && item->kind <= ITEM_INVALID_VIEW;
+        bool has_name = item->kind >= ITEM_TABLE && item->kind <= ITEM_VIEW;
         if (has_name && restore_wants(restore, item) && !name_check(restore, i)) return false;
         arena_reset(&restore->main.arena);
     }
@@ -270,30 +315,39 @@ static bool restore_begin(struct restore *restore) {
         !backup_read(job->archive, restore->options->id, &restore->arena, backup) ||
         !restore_check_choice(restore))
         return false;
-    restore->is_claimed = arena_array(&restore->arena, bool, backup->definitions.item_count);
+    restore->states = arena_array(&restore->arena, enum item_state, backup->definitions.item_count);
     restore->is_loaded = arena_array(&restore->arena, bool, backup->manifest.file_count);
     progress_name(restore);
     if (!job_report(job, job_run(job, progress_read, restore), "begin the restore")) return false;
-    if (restore->stage == RESTORE_DONE) return true;
+    if (restore->is_done) return true;
+    if (restore->options->seeds_standby && !standby_begin(restore)) return false;
     if (!choice_is_new(restore) || !names_check(restore)) return false;
     job_print(restore->access, "The restore of backup %s %s.\n", backup->id,
               restore->has_progress_table ? "continues" : "begins");
     return progress_create(restore);
 }
 
-static bool restore_tables(struct restore *restore) {
-    if (restore->stage == RESTORE_LOADED) return true;
-    return restore_compare(restore, "It has changed since the restore was interrupted. Drop it, "
-                                    "and run the command again.") &&
-           restore_create_tables(restore) && restore_load_files(restore) &&
-           restore_compare(restore, "Another client may have written to it.") &&
-           restore_record(restore, ITEM_LOADED);
+/* RESTORE-4 */
+static bool items_are_complete(const struct restore *restore) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < restore->backup.definitions.item_count; i++)
+        count += restore->states[i] == ITEM_HAS_FAILED;
+    if (count > 0)
+        log_error("%" PRIu32 " of the backup's objects failed, and all others are restored.",
+                  count);
+    return count == 0;
 }
 
 static bool restore_all(struct restore *restore) {
-    if (!restore_tables(restore) || !restore_create_rest(restore)) return false; /* RESTORE-3 */
-    return restore->options->progress_table_out == NULL ? progress_drop(restore)
-                                                        : restore_record(restore, ITEM_DONE);
+    struct job *job = &restore->main;
+    if (!restore_create_tables(restore) || !restore_load_files(restore) ||
+        !restore_compare(restore) || !restore_create_rest(restore) || /* RESTORE-3 */
+        !items_are_complete(restore))
+        return false;
+    if (restore->options->seeds_standby)
+        return standby_align(restore) && progress_drop(restore) && standby_end(restore);
+    if (restore->options->progress_table_out == NULL) return progress_drop(restore);
+    return job_report(job, restore_record(restore, job, ITEM_DONE), "record the progress");
 }
 
 static void restore_report(const struct restore *restore) {
@@ -314,8 +368,7 @@ bool restore_run(const struct backup_access *access, const struct restore_option
     heap_open(&restore.heap);
     arena_open(&restore.arena, &restore.heap.source, 0);
     restore_open_job(&restore, &restore.main, 0);
-    const bool is_done =
-        restore_begin(&restore) && (restore.stage == RESTORE_DONE || restore_all(&restore));
+    const bool is_done = restore_begin(&restore) && (restore.is_done || restore_all(&restore));
     if (options->progress_table_out != NULL)
         memcpy(options->progress_table_out, restore.progress_table, sizeof restore.progress_table);
     if (is_done)

@@ -1,281 +1,139 @@
-/* restore_define.c: runs the statements that create the objects of a backup (B2).
+/* restore_define.c: has the SQL daemon install the definitions of a backup (B2).
  *
- *     tablespaces, databases, tables        before the rows
- *     accounts, routines, views, triggers, grants, events        after them, in this order
+ *     tablespaces, databases, tables                                     before the rows
+ *     routines, triggers, accounts, views, grants, events, variables     after them, in this order
  *
- * A view may need functions and other views, and a grant needs its object. Events come last,
- * because they run at once.
+ * The cluster takes the entries in any order, but its MySQL replicas run statements. There a view
+ * needs its functions, other views and their definers, and a grant needs its object. Events come
+ * late because they run at once, and variables last because they may limit the restore itself.
  */
 #include "row/mysql_error.h"
 #include "tool/backup/restore_private.h"
 
-struct definition {
+struct installation {
     const struct restore *restore;
     const struct backup_item *item;
-    uint32_t attempt_count;
+    uint32_t flags;
+    struct slice unsent;
 };
 
-/* ---- one statement ---- */
+/* ---- one item ---- */
 
-static struct slice statement_of(const struct restore *restore, const struct backup_item *item,
-                                 struct arena *arena) {
+static enum status installation_read(void *context, struct slice *bytes_out) {
+    struct installation *installation = context;
+    *bytes_out = installation->unsent;
+    installation->unsent = SLICE_EMPTY;
+    return bytes_out->size > 0 ? STATUS_OK : STATUS_END;
+}
+
+static enum status warnings_print(struct job *job, const char *object) {
+    struct slice fields[3];
+    enum status status = sql_link_query(&job->link, SLICE_LITERAL("SHOW WARNINGS"));
+    while (status == STATUS_OK && (status = sql_link_next(&job->link, fields, 3)) == STATUS_OK)
+        if (slice_equal(fields[0], SLICE_LITERAL("Warning")))
+            log_warning("%s: %s.", object, arena_text(&job->arena, fields[2]));
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status installation_work(struct job *job, void *context) {
+    struct installation *installation = context;
+    const struct backup_item *item = installation->item;
+    const struct target target = restore_target_of(installation->restore, item);
+    struct buffer call = buffer_of(&job->arena);
+    buffer_printf(&call, "CALL mysql.tessera_restore_item('%s', ",
+                  strchr(installation->restore->progress_table, '.') + 1);
+    sql_put_bytes(&call, target.database);
+    buffer_printf(&call, ", ");
+    sql_put_bytes(&call,
+                  item_is_table(item) || item->kind == ITEM_TRIGGERS ? target.name : SLICE_EMPTY);
+    buffer_printf(&call, ", %u)", (unsigned)installation->flags);
+    installation->unsent = backup_item_encode(item, &job->arena);
+    const enum status status = sql_link_send(&job->link, buffer_slice(&call),
+                                             &(struct sql_source){installation_read, installation});
+    if (status != STATUS_OK || sql_link_warning_count(&job->link) == 0) return status;
+    return warnings_print(job, target_action(job, backup_item_noun(item->kind), target));
+}
+
+enum status restore_install(struct restore *restore, uint32_t item, uint32_t flags) {
     const struct restore_options *options = restore->options;
-    const bool is_copy = item->kind == ITEM_EVENT
-                             ? options->disables_events || restore_renames(restore)
-                             : options->table != NULL && restore_renames(restore);
-    const struct target target = restore_target_of(restore, item);
-    struct buffer out = buffer_of(arena);
-    if (item->kind == ITEM_DATABASE) {
-        buffer_printf(&out, "CREATE DATABASE IF NOT EXISTS ");
-        sql_put_name(&out, target.database);
-    } else if (item->kind <= ITEM_INVALID_VIEW) {
-        buffer_append(&out, item_is_table(item) ? SLICE_LITERAL("CREATE TABLE ") : item->head);
-        target_put(&out, target);
-    }
-    buffer_append(&out, is_copy && item->copy_text.size > 0 ? item->copy_text : item->text);
-    return buffer_slice(&out);
+    if (options->table != NULL && restore_renames(restore)) flags |= RESTORE_COPIES_TABLE;
+    if (options->disables_events || restore_renames(restore)) flags |= RESTORE_DISABLES_EVENTS;
+    if (options->seeds_standby) flags |= RESTORE_SEEDS_STANDBY;
+    struct installation installation = {
+        .restore = restore, .item = &restore->backup.definitions.items[item], .flags = flags};
+    return job_run(&restore->main, installation_work, &installation);
 }
 
-static void setting_put(struct buffer *out, const char *name, struct slice value) {
-    buffer_printf(out, ", %s = _utf8mb4 ", name);
-    sql_put_bytes(out, value);
-}
+/* ---- each kind ---- */
 
-static enum status database_use(struct job *job, struct slice database) {
-    struct buffer use = buffer_of(&job->arena);
-    buffer_printf(&use, "USE ");
-    sql_put_name(&use, database);
-    return sql_link_run(&job->link, buffer_slice(&use));
-}
-
-/* A view or a stored program takes its settings from the session that creates it. */
-static enum status settings_enter(struct job *job, const struct restore *restore,
-                                  const struct backup_item *item) {
-    struct buffer set = buffer_of(&job->arena);
-    buffer_append(&set, job->setup);
-    if (item->kind >= ITEM_ROUTINE && item->kind <= ITEM_EVENT)
-        setting_put(&set, "sql_mode", item->sql_mode);
-    if (item->collation.size > 0) setting_put(&set, "collation_connection", item->collation);
-    if (item->zone.size > 0) setting_put(&set, "time_zone", item->zone);
-    enum status status = sql_link_run(&job->link, buffer_slice(&set));
-    if (status != STATUS_OK || item->current_database.size == 0) return status;
-    status = database_use(job, restore_database_of(restore, item->current_database));
-    /* A view may have been created from a database that is gone. */
-    if (status == STATUS_ABORTED && job->link.error_number == ER_BAD_DB_ERROR)
-        status = database_use(job, restore_database_of(restore, item->database));
-    return status;
-}
-
-static enum status definition_work(struct job *job, void *context) {
-    struct definition *definition = context;
-    enum status status = settings_enter(job, definition->restore, definition->item);
-    if (status != STATUS_OK) return status;
-    definition->attempt_count++;
-    return sql_link_run(&job->link,
-                        statement_of(definition->restore, definition->item, &job->arena));
-}
-
-static bool error_means_exists(uint32_t number) {
-    return number == ER_TABLE_EXISTS_ERROR || number == ER_SP_ALREADY_EXISTS ||
-           number == ER_TRG_ALREADY_EXISTS || number == ER_EVENT_ALREADY_EXISTS ||
-           number == ER_CANNOT_USER;
-}
-
-/* Claims the name of an object and creates it (RESTORE-1). Returns the statuses of job_run. */
-static enum status object_create(struct restore *restore, uint32_t place) {
-    struct job *job = &restore->main;
-    struct definition definition = {restore, &restore->backup.definitions.items[place], 0};
-    const bool was_claimed = restore->is_claimed[place];
-    if (!was_claimed && !restore_record(restore, place)) return STATUS_INVALID;
-    restore->is_claimed[place] = true;
-    const enum status status = job_run(job, definition_work, &definition);
-    if (status != STATUS_ABORTED) return status;
-    const bool may_be_own = was_claimed || definition.attempt_count > 1;
-    if (may_be_own) return error_means_exists(job->link.error_number) ? STATUS_OK : status;
-    restore->is_claimed[place] = false;
-    /* A statement that succeeds leaves the link's error as it is. */
-    return restore_forget(restore, place) ? status : STATUS_INVALID;
-}
-
-static const char *action_of(struct restore *restore, const struct backup_item *item) {
-    static const char *const verbs[] = {[ITEM_DATABASE] = "create the database",
-                                        [ITEM_TABLE] = "create the table",
-                                        [ITEM_UNSHARDED_TABLE] = "create the table",
-                                        [ITEM_UNFINISHED_TABLE] = "create the table",
-                                        [ITEM_VIEW] = "create the view",
-                                        [ITEM_INVALID_VIEW] = "create the view",
-                                        [ITEM_ROUTINE] = "create the routine",
-                                        [ITEM_TRIGGER] = "create a trigger of",
-                                        [ITEM_EVENT] = "create the event",
-                                        [ITEM_ACCOUNT] = "create the account",
-                                        [ITEM_GRANT] = "restore a grant to",
-                                        [ITEM_TABLESPACE] =
-                                            "create the tablespace or log file group",
-                                        [ITEM_VARIABLE] = "persist the variable"};
-    return target_action(&restore->main, verbs[item->kind], restore_target_of(restore, item));
-}
-
-/* ---- each kind of object ---- */
-
-static enum status statement_run(struct restore *restore, uint32_t place) {
-    struct definition definition = {restore, &restore->backup.definitions.items[place], 0};
-    return job_run(&restore->main, definition_work, &definition);
-}
-
-/* The cluster may have the tablespace or its file already. Both are only names, so they can be
- * shared.
- */
-static enum status tablespace_create(struct restore *restore, uint32_t place) {
-    const enum status status = statement_run(restore, place);
-    const uint32_t number = restore->main.link.error_number;
-    const bool exists = number == ER_TABLESPACE_EXISTS || number == ER_TABLESPACE_DUP_FILENAME ||
-                        number == ER_CREATE_FILEGROUP_FAILED || number == ER_ALTER_FILEGROUP_FAILED;
-    return status == STATUS_ABORTED && exists ? STATUS_OK : status;
-}
-
-/* An account that the cluster has already, such as root, keeps its password and its grants. */
-static enum status account_create(struct restore *restore, uint32_t place) {
-    struct job *job = &restore->main;
-    const struct backup_item *item = &restore->backup.definitions.items[place];
-    if (restore->is_claimed[place]) return object_create(restore, place);
-    struct buffer probe = buffer_of(&job->arena);
-    buffer_printf(&probe, "SHOW CREATE USER ");
-    buffer_append(&probe, item->name);
-    const enum status status = job_run_statement(job, buffer_slice(&probe));
-    if (status == STATUS_ABORTED && (job->link.error_number == ER_NONEXISTING_GRANT ||
-                                     job->link.error_number == ER_CANNOT_USER))
-        return object_create(restore, place);
-    if (status == STATUS_OK && !restore->access->is_quiet)
-        log_info("the account %s exists, and stays as it is.", arena_text(&job->arena, item->name));
-    return status;
-}
-
-/* A grant outlives its table, and a default role the grant of that role. */
-static bool error_means_missing(uint32_t number) {
-    return number == ER_NO_SUCH_TABLE || number == ER_BAD_FIELD_ERROR ||
-           number == ER_SP_DOES_NOT_EXIST || number == ER_UNKNOWN_AUTHID ||
-           number == ER_ROLE_NOT_GRANTED;
-}
-
-static enum status grant_run(struct restore *restore, uint32_t place) {
-    const struct backup_item *items = restore->backup.definitions.items;
-    uint32_t account = place;
-    while (account > 0 && items[account].kind == ITEM_GRANT) account--;
-    if (items[account].kind != ITEM_ACCOUNT || !restore->is_claimed[account]) return STATUS_OK;
-    const enum status status = statement_run(restore, place);
-    if (status != STATUS_ABORTED || !error_means_missing(restore->main.link.error_number))
-        return status;
-    log_warning("cannot %s, because its object was missing in the backup: %s",
-                action_of(restore, &items[place]), restore->main.link.error);
-    return STATUS_OK;
-}
-
-/* ALTER TABLE may drop a column that a trigger uses, but CREATE TRIGGER refuses such a body. */
-static enum status trigger_create(struct restore *restore, uint32_t place) {
-    const enum status status = object_create(restore, place);
-    if (status != STATUS_ABORTED || restore->main.link.error_number != ER_BAD_FIELD_ERROR)
-        return status;
-    log_warning("cannot %s, which was invalid in the backup too: %s",
-                action_of(restore, &restore->backup.definitions.items[place]),
-                restore->main.link.error);
-    return STATUS_OK;
-}
-
-/* These variables describe the role of the old cluster, and would stop the restore itself. */
-static bool variable_forbids_writes(struct slice name) {
-    return slice_equal(name, SLICE_LITERAL("read_only")) ||
-           slice_equal(name, SLICE_LITERAL("super_read_only")) ||
-           slice_equal(name, SLICE_LITERAL("transaction_read_only"));
-}
-
-struct variable_probe {
-    struct slice name;
-    uint64_t count;
-};
-
-static enum status variable_probe_work(struct job *job, void *context) {
-    struct variable_probe *probe = context;
-    struct buffer query = buffer_of(&job->arena);
-    buffer_printf(&query, "SELECT COUNT(*) FROM performance_schema.persisted_variables "
-                          "WHERE variable_name = ");
-    sql_put_bytes(&query, probe->name);
-    return job_query_number(job, buffer_slice(&query), &probe->count);
-}
-
-/* A value that the cluster has persisted itself stays (RESTORE-1). A refusal is only a warning,
- * because another release may lack the variable, and the data does not depend on it. */
-static enum status variable_persist(struct restore *restore, uint32_t place) {
-    const struct backup_item *item = &restore->backup.definitions.items[place];
-    struct variable_probe probe = {.name = item->name};
-    if (variable_forbids_writes(item->name)) return STATUS_OK;
-    enum status status = job_run(&restore->main, variable_probe_work, &probe);
-    if (status == STATUS_OK && probe.count == 0) status = statement_run(restore, place);
-    if (status != STATUS_ABORTED) return status;
-    log_warning("cannot %s: %s", action_of(restore, item), restore->main.link.error);
-    return STATUS_OK;
-}
-
-typedef enum status item_creator(struct restore *restore, uint32_t place);
-
-static bool kind_create(struct restore *restore, enum backup_item_kind kind, item_creator *create) {
+/* Triggers wait for their table, whose name may even belong to another table (RESTORE-1). */
+static bool table_has_failed(const struct restore *restore, const struct backup_item *triggers) {
     const struct definitions *definitions = &restore->backup.definitions;
-    for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct backup_item *item = &definitions->items[i];
-        bool is_of_kind = kind == ITEM_TABLE ? item_is_table(item) : item->kind == kind;
-        if (!is_of_kind || !restore_wants(restore, item)) continue;
-        arena_reset(&restore->main.arena);
-        const enum status status = create(restore, i);
-        if (!job_report(&restore->main, status, action_of(restore, item))) return false;
+    for (uint32_t i = 0; i < definitions->table_count; i++) {
+        const struct backup_item *table = definitions_table(definitions, i);
+        if (restore->states[definitions->tables[i]] == ITEM_HAS_FAILED &&
+            slice_equal(table->name, triggers->name) &&
+            slice_equal(table->database, triggers->database))
+            return true;
     }
+    return false;
+}
+
+/* Databases and triggers are not recorded, because they must come back with a table that is
+ * dropped and loaded again. An account is complete with its grants. */
+static bool item_create(struct restore *restore, uint32_t place, uint32_t flags) {
+    const struct backup_item *item = &restore->backup.definitions.items[place];
+    struct job *job = &restore->main;
+    arena_reset(&job->arena);
+    enum status status = item->kind == ITEM_TRIGGERS && table_has_failed(restore, item)
+                             ? STATUS_INVALID
+                             : restore_install(restore, place, flags);
+    if (status == STATUS_ABORTED && (flags & RESTORE_DEFERS_VIEW) &&
+        job->link.error_number == ER_VIEW_INVALID)
+        return true;
+    if (status == STATUS_OK && item->kind == ITEM_ACCOUNT && (flags & RESTORE_LOGS_GRANTS) == 0)
+        return true;
+    if (status == STATUS_OK && item->kind >= ITEM_VIEW && item->kind != ITEM_TRIGGERS)
+        status = restore_record(restore, job, place);
+    restore->states[place] = status != STATUS_OK   ? ITEM_HAS_FAILED
+                             : item_is_table(item) ? ITEM_IS_LOADING
+                                                   : ITEM_IS_COMPLETE;
+    return restore_goes_on(restore, job, status, place);
+}
+
+static bool item_is_due(const struct restore *restore, uint32_t place, enum backup_item_kind kind) {
+    const struct backup_item *item = &restore->backup.definitions.items[place];
+    if (item->kind == ITEM_ACCOUNT && slice_equal(item->name, restore->own_account)) return false;
+    return (item_is_table(item) ? ITEM_TABLE : item->kind) == kind &&
+           restore->states[place] == ITEM_IS_WAITING && restore_wants(restore, item);
+}
+
+static bool kind_create(struct restore *restore, enum backup_item_kind kind, uint32_t flags) {
+    for (uint32_t i = 0; i < restore->backup.definitions.item_count; i++)
+        if (item_is_due(restore, i, kind) && !item_create(restore, i, flags)) return false;
     return true;
 }
 
-enum view_pass { PASS_TRIES, PASS_REPORTS };
-
-/* Tries the views that are not done, and counts its successes. Returns false after a failure. */
-static bool views_pass(struct restore *restore, bool *is_done, enum view_pass pass,
-                       uint32_t *count_out) {
-    const struct definitions *definitions = &restore->backup.definitions;
-    *count_out = 0;
-    for (uint32_t i = 0; i < definitions->item_count; i++) {
-        const struct backup_item *item = &definitions->items[i];
-        bool is_view = item->kind == ITEM_VIEW || item->kind == ITEM_INVALID_VIEW;
-        if (!is_view || is_done[i] || !restore_wants(restore, item)) continue;
-        arena_reset(&restore->main.arena);
-        const enum status status = object_create(restore, i);
-        is_done[i] = status == STATUS_OK;
-        *count_out += is_done[i];
-        if (status == STATUS_ABORTED && pass == PASS_TRIES) continue;
-        if (status == STATUS_ABORTED && item->kind == ITEM_INVALID_VIEW)
-            log_warning("cannot %s, which was invalid in the backup too: %s",
-                        action_of(restore, item), restore->main.link.error);
-        else if (!job_report(&restore->main, status, action_of(restore, item)))
-            return false;
-    }
-    return true;
-}
-
-/* Each pass creates at least the views whose own views exist, so there are at most as many passes
- * as views can nest. */
+/* Each pass creates at least the views whose own views exist. The views that remain are invalid. */
 static bool views_create(struct restore *restore) {
-    bool *is_done = arena_array(&restore->arena, bool, restore->backup.definitions.item_count);
-    for (uint32_t count = 1; count > 0;)
-        if (!views_pass(restore, is_done, PASS_TRIES, &count)) return false;
-    uint32_t count;
-    return views_pass(restore, is_done, PASS_REPORTS, &count);
+    for (uint32_t before = UINT32_MAX;;) {
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < restore->backup.definitions.item_count; i++)
+            count += item_is_due(restore, i, ITEM_VIEW);
+        if (count == before) return kind_create(restore, ITEM_VIEW, 0);
+        if (!kind_create(restore, ITEM_VIEW, RESTORE_DEFERS_VIEW)) return false;
+        before = count;
+    }
 }
 
 bool restore_create_tables(struct restore *restore) {
-    return kind_create(restore, ITEM_TABLESPACE, tablespace_create) &&
-           kind_create(restore, ITEM_DATABASE, statement_run) &&
-           kind_create(restore, ITEM_TABLE, object_create);
+    return kind_create(restore, ITEM_TABLESPACES, 0) && kind_create(restore, ITEM_DATABASE, 0) &&
+           kind_create(restore, ITEM_TABLE, 0);
 }
 
 bool restore_create_rest(struct restore *restore) {
-    return kind_create(restore, ITEM_ACCOUNT, account_create) &&
-           kind_create(restore, ITEM_ROUTINE, object_create) && views_create(restore) &&
-           kind_create(restore, ITEM_TRIGGER, trigger_create) &&
-           kind_create(restore, ITEM_GRANT, grant_run) &&
-           kind_create(restore, ITEM_EVENT, object_create) &&
-           kind_create(restore, ITEM_VARIABLE, variable_persist);
+    return kind_create(restore, ITEM_PROCEDURE, 0) && kind_create(restore, ITEM_FUNCTION, 0) &&
+           kind_create(restore, ITEM_TRIGGERS, 0) && kind_create(restore, ITEM_ACCOUNT, 0) &&
+           views_create(restore) && kind_create(restore, ITEM_ACCOUNT, RESTORE_LOGS_GRANTS) &&
+           kind_create(restore, ITEM_EVENT, 0) && kind_create(restore, ITEM_VARIABLE, 0);
 }

@@ -16,11 +16,11 @@
 struct batch {
     struct restore *restore;
     uint32_t count;
+    /* Returns false if the restore cannot go on. */
     bool (*run)(struct batch *batch, struct job *job, uint32_t index);
     const char *done_phrase;         /* Such as "files loaded". */
     const struct row_sums *expected; /* For a comparison, the sums of each table. */
-    const char *advice;
-    struct progress_link progress; /* The caller sets its step and its unit. */
+    struct progress_link progress;   /* The caller sets its step and its unit. */
     /* The mutex protects the following fields. */
     uint32_t next, done_count, tick_count;
     bool has_failed;
@@ -101,9 +101,8 @@ static enum status load_send(struct job *job, struct load *load) {
     const struct stored_backup *backup = &load->restore->backup;
     const struct backup_file *file = &backup->manifest.files[load->file];
     const struct object_name name = backup_file_name(backup->id, file);
-    if (archive_reader_open(job->archive, name.text, &load->reader) != STATUS_OK)
-        return job_report_store(job);
-    load->store_status = STATUS_OK;
+    load->store_status = archive_reader_open(job->archive, name.text, &load->reader);
+    if (load->store_status != STATUS_OK) return job_report_store(job);
     const enum status status =
         sql_link_send(&job->link, call_of("tessera_restore_rows", load->target, &job->arena),
                       &(struct sql_source){load_read, load});
@@ -138,14 +137,19 @@ static enum status load_work(struct job *job, void *context) {
 static bool file_load(struct batch *batch, struct job *job, uint32_t index) {
     const struct restore *restore = batch->restore;
     const struct stored_backup *backup = &restore->backup;
-    const struct backup_item *table =
-        definitions_table(&backup->definitions, backup->manifest.files[index].table);
-    if (restore->is_loaded[index] || !restore_wants(restore, table)) return true;
+    const uint32_t item = backup->definitions.tables[backup->manifest.files[index].table];
+    const struct backup_item *table = &backup->definitions.items[item];
+    if (restore->is_loaded[index] || restore->states[item] != ITEM_IS_LOADING) return true;
     struct load load = {
         .restore = restore, .file = index, .target = restore_target_of(restore, table)};
     const enum status status = job_run(job, load_work, &load);
     restore->is_loaded[index] = status == STATUS_OK; /* No other thread uses this element. */
-    return job_report(job, status, target_action(job, "load rows into", load.target));
+    const bool goes_on = restore_goes_on(restore, job, status, item);
+    if (status == STATUS_OK) return true;
+    sql_link_close(&job->link);
+    /* A full cluster or an unreachable store would refuse all other files too. */
+    return goes_on && load.store_status != STATUS_UNAVAILABLE &&
+           !(status == STATUS_ABORTED && job->link.error_number == ER_RECORD_FILE_FULL);
 }
 
 bool restore_load_files(struct restore *restore) {
@@ -181,27 +185,35 @@ static bool table_compare(struct batch *batch, struct job *job, uint32_t index) 
     const struct restore *restore = batch->restore;
     const struct definitions *definitions = &restore->backup.definitions;
     const struct row_sums *expected = &batch->expected[index];
-    if (!restore->is_claimed[definitions->tables[index]]) return true;
+    const uint32_t item = definitions->tables[index];
+    if (restore->states[item] != ITEM_IS_LOADING) return true;
     struct measure measure = {
         .target = restore_target_of(restore, definitions_table(definitions, index))};
-    const enum status status = job_run(job, measure_work, &measure);
-    if (!job_report(job, status, target_action(job, "read", measure.target))) return false;
-    if (measure.has_sums && measure.sums.count == expected->count &&
-        measure.sums.checksum == expected->checksum)
-        return true;
-    log_error("%s differs from the backup: it has %" PRIu64 " rows with the checksum %016" PRIx64
-              ", and not %" PRIu64 " with %016" PRIx64 ". %s",
-              target_action(job, "the table", measure.target), measure.sums.count,
-              measure.sums.checksum, expected->count, expected->checksum, batch->advice);
-    return false;
+    enum status status = job_run(job, measure_work, &measure);
+    if (status == STATUS_OK && (!measure.has_sums || measure.sums.count != expected->count ||
+                                measure.sums.checksum != expected->checksum)) {
+        log_error("%s differs from the backup: it has %" PRIu64
+                  " rows with the checksum %016" PRIx64 ", and not %" PRIu64 " with %016" PRIx64
+                  ". Another client may have written to it. "
+                  "Drop it, and run the command again.",
+                  target_action(job, "the table", measure.target), measure.sums.count,
+                  measure.sums.checksum, expected->count, expected->checksum);
+        status = STATUS_INVALID;
+    }
+    if (status == STATUS_OK) status = restore_record(restore, job, item);
+    /* No other thread uses this element. */
+    restore->states[item] = status == STATUS_OK ? ITEM_IS_COMPLETE : ITEM_HAS_FAILED;
+    return restore_goes_on(restore, job, status, item);
 }
 
-bool restore_compare(struct restore *restore, const char *advice) {
+bool restore_compare(struct restore *restore) {
     const struct manifest *manifest = &restore->backup.manifest;
     struct row_sums *expected =
         arena_array(&restore->arena, struct row_sums, manifest->table_count);
     for (uint32_t i = 0; i < manifest->file_count; i++) {
-        if (!restore->is_loaded[i]) continue;
+        enum item_state *state =
+            &restore->states[restore->backup.definitions.tables[manifest->files[i].table]];
+        if (!restore->is_loaded[i] && *state == ITEM_IS_LOADING) *state = ITEM_HAS_FAILED;
         expected[manifest->files[i].table].count += manifest->files[i].rows.count;
         expected[manifest->files[i].table].checksum += manifest->files[i].rows.checksum;
     }
@@ -210,6 +222,5 @@ bool restore_compare(struct restore *restore, const char *advice) {
                                      .run = table_compare,
                                      .progress = {.step = "comparing", .unit = "tables"},
                                      .done_phrase = "tables compared",
-                                     .expected = expected,
-                                     .advice = advice});
+                                     .expected = expected});
 }

@@ -4,9 +4,8 @@
  *
  *     mysql.tessera_restore_HASH (item, file)     HASH is of the backup and the options
  *
- *     (i, 0)            the restore has claimed the name of item i, and may have created it
  *     (i, f + 1)        the rows of file f are in the table that is item i
- *     (ITEM_LOADED, 0)  all tables have been compared with the manifest
+ *     (i, 0)            item i is complete, and clients may have changed it since
  *     (ITEM_DONE, 0)    all objects exist, and the caller may have changed them since
  */
 #ifndef TOOL_BACKUP_RESTORE_PRIVATE_H
@@ -15,12 +14,18 @@
 #include "io/log.h"
 #include "tool/backup/job.h"
 
-#define ITEM_LOADED UINT32_MAX
-#define ITEM_DONE   (UINT32_MAX - 1)
+#define ITEM_DONE (UINT32_MAX - 1)
 /* These two rows of until.c have a hash of the target, and a random number that names the
  * replay. */
 #define ITEM_TARGET (UINT32_MAX - 2)
 #define ITEM_REPLAY (UINT32_MAX - 3)
+
+enum item_state {
+    ITEM_IS_WAITING,
+    ITEM_IS_LOADING, /* The table exists, and has not been compared with the manifest yet. */
+    ITEM_IS_COMPLETE,
+    ITEM_HAS_FAILED,
+};
 
 struct restore {
     const struct backup_access *access;
@@ -30,9 +35,11 @@ struct restore {
     struct arena arena; /* Holds the backup and the arrays. Only the main thread allocates. */
     struct stored_backup backup;
     char progress_table[RESTORE_TABLE_BYTES_MAX];
-    bool *is_claimed; /* For each item. */
-    bool *is_loaded;  /* For each file. */
-    enum { RESTORE_LOADING, RESTORE_LOADED, RESTORE_DONE } stage;
+    enum item_state *states; /* For each item. */
+    bool *is_loaded;         /* For each file. */
+    bool is_done;            /* An earlier run has recorded ITEM_DONE. */
+    /* For a standby, the account of the tool's own sessions as user@host. */
+    struct slice own_account;
     bool has_progress_table;
 };
 
@@ -43,7 +50,7 @@ struct target {
 
 /* ---- restore.c ---- */
 
-/* Opens a job whose sessions take every value as it is, and check no foreign key. */
+/* Opens a job whose sessions do not depend on the cluster's global settings. */
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index);
 bool restore_wants(const struct restore *restore, const struct backup_item *item);
 /* Returns whether the restore makes a copy beside the original. */
@@ -61,9 +68,14 @@ const char *target_action(struct job *job, const char *verb, struct target targe
 struct slice restore_step_statement(const struct restore *restore, uint32_t item, uint32_t file,
                                     struct arena *arena);
 /* Records a step that may have been recorded before. */
-bool restore_record(struct restore *restore, uint32_t item);
-/* Deletes all steps of an item. */
-bool restore_forget(struct restore *restore, uint32_t item);
+MUST_USE enum status restore_record(const struct restore *restore, struct job *job, uint32_t item);
+/* Prints the failure of work on an item, if it has one. Returns false if the cluster is out of
+ * reach or the command is interrupted, so that the other items would fail as well. */
+bool restore_goes_on(const struct restore *restore, struct job *job, enum status status,
+                     uint32_t item);
+
+/* The following steps note the failure of an item in its state. They return false if the restore
+ * cannot go on. */
 
 /* ---- restore_define.c ---- */
 
@@ -71,12 +83,22 @@ bool restore_forget(struct restore *restore, uint32_t item);
 bool restore_create_tables(struct restore *restore);
 /* Creates all that must not act during the loading, or that needs the tables. */
 bool restore_create_rest(struct restore *restore);
+/* Installs one item, with these flags of enum restore_flag beside those of the options. */
+MUST_USE enum status restore_install(struct restore *restore, uint32_t item, uint32_t flags);
 
 /* ---- restore_load.c ---- */
 
 bool restore_load_files(struct restore *restore);
-/* Compares each table with the sums of its files that are recorded as loaded. Tables that the
- * restore has not claimed are left out. `advice` ends the message about a difference. */
-bool restore_compare(struct restore *restore, const char *advice);
+/* Compares each table that is loading with the sums of its files, which completes it. */
+bool restore_compare(struct restore *restore);
+
+/* ---- restore_standby.c ---- */
+
+/* Checks that the backup can seed a standby, and finds restore->own_account. */
+bool standby_begin(struct restore *restore);
+/* Drops the accounts that the source lacks, sets the GTIDs, and makes the cluster read-only. */
+bool standby_align(struct restore *restore);
+/* Replaces or drops the tool's own account, after which the tool may be locked out. */
+bool standby_end(struct restore *restore);
 
 #endif

@@ -99,12 +99,11 @@ static enum status begin_work(struct job *job, void *context) {
     const char *statement =
         arena_printf(&job->arena, "CALL mysql.tessera_backup_begin(%" PRIu32 ")",
                      listing->take->options->hold_s);
-    struct slice fields[ITEM_FIELD_COUNT];
+    struct slice item;
     listing->bytes.size = 0;
     enum status status = sql_link_query(&job->link, slice_of_text(statement));
-    while (status == STATUS_OK &&
-           (status = sql_link_next(&job->link, fields, ITEM_FIELD_COUNT)) == STATUS_OK)
-        definitions_append(&listing->bytes, fields);
+    while (status == STATUS_OK && (status = sql_link_next(&job->link, &item, 1)) == STATUS_OK)
+        buffer_append(&listing->bytes, item);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
@@ -137,10 +136,10 @@ static bool take_write_definitions(struct take *take, struct slice bytes) {
 static void take_warn_of_position(struct take *take) {
     const struct definitions *definitions = &take->backup.definitions;
     for (uint32_t i = 0; i < definitions->item_count; i++)
-        if (definitions->items[i].kind == ITEM_BINLOG && definitions->items[i].head.size > 0)
+        if (definitions->items[i].kind == ITEM_BINLOG_ERROR)
             log_warning(
                 "this backup has no place in the binlog, so it restores only its own moment: %s",
-                arena_text(&take->arena, definitions->items[i].head));
+                arena_text(&take->arena, definitions->items[i].bytes));
 }
 
 static bool take_begin(struct take *take) {

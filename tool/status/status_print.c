@@ -303,6 +303,24 @@ static void ports_print(const struct status_report *report) {
         if (nodes[i].role == ROLE_SQL) up_clients_print_optional(deployment, &nodes[i]);
 }
 
+/* Returns the unfinished restores as the first serving SQL daemon lists them, or NULL. */
+static const struct json *restores_of(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *restores = json_get(report->nodes[i].reply, "restores");
+        if (restores != NULL && report->nodes[i].serves) return restores;
+    }
+    return NULL;
+}
+
+static void restores_print(struct status_report *report) {
+    const struct json *restores = restores_of(report);
+    for (uint32_t i = 0; i < json_array_length(restores); i++)
+        printf("\nThe restore of %s is unfinished. If its command has ended, run it again, or\n"
+               "drop the table mysql.%s to give it up.\n",
+               report_text(report, json_get(&restores->items[i], "subject")),
+               report_text(report, json_get(&restores->items[i], "table")));
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
@@ -315,6 +333,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);
     if (report->backups != NULL) printf("\n%s", backups_text(report->backups, &report->arena));
+    restores_print(report);
     ports_print(report);
     if (!report->is_remote) console_node_print(&report->deployment, "\n");
     if (notes[0] != '\0') printf("\n%s", notes);
@@ -420,6 +439,8 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     if (report_zones(report) != NULL) json_add(&json, "zones", report_zones(report));
     if (report_binlog(report) != NULL) json_add(&json, "binlog", report_binlog(report));
     if (report->backups != NULL) json_add(&json, "backups", report->backups);
+    if (json_array_length(restores_of(report)) > 0)
+        json_add(&json, "restores", restores_of(report));
     json_add(&json, "nodes", &nodes.value);
     struct slice text = json_build_text(&json);
     printf("%.*s\n", (int)text.size, (const char *)text.data);

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import socket
 import struct
@@ -182,8 +183,14 @@ def test_damaged_missing_and_exchanged_files_are_found(cluster, store, tmp_path)
     shutil.copy(other, replaced)
     said = fail("backup", "verify", copy)
     assert "3 of its" in said and all(path.name in said for path in (flipped, missing, replaced))
-    said = fail("restore", copy, "--table", "shop.big", "--as", "shop.damaged", "--data", cluster.data)
-    cluster.mysql(f"DROP TABLE shop.damaged, {said.split('drop the table ')[1].split()[0]}")
+    part = "--database", "shop", "--as", "damaged", "--data", cluster.data
+    said = fail("restore", copy, *part)
+    assert "cannot restore the table damaged.big" in said and "1 of the backup's objects failed" in said
+    assert "into `damaged` is unfinished" in run("status", "--data", cluster.data).stdout
+    assert cluster.mysql("INSERT INTO damaged.parent VALUES (0, 8, 'c'); SELECT MAX(h) FROM damaged.a_outer", "-N") == "4\n"
+    assert "continues" in succeed("restore", store, *part)
+    assert cluster.mysql("SELECT COUNT(*) FROM damaged.big; DROP DATABASE damaged", "-N") == "8000\n"
+    assert "unfinished" not in run("status", "--data", cluster.data).stdout
 
 
 def test_loose_definitions_and_persisted_variables_are_restored(tmp_path):
@@ -196,7 +203,9 @@ def test_loose_definitions_and_persisted_variables_are_restored(tmp_path):
                      "SET PERSIST_ONLY lock_wait_timeout = 9")
         succeed("backup", tmp_path, *data)
         server.mysql("SET GLOBAL read_only = OFF, time_zone = DEFAULT; DROP DATABASE d; RESET PERSIST; SET PERSIST wait_timeout = 800")
-        assert "trigger of d.p, which was invalid" in succeed("restore", tmp_path, *data)
+        server.mysql("SET GLOBAL transaction_read_only = ON, completion_type = 'RELEASE', sql_require_primary_key = ON, local_infile = OFF")
+        succeed("restore", tmp_path, *data)
+        assert "NEW.b" in server.mysql("SHOW CREATE TRIGGER d.broken")
         assert "REFERENCES `p`" in server.mysql("SHOW CREATE TABLE d.c")
         assert dict(query(server.port, "SELECT * FROM performance_schema.persisted_variables")) == {
             "time_zone": "+02:00", "wait_timeout": "800", "long_query_time": "1.500000", "local_infile": "ON", "lock_wait_timeout": "9"}
@@ -221,6 +230,55 @@ def test_another_key_and_a_missing_store_are_refused(cluster, store, tmp_path):
     assert "does not exist" in fail("backup", "list", tmp_path / "typo")
 
 
+def item_of(cluster, *names):
+    wanted = b"".join(bytes([len(name)]) + name for name in names)
+    return next(item for item, in query(cluster.port, "CALL mysql.tessera_backup_begin(1)") if wanted in item[:60])
+
+
+def install(cluster, item, **options):
+    """Sends the item through a file in the current directory."""
+    pathlib.Path("rows").write_bytes(item)
+    query(cluster.port, "CALL mysql.tessera_restore_item('tessera_restore_1', '', '', 0)", local_infile=True, **options)
+
+
+def test_a_forged_definition_gains_no_privilege(cluster, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    cluster.mysql("CREATE DATABASE forged; USE forged; CREATE TABLE t (a INT DEFAULT (abs(1))); CREATE VIEW v AS SELECT 1;"
+                  "CREATE PROCEDURE p() DO 1; CREATE USER eve; GRANT ALL ON forged.* TO eve; GRANT INSERT ON mysql.* TO eve")
+    table, view, procedure = (item_of(cluster, b"forged", key) for key in (b"t", b"view/v", b"procedure/p"))
+    root = item_of(cluster, b"mysql", b"account/root@localhost")
+    cluster.mysql("DROP DATABASE forged; CREATE DATABASE forged; CREATE TABLE mysql.tessera_restore_1 (n INT)")
+    try:
+        for item, refusal in ((view, "SET_ANY_DEFINER"), (procedure, "SET_ANY_DEFINER"), (root.replace(b"root", b"toor"), "Access denied"),
+                              (root.replace(b"root", b"toor", 1), "damaged"), (table.replace(b"forged", b"others"), "CREATE command denied"),
+                              (re.sub(rb"(?i)abs\(", b"own(", table), "damaged"), (view.replace(b"view/", b"lock/"), "damaged")):
+            with pytest.raises(pymysql.MySQLError, match=refusal):
+                install(cluster, item, user="eve")
+        install(cluster, table, user="eve")
+    finally:
+        cluster.mysql("DROP USER eve; DROP DATABASE forged; DROP TABLE mysql.tessera_restore_1")
+
+
+@pytest.mark.slow
+def test_an_unfinished_restore_holds_back_only_the_purge_of_its_tables(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with Cluster(*EMBEDDED) as server:
+        def is_purged(table):
+            return server.mysql(f"SET tessera_show_expired_rows = ON; SELECT COUNT(*) FROM d.{table}", "-N") == "0\n"
+
+        server.mysql("CREATE DATABASE d; CREATE TABLE d.e (t DATETIME) COMMENT 'NDB_TABLE=TTL=0@t'")
+        item = item_of(server, b"d", b"e")
+        server.mysql("DROP TABLE d.e; CREATE TABLE mysql.tessera_restore_1 (n INT)")
+        install(server, item)
+        server.mysql("CREATE TABLE d.other LIKE d.e; INSERT INTO d.e VALUES ('2001-01-01')")
+        for _ in range(2):
+            server.mysql("INSERT INTO d.other VALUES ('2001-01-01')")
+            assert wait_until(lambda: is_purged("other"))
+        assert not is_purged("e")
+        server.mysql("DROP TABLE mysql.tessera_restore_1")
+        assert wait_until(lambda: is_purged("e"))
+
+
 def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatch):
     cluster.mysql("CREATE USER bob; GRANT SELECT ON *.* TO bob; CREATE DATABASE bytes; CREATE TABLE bytes.t (j JSON)")
     try:
@@ -233,11 +291,16 @@ def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatc
         with pytest.raises(pymysql.MySQLError, match="has ended"):
             query(cluster.port, f"CALL mysql.tessera_backup_renew(1, {2**55}, 5)")
         monkeypatch.chdir(tmp_path)
-        good, not_json = (struct.pack("<IHBH", 8, 1, 0, 3) + text for text in (b"[1]", b"[1,"))
+        with pytest.raises(pymysql.MySQLError, match="unfinished restore"):
+            query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", local_infile=True)
+        table = item_of(cluster, b"bytes", b"t")
+        cluster.mysql("DROP TABLE bytes.t; CREATE TABLE mysql.tessera_restore_1 (n INT)")
+        install(cluster, table)
+        good, not_json = (struct.pack("<IHBQH", 16, 2, 0, 1, 3) + text for text in (b"[1]", b"[1,"))
         for bad in not_json, good[:-1], good[:2], b"\xff" * 9, struct.pack("<IH", 2, 9):
             (tmp_path / "rows").write_bytes(good + bad)
             with pytest.raises(pymysql.MySQLError, match="Row 2 is damaged"):
                 query(cluster.port, "CALL mysql.tessera_restore_rows('bytes', 't')", local_infile=True)
         assert query(cluster.port, "SELECT COUNT(*) FROM bytes.t") == ((0,),)
     finally:
-        cluster.mysql("DROP USER bob; DROP DATABASE bytes")
+        cluster.mysql("DROP USER bob; DROP DATABASE bytes; DROP TABLE IF EXISTS mysql.tessera_restore_1")

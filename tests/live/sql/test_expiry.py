@@ -213,20 +213,6 @@ def test_the_purge_passes_locked_rows_and_tables(sessions):
     assert is_purged(ann, "other") and is_purged(ann, "e") and run(ann, "SELECT id FROM e") == ((1,),)
 
 
-@pytest.mark.slow
-def test_an_unfinished_restore_holds_back_the_purge_of_newer_tables(sessions):
-    ann, _ = sessions
-    run_all(ann, f"CREATE TABLE e (t DATETIME) {TTL}\nCREATE TABLE mysql.tessera_restore_1 (item INT)\nCREATE TABLE other LIKE e\n"
-                 f"INSERT INTO other VALUES ({PAST})")
-    release_purge(ann)
-    for _ in range(2):
-        run(ann, f"INSERT INTO e VALUES ({PAST})")
-        assert is_purged(ann, "e")
-    assert stored_count(ann, "other") == 1
-    run(ann, "DROP TABLE mysql.tessera_restore_1")
-    assert is_purged(ann, "other")
-
-
 def test_an_alter_that_purges_keeps_a_concurrent_change(sessions):
     ann, bob = sessions
     run_all(ann, f"CREATE TABLE e (id INT PRIMARY KEY, t DATETIME) {TTL}\nINSERT INTO e VALUES (1, {PAST})\nLOCK TABLES e WRITE")

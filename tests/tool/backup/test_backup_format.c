@@ -67,33 +67,32 @@ Test(backup_format, a_forged_manifest_names_no_table_that_it_lacks) {
     }
 }
 
-static void item_add(struct buffer *out, const char *kind, struct slice text) {
-    definitions_append(out, (struct slice[ITEM_FIELD_COUNT]){
-                                [0] = slice_of_text(kind), [3] = SLICE_LITERAL("0"), [5] = text});
+static void item_add(struct buffer *out, enum backup_item_kind kind, struct slice bytes) {
+    buffer_append(out,
+                  backup_item_encode(&(struct backup_item){.kind = kind, .bytes = bytes}, &arena));
 }
 
 static void buckets_add(struct buffer *out, uint32_t first, uint32_t end) {
     struct bucket_set set = {0};
     for (uint32_t bucket = first; bucket < end; bucket++) bucket_set_add(&set, bucket);
-    item_add(out, "buckets", bucket_set_encode(&arena, &set));
+    item_add(out, ITEM_BUCKETS, bucket_set_encode(&arena, &set));
 }
 
-static enum status decode_with(uint32_t second_first, const char *kind, const char *text) {
+static enum status decode_with(uint32_t second_first, enum backup_item_kind kind) {
     struct buffer out = buffer_of(&arena);
     struct definitions definitions;
     buckets_add(&out, 0, 100);
     buckets_add(&out, second_first, BUCKET_COUNT);
-    item_add(&out, kind, slice_of_text(text));
+    item_add(&out, kind, SLICE_EMPTY);
     return definitions_decode(buffer_slice(&out), &arena, &definitions);
 }
 
 Test(backup_format, the_sets_of_buckets_must_have_each_bucket_once) {
-    cr_assert_eq(decode_with(100, "grant", "GRANT r TO u"), STATUS_OK);
-    cr_assert_eq(decode_with(99, "grant", "GRANT r TO u"), STATUS_CORRUPT);
-    cr_assert_eq(decode_with(101, "grant", "GRANT r TO u"), STATUS_CORRUPT);
+    cr_assert_eq(decode_with(100, ITEM_VIEW), STATUS_OK);
+    cr_assert_eq(decode_with(99, ITEM_VIEW), STATUS_CORRUPT);
+    cr_assert_eq(decode_with(101, ITEM_VIEW), STATUS_CORRUPT);
 }
 
-Test(backup_format, a_statement_must_be_of_its_kind) {
-    cr_assert_eq(decode_with(100, "grant", "DROP DATABASE shop"), STATUS_CORRUPT);
-    cr_assert_eq(decode_with(100, "sequence", "CREATE SEQUENCE s"), STATUS_CORRUPT);
+Test(backup_format, an_item_of_an_unknown_kind_is_refused) {
+    cr_assert_eq(decode_with(100, ITEM_VARIABLE + 1), STATUS_CORRUPT);
 }
