@@ -67,6 +67,7 @@ sim_sources = files(
     'workload/replicated_client.c',
     'workload/shop_client.c',
     'workload/source_model.c',
+    'workload/restore_client.c',
     'workload/sql_client.c',
     'workload/upgrade_client.c',
     'workload/variant_client.c',

@@ -12,7 +12,6 @@
 #define WAIT_US_MAX    150000
 #define LEASE_MS       5000
 #define SHORT_LEASE_MS 100
-#define ACCOUNT_COUNT  40
 #define EXTRA_FACTOR   1000
 
 #define IDS "WITH RECURSIVE s (id) AS (SELECT 1 UNION SELECT id + 1 FROM s WHERE id < %u) "
@@ -42,17 +41,18 @@ static void make_tables(struct backup_client *client) {
             sql_run(&answer, "CREATE TABLE IF NOT EXISTS accounts (id INT PRIMARY KEY, "
                              "balance INT NOT NULL)") &&
             sql_run(&answer, "INSERT IGNORE INTO accounts (id, balance) " IDS "SELECT id, 0 FROM s",
-                    ACCOUNT_COUNT);
+                    BACKUP_ACCOUNT_COUNT);
     client->history->has_accounts |= is_made;
     client->sql_client.has_tables = is_made;
 }
 
 static void transfer(struct backup_client *client) {
     struct sql_client_answer answer = sql_answer_new(&client->sql_client);
-    const uint32_t from = (uint32_t)random_range(&client->sql_client.random, 1, ACCOUNT_COUNT);
+    const uint32_t from =
+        (uint32_t)random_range(&client->sql_client.random, 1, BACKUP_ACCOUNT_COUNT);
     (void)sql_run(&answer,
                   "UPDATE accounts SET balance = balance + IF(id = %u, -7, 7) WHERE id IN (%u, %u)",
-                  from, from, (from + 12) % ACCOUNT_COUNT + 1);
+                  from, from, (from + 12) % BACKUP_ACCOUNT_COUNT + 1);
     count_outcome(&client->sql_client, sql_outcome_of(&answer));
 }
 
@@ -81,7 +81,7 @@ static void change(struct backup_client *client) {
         if (sql_run(&answer, "CREATE TABLE IF NOT EXISTS scratch (id INT PRIMARY KEY) "
                              "PARTITION BY HASH (id) PARTITIONS 2"))
             (void)sql_run(&answer, "INSERT IGNORE INTO scratch " IDS "SELECT id FROM s",
-                          ACCOUNT_COUNT);
+                          BACKUP_ACCOUNT_COUNT);
     }
     history_of(client)->changes += answer.error == 0;
 }
@@ -153,9 +153,9 @@ static void rows_check(const struct reading *reading, enum backup_table which) {
     struct history *history = history_of(reading->client);
     const uint32_t count = reading->row_count;
     bool is_whole = count == (uint32_t)__builtin_popcountll(reading->ids) &&
-                    (count == ACCOUNT_COUNT || (count == 0 && which == BACKUP_SCRATCH));
+                    (count == BACKUP_ACCOUNT_COUNT || (count == 0 && which == BACKUP_SCRATCH));
     history->comparisons++;
-    if (!is_whole || reading->balance != 0 || reading->filled_count % ACCOUNT_COUNT != 0)
+    if (!is_whole || reading->balance != 0 || reading->filled_count % BACKUP_ACCOUNT_COUNT != 0)
         history_violation(history, FOUND_SNAPSHOT,
                           "backup: %s has %u rows, %u of them filled, with the balance %ld",
                           table_names[which], count, reading->filled_count, (long)reading->balance);
@@ -266,6 +266,10 @@ static void backup_turn(struct sql_client *sql_client) {
     case BACKUP_CHANGER: change(client); return;
     case BACKUP_WRITER: transfer(client); return;
     case BACKUP_READER: back_up(client); return;
+    case BACKUP_RESTORER:
+        wait_a_while(client);
+        restore_client_turn(client);
+        return;
     case BACKUP_ROLE_COUNT: break;
     }
     UNREACHABLE();

@@ -4,6 +4,7 @@
  * One client adds and drops columns of the table `accounts`, rebuilds it, and truncates, drops and
  * recreates the table `scratch`. Others transfer amounts between the accounts. On each SQL daemon,
  * one client takes a snapshot or joins the other daemon's, waits, and reads both tables in pieces.
+ * Another one backs a table up and restores it beside the original (B2).
  *
  *   (BACKUP-CLIENT-1) The dictionary version that a snapshot was taken for is the one at the
  *       snapshot, so it has the same definitions as the dictionary's table there.
@@ -13,6 +14,8 @@
  *       lasts, whatever DDL has run since.
  *   (BACKUP-CLIENT-4) A snapshot that is abandoned ends by itself, and the dropped columns are then
  *       freed. sim_cluster_check_idle checks this.
+ *   (BACKUP-CLIENT-5) A restore accepts every backup, and may repeat any step. Its copy has exactly
+ *       the stored values of the snapshot, and takes new rows.
  */
 #ifndef SIM_WORKLOAD_BACKUP_CLIENT_H
 #define SIM_WORKLOAD_BACKUP_CLIENT_H
@@ -20,7 +23,15 @@
 #include "cluster/kept/kept.h"
 #include "sim/workload/sql_client.h"
 
-enum backup_role { BACKUP_CHANGER, BACKUP_WRITER, BACKUP_READER, BACKUP_ROLE_COUNT };
+#define BACKUP_ACCOUNT_COUNT 40
+
+enum backup_role {
+    BACKUP_CHANGER,
+    BACKUP_WRITER,
+    BACKUP_READER,
+    BACKUP_RESTORER,
+    BACKUP_ROLE_COUNT
+};
 enum backup_table { BACKUP_ACCOUNTS, BACKUP_SCRATCH, BACKUP_TABLE_COUNT };
 
 struct backup_snapshot {
@@ -32,6 +43,7 @@ struct backup_snapshot {
 struct backup_history {
     struct backup_snapshot last; /* The newest snapshot that any client has taken. */
     bool has_accounts;
+    uint32_t copy_count; /* The restores that have begun. */
 };
 
 struct backup_client {
@@ -42,5 +54,7 @@ struct backup_client {
 
 void backup_client_open(struct backup_client *client, const struct sql_client_options *options,
                         struct backup_history *history, enum backup_role role);
+/* Runs one backup and restore (restore_client.c). */
+void restore_client_turn(struct backup_client *client);
 
 #endif

@@ -253,6 +253,11 @@ static bool has_session(struct sql_client *sql_client) {
     return true;
 }
 
+bool sql_client_reconnect(struct sql_client *sql_client) {
+    close_if_asked(sql_client);
+    return has_session(sql_client);
+}
+
 static void sql_client_run(struct fiber *fiber, void *argument) {
     (void)fiber;
     struct sql_client *sql_client = argument;

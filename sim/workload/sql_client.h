@@ -70,6 +70,8 @@ void sql_client_open_task(struct sql_client *sql_client, const struct sql_client
                           void (*run)(struct fiber *fiber, void *argument));
 /* Abandons the client's fiber when its daemon crashes. */
 void sql_client_forget(struct sql_client *sql_client);
+/* Replaces a session that must be closed, and returns whether the client has one. */
+bool sql_client_reconnect(struct sql_client *sql_client);
 /* Suspends the client for `us` of virtual time. An open transaction stays open. */
 void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 

@@ -16,6 +16,8 @@ fuzzers = {
     'record': storage_dep,
     'redis': declare_dependency(dependencies: [protocol_dep, sim_dep],
         sources: files('../sql/session_world.c', '../sql/sql_pool.c')),
+    'restore': declare_dependency(dependencies: sim_dep,
+        sources: files('../sql/session_world.c', '../sql/sql_pool.c')),
     'ring': io_dep,
     'row': row_dep,
 }
