@@ -19,7 +19,6 @@
 #include "binlog/format/private.h"
 #include "row/type/temporal.h"
 
-#define GROUP_DIGITS     9
 #define YEAR_BASE        1900
 #define DATETIME_BYTES   5
 #define DATETIME_OFFSET  (UINT64_C(1) << 39)
@@ -30,30 +29,11 @@
 /* ---- DECIMAL ---- */
 
 /* A computed number in a JSON document keeps its leading zeros, up to MySQL's nine groups. */
-#define COMPUTED_DIGITS_MAX (9 * GROUP_DIGITS)
-
-static const uint8_t group_bytes[GROUP_DIGITS + 1] = {0, 1, 1, 2, 2, 3, 3, 4, 4, 4};
-
-/* Returns the digits of the group that begins after `at` digits. */
-static uint32_t group_digits(uint32_t at, uint32_t precision, uint32_t scale) {
-    const uint32_t leading = (precision - scale) % GROUP_DIGITS;
-    return at == 0 && leading > 0 ? leading : MIN(precision - at, (uint32_t)GROUP_DIGITS);
-}
+#define COMPUTED_DIGITS_MAX (9 * DECIMAL_GROUP_DIGITS)
 
 void decimal_binary_encode(const struct decimal *decimal, uint32_t precision, struct buffer *out) {
-    uint8_t text[DECIMAL_TEXT_BYTES_MAX], digits[DECIMAL_PRECISION_MAX] = {0};
-    size_t place = precision;
-    for (size_t i = decimal_to_text(decimal, text); i > 0 && place > 0; i--) {
-        if (text[i - 1] >= '0') digits[--place] = text[i - 1] & 15;
-    }
-    const size_t start = out->size;
-    for (uint32_t at = 0; at < precision;) {
-        const uint32_t count = group_digits(at, precision, decimal->scale);
-        uint64_t group = 0;
-        for (uint32_t i = 0; i < count; i++) group = group * 10 + digits[at++];
-        put_be(out, decimal->negative ? ~group : group, group_bytes[count]);
-    }
-    out->data[start] ^= 0x80;
+    buffer_reserve(out, DECIMAL_PACKED_BYTES_MAX);
+    out->size += decimal_pack(decimal, precision, out->data + out->size);
 }
 
 struct decimal decimal_binary_decode(struct reader *reader, uint32_t precision, uint32_t scale) {
@@ -66,8 +46,9 @@ struct decimal decimal_binary_decode(struct reader *reader, uint32_t precision, 
     uint8_t text[COMPUTED_DIGITS_MAX + 2] = {is_negative ? '-' : '+'};
     size_t size = 1;
     for (uint32_t at = 0; at < precision;) {
-        const uint32_t count = group_digits(at, precision, scale), bits = 8u * group_bytes[count];
-        uint64_t group = read_be(reader, group_bytes[count]);
+        const uint32_t count = decimal_group_digits(at, precision, scale);
+        const uint32_t bits = 8u * decimal_packed_bytes(count);
+        uint64_t group = read_be(reader, decimal_packed_bytes(count));
         if (at == 0) group ^= (UINT64_C(1) << bits) / 2;
         if (is_negative) group ^= (UINT64_C(1) << bits) - 1;
         if (at == precision - scale) text[size++] = '.';

@@ -204,12 +204,6 @@ static uint64_t number_of_key(const struct row_column *column, struct slice key)
     return number - (UINT64_C(1) << (8 * column->width - 1)); /* undo the sign flip */
 }
 
-/* Hashes a key for PARTITION BY KEY. The hash is mixed again so that the partition does not
- * correlate with the row's bucket or with its slot in the hash index. */
-static uint64_t hash_of_key(struct slice key) {
-    return key_hash(key) * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-}
-
 static uint32_t place_of_hash(const struct partitioning *partitioning, uint64_t hash) {
     uint32_t count = partitioning->count;
     if ((partitioning->flags & PARTITIONING_LINEAR) == 0) return (uint32_t)(hash % count);
@@ -250,7 +244,8 @@ int32_t partition_of_key(const struct partition_rule *rule, struct slice key) {
     uint32_t at;
     switch ((enum partition_kind)rule->partitioning->kind) {
     case PARTITION_BY_HASH: return place_of_number(rule, key);
-    case PARTITION_BY_KEY: return (int32_t)place_of_hash(rule->partitioning, hash_of_key(key));
+    case PARTITION_BY_KEY:
+        return (int32_t)place_of_hash(rule->partitioning, partition_hash(rule->key, key));
     case PARTITION_BY_RANGE:
         at = bound_find(rule, key, BOUND_ABOVE);
         return at < rule->bound_count ? (int32_t)rule->bounds[at].place : PARTITION_NONE;

@@ -46,6 +46,10 @@ int32_t partition_of_row(const struct partition_rule *rule, struct slice row, st
 /* Works like partition_of_row for the key of the partitioning columns, and ignores subpartitions.
  */
 int32_t partition_of_key(const struct partition_rule *rule, struct slice key);
+/* Returns the hash of such a key under PARTITION BY KEY (partition_hash.c). */
+uint32_t partition_hash(const struct key_layout *layout, struct slice key);
+/* Returns whether a new order or type of the columns gives the same values another hash. */
+bool partition_hash_changes(const struct table_definition *from, const struct table_definition *to);
 
 /* The byte ranges of the partitioning columns within the keys of an index. */
 struct partition_pieces {

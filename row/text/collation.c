@@ -592,6 +592,19 @@ void collation_sort_key(uint16_t id, struct slice text, struct buffer *out) {
     key_of_text(id, text, KEY_ENDS, out);
 }
 
+uint32_t sort_key_next_run(const struct collation *collation, struct reader *key,
+                           uint32_t *weight_out) {
+    *weight_out = reader_u8(key);
+    if (weight_bytes(collation) == 2) *weight_out = *weight_out << 8 | reader_u8(key);
+    if ((int32_t)*weight_out != pad_weight(collation)) return key->failed ? 0 : 1;
+    const uint8_t side = reader_u8(key);
+    if (side == RUN_END) return 0;
+    const uint32_t mask = side == RUN_GREATER ? UINT32_MAX : 0;
+    uint32_t count = (uint8_t)(reader_u8(key) ^ mask);
+    if (count == RUN_COUNT_LONG) count = __builtin_bswap32(reader_u32(key)) ^ mask;
+    return key->failed ? 0 : count;
+}
+
 static size_t size_of_padded(const struct collation *collation, struct slice key, uint8_t mask) {
     const uint32_t bytes = weight_bytes(collation);
     const int32_t pad = pad_weight(collation);

@@ -157,4 +157,9 @@ static inline uint32_t char_at(uint8_t charset, const uint8_t *at, const uint8_t
     return code_point != 0 ? code_point : CODE_POINT_STRAY;
 }
 
+/* Reads the next weight from the sort key of a PAD SPACE collation. Returns how often it repeats,
+ * which is 0 at the end of the key. */
+uint32_t sort_key_next_run(const struct collation *collation, struct reader *key,
+                           uint32_t *weight_out);
+
 #endif

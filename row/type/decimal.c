@@ -600,3 +600,26 @@ enum status decimal_load(const uint8_t *memory, uint32_t size, uint8_t scale, st
     struct wide wide = wide_of(out);
     return wide_fits(&wide, DECIMAL_PRECISION_MAX) ? STATUS_OK : STATUS_CORRUPT;
 }
+
+uint32_t decimal_group_digits(uint32_t at, uint32_t precision, uint32_t scale) {
+    const uint32_t leading = (precision - scale) % DECIMAL_GROUP_DIGITS;
+    return at == 0 && leading > 0 ? leading : MIN(precision - at, DECIMAL_GROUP_DIGITS);
+}
+
+size_t decimal_pack(const struct decimal *decimal, uint32_t precision,
+                    uint8_t packed[DECIMAL_PACKED_BYTES_MAX]) {
+    uint8_t text[DECIMAL_TEXT_BYTES_MAX], digits[DECIMAL_PRECISION_MAX] = {0};
+    size_t place = precision, size = 0;
+    for (size_t i = decimal_to_text(decimal, text); i > 0 && place > 0; i--) {
+        if (text[i - 1] >= '0') digits[--place] = text[i - 1] & 15;
+    }
+    for (uint32_t at = 0; at < precision;) {
+        const uint32_t count = decimal_group_digits(at, precision, decimal->scale);
+        uint32_t group = 0;
+        for (uint32_t i = 0; i < count; i++) group = group * 10 + digits[at++];
+        for (uint32_t i = decimal_packed_bytes(count); i-- > 0;)
+            packed[size++] = (uint8_t)((decimal->negative ? ~group : group) >> 8 * i);
+    }
+    packed[0] ^= 0x80;
+    return size;
+}

@@ -99,4 +99,17 @@ void decimal_store(const struct decimal *decimal, uint8_t *memory, uint32_t size
 MUST_USE enum status decimal_load(const uint8_t *memory, uint32_t size, uint8_t scale,
                                   struct decimal *out);
 
+/* MySQL packs a DECIMAL into groups of nine digits, which binlog/format/value.c describes. */
+#define DECIMAL_GROUP_DIGITS     9u
+#define DECIMAL_PACKED_BYTES_MAX 32
+/* Returns the packed size of the digits on one side of the point. */
+static inline uint32_t decimal_packed_bytes(uint32_t digits) {
+    return digits / DECIMAL_GROUP_DIGITS * 4 + (digits % DECIMAL_GROUP_DIGITS + 1) / 2;
+}
+/* Returns the digits of the group that begins after `at` digits. */
+uint32_t decimal_group_digits(uint32_t at, uint32_t precision, uint32_t scale);
+/* Packs a number of at most `precision` digits, and returns the size. */
+size_t decimal_pack(const struct decimal *decimal, uint32_t precision,
+                    uint8_t packed[DECIMAL_PACKED_BYTES_MAX]);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "row/format/row_private.h"
 #include "row/text/collation.h"
+#include "row/type/decimal.h"
 
 struct kind_info {
     const char *name;
@@ -406,4 +407,37 @@ void column_type_decode(struct reader *reader, struct arena *arena, struct colum
     }
     for (uint16_t i = 0; i < out->member_count; i++)
         members[i] = column_member_from_utf8(out->collation, members[i], arena);
+}
+
+uint32_t column_type_mysql_bytes(const struct column_type *type) {
+    enum { POINTER_BYTES = 8 };
+    static const uint8_t sizes[COLUMN_KIND_COUNT] = {[COLUMN_TINYINT] = 1,
+                                                     [COLUMN_SMALLINT] = 2,
+                                                     [COLUMN_MEDIUMINT] = 3,
+                                                     [COLUMN_INT] = 4,
+                                                     [COLUMN_BIGINT] = 8,
+                                                     [COLUMN_FLOAT] = 4,
+                                                     [COLUMN_DOUBLE] = 8,
+                                                     [COLUMN_YEAR] = 1,
+                                                     [COLUMN_DATE] = 3,
+                                                     [COLUMN_TIME] = 3,
+                                                     [COLUMN_TIMESTAMP] = 4,
+                                                     [COLUMN_DATETIME] = 5,
+                                                     [COLUMN_JSON] = 4 + POINTER_BYTES};
+    const uint8_t kind = type->kind;
+    if (column_kind_is_string(kind)) {
+        const uint32_t bytes = column_type_bytes_max(type);
+        const uint32_t length_bytes = 4 - (uint32_t)__builtin_clz(bytes | 1) / 8;
+        if (column_kind_is_blob(kind)) return length_bytes + POINTER_BYTES;
+        return kind == COLUMN_CHAR || kind == COLUMN_BINARY ? bytes : length_bytes + bytes;
+    }
+    if (kind == COLUMN_DECIMAL)
+        return decimal_packed_bytes(type->precision - type->scale) +
+               decimal_packed_bytes(type->scale);
+    if (kind == COLUMN_BIT) return (type->length + 7) / 8;
+    if (kind == COLUMN_ENUM) return type->member_count <= UINT8_MAX ? 1 : 2;
+    if (kind == COLUMN_SET) return type->member_count > 32 ? 8 : (type->member_count + 7u) / 8;
+    const bool has_fraction =
+        kind == COLUMN_TIME || kind == COLUMN_TIMESTAMP || kind == COLUMN_DATETIME;
+    return sizes[kind] + (has_fraction ? (type->scale + 1u) / 2 : 0);
 }

@@ -155,6 +155,9 @@ MUST_USE enum status column_type_check(const struct column_type *type);
 /* Returns the maximum size of a value in bytes, which is MySQL's octet length. For LONGTEXT this is
  * UINT32_MAX. */
 uint32_t column_type_bytes_max(const struct column_type *type);
+/* Returns the bytes that a column takes in a row of MySQL's server layer. They include the length
+ * of a variable string, and only the length and a pointer for a BLOB, TEXT or JSON value. */
+uint32_t column_type_mysql_bytes(const struct column_type *type);
 /* Returns the bytes that a value, or its first `prefix_chars` characters, would take in a MySQL
  * index key. This size counts toward MySQL's key limit of 3,072 bytes. */
 uint32_t column_type_key_bytes(const struct column_type *type, uint32_t prefix_chars);
