@@ -19,6 +19,7 @@ foreach script : [
     'follow_position.py',
     'fuzz.sh',
     'fuzzers.sh',
+    'gh_ost.py',
     'gibibyte.py',
     'hopsfs_schema.py',
     'import_mysql.py',
