@@ -204,3 +204,10 @@ enum status text_parse_double(struct slice text, double *value_out) {
     *value_out = isinf(value) ? copysign(DBL_MAX, value) : value;
     return isinf(value) ? STATUS_OUT_OF_RANGE : STATUS_OK;
 }
+
+bool text_mentions(struct slice text, const char *word) {
+    const struct slice wanted = slice_of_text(word);
+    for (size_t at = 0; at + wanted.size <= text.size; at++)
+        if (slice_equal_nocase(slice_part(text, at, wanted.size), wanted)) return true;
+    return false;
+}

@@ -42,4 +42,7 @@ MUST_USE enum status text_parse_i64(struct slice text, int64_t *value_out);
  */
 MUST_USE enum status text_parse_double(struct slice text, double *value_out);
 
+/* Returns whether the text contains a short word, ignoring the case of ASCII letters. */
+bool text_mentions(struct slice text, const char *word);
+
 #endif

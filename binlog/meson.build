@@ -16,6 +16,7 @@ binlog_format_sources = files(
     'format/table_map.c',
     'format/unpacker.c',
     'format/value.c',
+    'format/variable.c',
 )
 
 binlog_sources = files(

@@ -25,6 +25,8 @@ struct txn_error {
     struct slice row;
 };
 const struct txn_error *txn_error(const struct txn *txn);
+/* Lets the transaction lock and write a frozen table. Only the ALTER that has frozen it may. */
+void txn_pass_freeze(struct txn *txn);
 
 enum row_write_kind {
     ROW_INSERT,

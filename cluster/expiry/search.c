@@ -136,7 +136,7 @@ enum status txn_lock_expired(struct txn *txn, const struct expired_search *searc
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (cursor_io->schema_version != schema_version)
         *cursor_io = (struct expired_cursor){.schema_version = schema_version};
-    enum status status = txn_check_writable(search->table);
+    enum status status = txn_check_writable(txn, search->table);
     if (status == STATUS_OK) status = search_once(txn, search, cursor_io, arena, deletes);
     /* The daemon has corrected its map of the buckets, so the next call can succeed. */
     return status == STATUS_OLD_MAP ? STATUS_OK : status;

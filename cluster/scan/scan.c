@@ -494,7 +494,7 @@ enum status scan_open_in_shards(struct txn *txn, const struct scan_spec *spec, s
                                 struct scan **scan_out) {
     struct cluster *cluster = txn->cluster;
     if (spec->lock_mode != LOCK_NONE) {
-        enum status writable = txn_check_writable(spec->table);
+        enum status writable = txn_check_writable(txn, spec->table);
         if (writable != STATUS_OK) return writable;
     }
     if (txn->row_cache.tables != NULL) {

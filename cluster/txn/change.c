@@ -449,7 +449,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     if (spec->table->definition->shadow != NULL && !PLANTED(SKIP_MIRROR)) return STATUS_UNSUPPORTED;
     if (spec->parameters.size > txn->cluster->options.row_bytes_max) return STATUS_UNSUPPORTED;
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
-    enum status status = txn_check_writable(spec->table);
+    enum status status = txn_check_writable(txn, spec->table);
     if (status == STATUS_OK) status = change_check(spec, arena);
     if (status == STATUS_OK) status = change_check_expiry(txn, spec, arena);
     if (status != STATUS_OK) return status;

@@ -92,6 +92,7 @@ struct txn {
     uint32_t snapshot_schema;
     /* The transaction reads each table by its definition at the snapshot (cluster/kept/kept.h). */
     bool is_kept;
+    bool passes_freeze; /* See txn_pass_freeze. */
     enum expired_rows expired;
     struct txn_times times;
     uint64_t rows_written; /* The number of rows written in all shards, even if undone. */
@@ -227,9 +228,10 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 void txn_committed_with_write(struct txn *txn, uint64_t since_us);
 /* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither
  * locked nor written, and the statement must wait for the new table. */
-MUST_USE static inline enum status txn_check_writable(const struct table *table) {
+MUST_USE static inline enum status txn_check_writable(const struct txn *txn,
+                                                      const struct table *table) {
     bool is_frozen = (table->definition->options & TABLE_FROZEN) != 0;
-    return is_frozen ? STATUS_OLD_SCHEMA : STATUS_OK;
+    return is_frozen && !txn->passes_freeze ? STATUS_OLD_SCHEMA : STATUS_OK;
 }
 /* A backup stores expired rows too, because the binlog after its snapshot deletes them. */
 static inline bool txn_hides_expired(const struct txn *txn, const struct table *table) {

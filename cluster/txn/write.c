@@ -890,7 +890,7 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (table_is_temporary(spec->table)) return temp_write(txn, spec);
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
-    enum status status = txn_check_writable(spec->table);
+    enum status status = txn_check_writable(txn, spec->table);
     const uint32_t statement_first = txn_coming_batch(txn);
     if (status == STATUS_OK && spec->restater != NULL) {
         status = restate_old_rows(txn, spec, arena);
@@ -907,3 +907,5 @@ enum status txn_write(struct txn *txn, const struct write_spec *spec, struct are
     return txn_hides_expired(txn, spec->table) ? expiry_write(txn, spec, arena)
                                                : txn_write_stored(txn, spec, arena);
 }
+
+void txn_pass_freeze(struct txn *txn) { txn->passes_freeze = true; }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "base/hash.h"
 #include "binlog/format/rows.h"
 #include "sim/workload/source_model.h"
@@ -31,6 +32,9 @@ struct model_table {
     bool is_whole;           /* A row that is not in `rows` does not exist. */
     bool has_checksum;       /* row_count and checksum are those of all rows. */
     uint64_t row_count, checksum;
+    /* The first cell of each row that was inserted while the table had no key, in order. */
+    uint64_t *inserted;
+    uint32_t inserted_count, inserted_capacity;
 };
 
 /* The DECIMAL values of the workloads are small integers. */
@@ -169,6 +173,19 @@ static void table_set_extra(struct binlog_model *model, struct model_table *tabl
     }
 }
 
+/* Adds the key `id` to a table of one column. The next sample checks BINLOG-MODEL-7. */
+static void table_number(struct model_table *table) {
+    table->is_whole = false;
+    table->has_checksum &= table->row_count <= table->inserted_count;
+    table->checksum = 0;
+    for (uint64_t i = 0; table->has_checksum && i < table->row_count; i++) {
+        const struct value id = value_of_uint(i + 1);
+        const uint64_t cell = table->inserted[table->inserted_count - table->row_count + i];
+        table->checksum +=
+            binlog_model_row_hash(cell + binlog_model_cell_hash(SLICE_LITERAL("id"), &id));
+    }
+}
+
 /* Executes a statement of sim/workload/shop_client.c. Returns false for any other. */
 static bool shop_execute(struct binlog_model *model, const char *text) {
     static const char added[] = "ADD COLUMN extra INT DEFAULT ";
@@ -181,6 +198,8 @@ static bool shop_execute(struct binlog_model *model, const char *text) {
     if (addition != NULL) {
         const struct value value = value_of_int(strtol(addition + strlen(added), NULL, 10));
         table_set_extra(model, table, &value);
+    } else if (strstr(text, "ADD id INT AUTO_INCREMENT") != NULL) {
+        table_number(table);
     } else if (strstr(text, "DROP COLUMN extra") != NULL) {
         table_set_extra(model, table, NULL);
     } else if (strstr(text, "TRUNCATE") == text || strstr(text, "DROP TABLE") == text) {
@@ -263,7 +282,13 @@ static void table_insert(struct binlog_model *model, struct model_table *table,
     const struct model_row *known = map_remove(&table->rows, key);
     if (known != NULL && known->cell_count > 0)
         model_fail(model, table, "an after-image has the primary key of another row");
-    if (map->key_part_count > 0) map_put(&table->rows, key, row);
+    if (map->key_part_count > 0) {
+        map_put(&table->rows, key, row);
+    } else {
+        table->inserted = array_grow(&model->model_arena, table->inserted, table->inserted_count,
+                                     &table->inserted_capacity, sizeof *table->inserted);
+        table->inserted[table->inserted_count++] = row->cells[0].hash;
+    }
     if (row->owner != 0 && map_put(&table->owners, row->owner, row) != NULL)
         model_fail(model, table, "an after-image has the unique key of another row");
     table->row_count++;

@@ -20,6 +20,8 @@
  *       Each transaction of that source has exactly its own journal entry or its statement (S9).
  *   (BINLOG-MODEL-6) Every image has every column. A VIRTUAL column has the value of its
  *       expression, also in a row that is older than the column (S3a).
+ *   (BINLOG-MODEL-7) A new AUTO_INCREMENT key counts through the last rows that the binlog has
+ *       inserted, so it does not depend on the order in which a consumer had them before (S5b).
  */
 #ifndef SIM_WORKLOAD_BINLOG_MODEL_H
 #define SIM_WORKLOAD_BINLOG_MODEL_H

@@ -87,7 +87,7 @@ static bool write_something(struct sql_client_answer *answer) {
     case 2: return sql_run(answer, "UPDATE seat SET id = %u WHERE id = %u", other, id);
     case 3: return sql_run(answer, "UPDATE ticket SET id = %u WHERE id = %u", other, id);
     case 4: return sql_run(answer, "REPLACE INTO ticket (id, n) VALUES (%u, %u)", id, n);
-    case 5: return sql_run(answer, "INSERT INTO visit VALUES (%u), (%u)", id, id);
+    case 5: return sql_run(answer, "INSERT INTO visit (n) VALUES (%u), (%u)", id, id);
     case 6: return sql_run(answer, "DELETE FROM visit WHERE n BETWEEN %u AND %u", id, other);
     case 7:
     case 8: return write_draft(answer, n);
@@ -121,6 +121,14 @@ static void writer_turn(struct sql_client *client, struct binlog_history *histor
         sql_roll_back(&answer);
     }
     if (answer.error == ER_NO_SUCH_TABLE) client->has_tables = false;
+}
+
+/* Gives the visits a key, or starts again without one. */
+static void number_visits(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    if (!sql_run(&answer, "ALTER TABLE shop.visit ADD id INT AUTO_INCREMENT PRIMARY KEY") &&
+        answer.error == ER_DUP_FIELDNAME && sql_run(&answer, "DROP TABLE shop.visit"))
+        make_tables(client);
 }
 
 static void migrator_turn(struct sql_client *client) {
@@ -284,6 +292,8 @@ static void shop_turn(struct sql_client *sql_client) {
         return;
     else if (!sql_client->has_tables)
         make_tables(sql_client);
+    else if (client->role == SHOP_MIGRATOR && random_chance(&sql_client->random, 0.15))
+        number_visits(sql_client);
     else if (client->role == SHOP_MIGRATOR)
         migrator_turn(sql_client);
     else if (client->role == SHOP_PULSE)

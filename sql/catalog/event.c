@@ -173,8 +173,8 @@ static void put_time(struct buffer *out, const char *word, const struct time_zon
     buffer_printf(out, " %s '%.*s'", word, (int)text.size, (const char *)text.data);
 }
 
-static void put_schedule(struct buffer *out, const struct stored_schedule *schedule,
-                         const struct time_zone *zone) {
+void event_put_schedule(struct buffer *out, const struct stored_schedule *schedule,
+                        const struct time_zone *zone) {
     if (!schedule->is_repeated) {
         put_time(out, "AT", zone, schedule->starts_s);
         return;
@@ -196,7 +196,7 @@ struct slice event_show_create(const struct stored_routine *event, const struct 
     buffer_printf(&out, "EVENT ");
     quote_name(&out, event->name);
     buffer_printf(&out, " ON SCHEDULE");
-    put_schedule(&out, schedule, zone);
+    event_put_schedule(&out, schedule, zone);
     buffer_printf(&out, " ON COMPLETION%s PRESERVE", schedule->is_preserved ? "" : " NOT");
     bool is_enabled =
         schedule->status < AST_EVENT_DISABLED || schedule->status > AST_EVENT_DISABLED_ON_REPLICA;

@@ -37,6 +37,9 @@ MUST_USE enum status event_interval_of(uint8_t unit, const struct value *value,
                                        uint64_t *interval_out);
 /* Appends the interval as SQL text, such as 5, or '1:30' for a compound unit. */
 void event_put_interval(const struct stored_schedule *schedule, struct buffer *out);
+/* Appends the text after ON SCHEDULE, with its times in `zone`. */
+void event_put_schedule(struct buffer *out, const struct stored_schedule *schedule,
+                        const struct time_zone *zone);
 /* Returns whether a decoded schedule has a valid status, unit, interval and times. */
 bool event_schedule_is_legal(const struct stored_schedule *schedule);
 /* Returns the status as information_schema.EVENTS shows it, such as "ENABLED". */

@@ -29,6 +29,9 @@ enum storage_option {
     STORAGE_OPTION_COMPRESSION,
     /* The engine, such as MyISAM, that the table has on a channel's source. It is never shown. */
     STORAGE_OPTION_SOURCE_ENGINE,
+    /* This one is never shown. It is set if a MySQL replica may have added or dropped a column of
+     * the table instantly, after which InnoDB refuses EXCHANGE PARTITION. */
+    STORAGE_OPTION_INSTANT_COLUMNS,
     STORAGE_OPTION_COUNT,
 };
 

@@ -18,6 +18,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/catalog/privilege.h"
+#include "sql/ddl/replica.h"
 
 #define COMPARE_WORK 16 /* The cost of comparing two names, for waiter_count. */
 
@@ -125,6 +126,7 @@ static enum status note_order(struct ddl_alter *alter, const struct ast_orders *
 
 /* Applies one action to the definition under construction. */
 static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *action) {
+    alter->converts_charset |= action->kind == AST_ALTER_CONVERT_CHARSET;
     switch (action->kind) {
     case AST_ALTER_ADD_COLUMN:
     case AST_ALTER_MODIFY_COLUMN:
@@ -391,6 +393,9 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
     alter.rename_to = new_name_of(&ast->actions);
     status = check_new_name(&alter); /* MySQL checks the new name before the other actions. */
     if (status == STATUS_OK) status = alter_actions(&alter, &ast->actions);
+    if (status == STATUS_OK && ast->actions.count == 1)
+        status = alter_truncate_by_rows(&alter, &ast->actions.items[0]);
+    if (status == STATUS_END) return STATUS_OK;
     if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
     if (status == STATUS_OK) status = alter_send(&alter, &clauses);
     *leaves_columns_out = alter.leaves_columns;

@@ -123,8 +123,8 @@ MUST_USE enum status alter_purge(struct ddl_alter *alter);
 /* Returns why writers must wait while the table is rebuilt with this definition, or NULL. */
 const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
                                    const struct table_definition *definition);
-/* Returns whether a new column gets values in the existing rows that those do not determine. */
-bool alter_column_is_arbitrary(const struct column_definition *column, struct arena *arena);
+/* Returns whether the default of a new column gives an existing row the same value everywhere. */
+bool alter_default_is_repeatable(const struct column_definition *column, struct arena *arena);
 /* Returns whether an online rebuild keeps the order of the rows. It does not if it drops a long
  * primary key and adds none. */
 bool alter_rebuild_keeps_order(const struct ddl_alter *alter,

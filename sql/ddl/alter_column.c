@@ -11,6 +11,7 @@
 #include "row/type/temporal.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 
 static enum status no_column(struct ddl_alter *alter, struct slice name) {
     return diagnostics_error(alter->table.diagnostics, ER_BAD_FIELD_ERROR,
@@ -169,6 +170,7 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
                                  ddl_text(table, action->name));
     enum status status = ddl_foreign_key_check_drop(alter, (uint32_t)place);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
+    if (status == STATUS_OK) status = alter_compare_dropped_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
     ddl_place_drop(alter, (uint32_t)place);
     return STATUS_OK;

@@ -20,8 +20,10 @@
  */
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
+#include "row/table/partition.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
+#include "sql/ddl/replica.h"
 
 /* The methods, in the order of their cost. */
 enum method {
@@ -173,6 +175,7 @@ static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_cla
     /* FORCE gains nothing on other tables, because the shards free space continuously. */
     bool resets_versions = alter->is_forced && table_row_version(alter->old) > 0;
     bool moves_rows = (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
+                      partition_hash_changes(alter->old, pending) ||
                       pending->shard_run_bits != alter->old->shard_run_bits ||
                       table_is_replicated(pending) != table_is_replicated(alter->old);
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
@@ -244,6 +247,16 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
     return refuse(alter->table.diagnostics, "LOCK=NONE/SHARED", NULL, "LOCK=EXCLUSIVE");
 }
 
+/* Only a copy replaces NULL by another value. The binlog has no ALGORITHM=COPY otherwise. */
+static bool is_copied_by_mysql(const struct ddl_alter *alter, uint32_t changes,
+                               const struct table_definition *definition) {
+    const struct session *session = alter->table.session;
+    const bool replaces_null = forbids_null(alter, definition);
+    if (replaces_null && (session->settings->eval_mode & EVAL_STRICT) == 0) return true;
+    if (!replaces_null && !session->frame->repeats_mysql) changes &= ~(uint32_t)ALTER_DEMANDS_COPY;
+    return rule_of(changes).in_mysql == MYSQL_COPY;
+}
+
 enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,
                                  struct table_definition *definition) {
     enum status status = alter_authorize_expiry(alter, definition);
@@ -251,8 +264,14 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
     if (status != STATUS_OK) return status;
     decide_order(alter, definition);
     if (ddl_is_temporary(alter->old)) return by_temporary(alter, clauses, definition);
+    alter_note_instant_columns(alter, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
-    const struct rule rule = rule_of(changes_of(alter, clauses, &pending));
+    const uint32_t changes = changes_of(alter, clauses, &pending);
+    alter->is_copied_by_mysql = is_copied_by_mysql(alter, changes, definition);
+    if (alter_numbers_rows(alter)) definition->auto_increment = alter_first_number(alter);
+    status = alter_compare_with_mysql(alter, definition);
+    if (status != STATUS_OK) return status;
+    const struct rule rule = rule_of(changes | (alter->recomputes ? ALTER_REWRITES_ROWS : 0));
     alter->is_in_place_in_mysql = rule.in_mysql == MYSQL_IN_PLACE;
     status = rule.method == METHOD_REBUILD ? STATUS_UNSUPPORTED
                                            : without_rebuild(alter, clauses, &rule, &pending);

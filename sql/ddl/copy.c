@@ -10,14 +10,12 @@
  * defaults, and the AUTO_INCREMENT counter continues from that of the old table.
  */
 #include "sql/dml/copy.h"
-#include "cluster/binlog/client.h"
 #include "cluster/counters.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/primary_key.h"
-#include "sql/common/quote.h"
 #include "sql/ddl/alter.h"
+#include "sql/ddl/replica.h"
 #include "sql/parse/ast_make.h"
-#include "sql/parse/parse.h"
 #include "sql/query/transaction.h"
 #include "sql/session/stage.h"
 
@@ -53,6 +51,8 @@ static struct ast_orders order_of(const struct ddl_alter *alter) {
     struct ast_orders orders = {.capacity = primary->part_count};
     orders.items = arena_array(arena, struct ast_order, primary->part_count);
     for (uint32_t i = 0; i < primary->part_count; i++) {
+        /* Only a scan without ORDER BY has the order of a key with prefixes. */
+        if (primary->parts[i].prefix_chars > 0) return (struct ast_orders){0};
         struct slice name = old->columns[primary->parts[i].column].name;
         orders.items[orders.count++] = (struct ast_order){
             .expr = ast_make_column(arena, name),
@@ -136,54 +136,46 @@ static const uint8_t *new_keys(const struct ddl_alter *alter, enum parent_kind k
     return is_marked;
 }
 
-/* Returns the condition for the rows to which the ALTER gives arbitrary values, such as UUIDs or
- * AUTO_INCREMENT numbers. It is empty if there can be none. */
-static struct slice arbitrary_rows_of(const struct ddl_alter *alter) {
-    const struct ddl_table *table = &alter->table;
-    int32_t numbered = -1;
-    for (uint32_t i = 0; i < table->column_count; i++) {
-        if (alter->sources[i] < 0 && alter_column_is_arbitrary(&table->columns[i], table->arena))
-            return SLICE_LITERAL("TRUE");
-        if (table->columns[i].options & COLUMN_AUTO_INCREMENT) numbered = alter->sources[i];
-    }
-    if (numbered < 0 || numbered == table_auto_increment_column(alter->old)) return SLICE_EMPTY;
-    struct buffer out = buffer_of(table->arena);
-    quote_name(&out, alter->old->columns[numbered].name);
-    buffer_printf(&out, alter_keeps_zero(alter) ? " IS NULL" : " IS NOT TRUE");
-    return buffer_slice(&out);
-}
-
-static struct ast_expr *expression_of(struct slice text, struct arena *arena) {
-    struct parse_result result;
-    enum status status = parse_expression(arena, &(struct parse_input){.text = text}, &result);
-    return status == STATUS_OK ? result.expr : NULL;
-}
-
-/* A consumer of the binlog runs the ALTER itself, and would compute other values (S5). The table
- * has no writers at this point, so the ALTER is allowed if no row is concerned. */
+/* A consumer of the binlog runs the ALTER itself, and would compute other values for a default such
+ * as UUID(). MySQL refuses that too. The table has no writers now, so an empty one is allowed. */
 static enum status check_repeatable(const struct ddl_alter *alter) {
-    struct session *session = alter->table.session;
-    struct arena *arena = alter->table.arena;
-    if (cluster_binlog(session_cluster(session)) == NULL || ddl_is_temporary(alter->old) ||
-        session->origin_server_id == TXN_ORIGIN_UNLOGGED)
-        return STATUS_OK;
-    const struct slice condition = arbitrary_rows_of(alter);
-    if (condition.size == 0) return STATUS_OK;
-    const struct ast_name from = catalog_name_of(alter->old, arena);
-    struct ast_query *query =
-        ast_make_select(arena, &(struct ast_exprs){0}, &from, expression_of(condition, arena));
-    query->limit.count = expression_of(SLICE_LITERAL("1"), arena);
-    struct recorder rows;
-    recorder_open(&rows, arena, 1);
-    (void)frame_push_system(session);
-    enum status status =
-        query_record_query(session, &(struct query){.ast = ast_make_query(arena, query)}, &rows);
-    frame_pop(session);
-    transaction_roll_back(session);
-    if (status != STATUS_OK || rows.row_count == 0) return status;
-    return diagnostics_error(alter->table.diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
+    const struct ddl_table *table = &alter->table;
+    if (!ddl_is_logged(table->session) || ddl_is_temporary(alter->old)) return STATUS_OK;
+    bool is_repeatable = true;
+    for (uint32_t i = 0; i < table->column_count && is_repeatable; i++)
+        is_repeatable =
+            alter->sources[i] >= 0 || alter_default_is_repeatable(&table->columns[i], table->arena);
+    const enum status status =
+        is_repeatable ? STATUS_END
+                      : ddl_find_row(table->session, alter->old, SLICE_LITERAL("TRUE"));
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    return diagnostics_error(table->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,
                              "a replica would compute other values for the existing rows. Add a "
                              "plain column, fill it with UPDATE, and then change its definition");
+}
+
+static void select_partition(const struct ast_statement *statement, struct slice name,
+                             struct arena *arena) {
+    struct slice *item = arena_new(arena, struct slice);
+    *item = name;
+    statement->insert->query->body->select->from.items[0]->partitions =
+        (struct ast_identifiers){.items = item, .count = 1};
+}
+
+/* InnoDB numbers the rows of one partition after the other (S5b). */
+static enum status copy_in_order(const struct ddl_alter *alter,
+                                 const struct ast_statement *statement, struct exec_copy *copy) {
+    const struct partitioning *partitioning = alter->old->partitioning;
+    if (partitioning == NULL || alter->order != NULL || !alter_numbers_rows(alter))
+        return copy_run(alter->table.session, statement, copy);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < partitioning->count && status == STATUS_OK; i++) {
+        const struct partition_definition *item = &partitioning->items[i];
+        select_partition(statement, partitioning->sub != NULL ? item->sub_name : item->name,
+                         alter->table.arena);
+        status = copy_run(alter->table.session, statement, copy);
+    }
+    return status;
 }
 
 enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old,
@@ -198,23 +190,26 @@ enum status ddl_copy_rows(const struct ddl_alter *alter, const struct table *old
                                        "ALTER TABLE that replaces all columns of a table");
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
+                               .next_number = MAX(copy->definition->auto_increment, (uint64_t)1),
                                .keeps_zero = alter_keeps_zero(alter),
                                .trusts_rows = alter_trusts_rows(alter),
                                .checked_keys = new_keys(alter, PARENT_OTHER),
                                .shown_table = alter->table.definition.name};
     session_stage_begin(session, STAGE_COPY, old->definition);
-    bool had_binlog = cluster_binlog(session_cluster(session)) != NULL;
+    bool had_binlog = ddl_is_logged(session);
     enum status status = check_repeatable(alter);
-    if (status == STATUS_OK) status = copy_run(session, statement, &pieces);
+    if (status == STATUS_OK) status = copy_in_order(alter, statement, &pieces);
     if (status == STATUS_OK && !had_binlog) status = check_repeatable(alter);
     if (status != STATUS_OK) return status;
     const uint8_t *self_keys = new_keys(alter, PARENT_SELF);
     if (self_keys != NULL) status = ddl_validation_of_copy(alter, copy, self_keys);
-    if (status != STATUS_OK) return status;
-    *row_count_out = pieces.row_count;
     /* If the ALTER lowers AUTO_INCREMENT, the new table must not inherit the old table's counter
      * (ALTER-METHOD-2). */
-    return alter->lowers_counter ? STATUS_OK : carry_counter(session, old, copy);
+    if (status == STATUS_OK && !alter->lowers_counter) status = carry_counter(session, old, copy);
+    if (status != STATUS_OK) return status;
+    *row_count_out = pieces.row_count;
+    return pieces.has_numbered && !ddl_is_temporary(alter->old) ? alter_publish_order(alter)
+                                                                : STATUS_OK;
 }
 
 enum status ddl_copy_same_columns(struct session *session, const struct table *from,
@@ -227,9 +222,7 @@ enum status ddl_copy_same_columns(struct session *session, const struct table *f
     if (statement == NULL)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "copying a table that has only generated columns");
-    if (partition.size > 0)
-        statement->insert->query->body->select->from.items[0]->partitions =
-            (struct ast_identifiers){.items = &partition, .count = 1};
+    if (partition.size > 0) select_partition(statement, partition, session->frame->arena);
     struct exec_copy pieces = {.lock_wait_ms = session->settings->lock_wait_ms,
                                .floor = session->transaction->floor,
                                .keeps_zero = 1,

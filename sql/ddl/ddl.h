@@ -107,7 +107,10 @@ struct ddl_alter {
     bool is_forced;         /* The statement has FORCE or ENGINE, which ask for a rebuild. */
     bool repartitions;      /* The statement has PARTITION BY or REMOVE PARTITIONING. */
     bool is_in_place_in_mysql; /* MySQL would not copy the table. */
-    bool redefines_column;     /* A generated column gets a new expression or type. */
+    bool is_copied_by_mysql;   /* MySQL copies it under the statement as the binlog has it. */
+    bool recomputes; /* No generated column keeps its values, because none has on the source. */
+    bool converts_charset; /* The statement has CONVERT TO CHARACTER SET. */
+    bool redefines_column; /* A generated column gets a new expression or type. */
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;

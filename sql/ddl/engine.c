@@ -47,11 +47,6 @@ static bool replicates_by_default(struct session *session) {
     return settings_read(session, AST_SCOPE_SESSION, VARIABLE_ndb_fully_replicated).i != 0;
 }
 
-bool ddl_engine_may_be_implied(struct session *session, const struct table_definition *definition) {
-    return definition->is_ndb &&
-           (ddl_engine_default_is_ndb(session) || replicates_by_default(session));
-}
-
 enum status ddl_engine_defaults(struct ddl_table *table, const struct ast_options *options) {
     struct session *session = table->session;
     if (ddl_is_temporary(&table->definition)) return STATUS_OK;

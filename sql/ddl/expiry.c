@@ -22,6 +22,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/ndb_comment.h"
+#include "sql/ddl/replica.h"
 #include "sql/query/purge.h"
 
 #define OPTION_NAME "TTL"
@@ -153,9 +154,7 @@ enum status alter_authorize_expiry(const struct ddl_alter *alter,
 enum status alter_purge(struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     /* The source of a replicated statement has logged these deletions before the statement. */
-    const bool is_replicated =
-        session->is_applier || session->binlog_input != NULL || session->gtid_next != NULL;
-    if (!table_expires(alter->old) || is_replicated) return STATUS_OK;
+    if (!table_expires(alter->old) || ddl_is_replicated(session)) return STATUS_OK;
     if (alter->based_on == 0) alter->based_on = schema_version(session->schema);
     return purge_run_table(session, alter->old);
 }

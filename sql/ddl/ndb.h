@@ -25,8 +25,6 @@ MUST_USE enum status ddl_engine_defaults(struct ddl_table *table,
 void ddl_engine_finish(struct ddl_table *table);
 /* Returns whether default_storage_engine is NDB. */
 bool ddl_engine_default_is_ndb(struct session *session);
-/* Returns whether one of those variables may have changed a table that the session is creating. */
-bool ddl_engine_may_be_implied(struct session *session, const struct table_definition *definition);
 
 /* ---- shard_clause.c ---- */
 

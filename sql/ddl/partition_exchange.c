@@ -22,6 +22,7 @@
 #include "row/table/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 #include "sql/query/transaction.h"
 
 struct exchange {
@@ -249,6 +250,12 @@ static enum status copy_rows(const struct exchange *exchange, uint32_t shadow_id
 static enum status exchange_prepare(struct exchange *exchange, uint32_t shadow_id) {
     enum status status = exchange_find(exchange);
     if (status != STATUS_OK) return status;
+    const struct table_definition *partitioned = exchange->partitioned->definition;
+    status = alter_compare_placement(exchange->session, partitioned, partitioned);
+    if (status == STATUS_OK)
+        status =
+            alter_compare_placement(exchange->session, partitioned, exchange->table->definition);
+    if (status != STATUS_OK) return status;
     bool is_swap = table_same_storage_format(exchange->table->definition,
                                              exchange->partitioned->definition, exchange->arena);
     status = is_swap ? check_rows(exchange, exchange->table) : copy_rows(exchange, shadow_id);
@@ -270,6 +277,9 @@ enum status ddl_partition_exchange(struct session *session, const struct ast_nam
                                 .name = name,
                                 .action = action};
     enum status status = exchange_find(&exchange);
+    if (status == STATUS_OK)
+        status = alter_prepare_exchange(session, exchange.partitioned->definition,
+                                        exchange.table->definition);
     if (status != STATUS_OK) return status;
     struct ddl_copying copying;
     const struct table_access tables[] = {access_of(&exchange, exchange.table),

@@ -44,7 +44,7 @@ static bool is_repeatable(const struct ast_expr *expr) {
     return true;
 }
 
-static bool default_is_repeatable(const struct column_definition *column, struct arena *arena) {
+bool alter_default_is_repeatable(const struct column_definition *column, struct arena *arena) {
     const struct parse_input input = {.text = column->default_text, .mode = PARSE_NO_PARAMETERS};
     struct parse_result result;
     if (column->default_kind != DEFAULT_EXPRESSION) return true;
@@ -73,10 +73,6 @@ bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
     const struct row_layout *layout = row_layout_of_table(alter->old, arena);
     return table_row_id_column(definition) < 0 ||
            image_key_is_number(key_layout_of_index(alter->old, 0, layout, KEY_INDEX_PARTS, arena));
-}
-
-bool alter_column_is_arbitrary(const struct column_definition *column, struct arena *arena) {
-    return (column->options & COLUMN_AUTO_INCREMENT) != 0 || !default_is_repeatable(column, arena);
 }
 
 /* Returns an index that is ordered by the column, or -1. The AUTO_INCREMENT column of an NDB table
@@ -108,7 +104,7 @@ const char *alter_rebuild_obstacle(const struct ddl_alter *alter,
         if (alter->sources[i] >= 0) continue;
         if ((column->options & COLUMN_AUTO_INCREMENT) != 0)
             return "Adding an auto-increment column requires a lock";
-        if (!default_is_repeatable(column, arena))
+        if (!alter_default_is_repeatable(column, arena))
             return "Adding a column with a non-deterministic default requires a lock";
     }
     if (counter_needs_scan(alter, definition))

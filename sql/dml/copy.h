@@ -15,6 +15,10 @@ struct exec_copy {
     uint64_t floor;
     uint64_t row_count;  /* The number of rows committed so far. */
     uint64_t *rows_done; /* The counter of the session's stage, which rises with row_count. */
+    /* The lowest number for the next row that needs an AUTO_INCREMENT value. The copy counts by
+     * itself, because the table's sequence skips values in a failover (S5b). */
+    uint64_t next_number;
+    bool has_numbered; /* A row has got such a value. */
     /* A 0 in the AUTO_INCREMENT column is kept, not replaced by a generated value. */
     uint8_t keeps_zero;
     /* CHECK constraints and VIRTUAL columns without a key refuse no row (ALTER-VALUES-2). */

@@ -18,6 +18,7 @@
 #include "base/grow.h"
 #include "cluster/counters.h"
 #include "row/type/convert.h"
+#include "sql/dml/copy.h"
 #include "sql/dml/insert.h"
 
 #define SELECT_DRAW_MAX 65536
@@ -166,6 +167,18 @@ static enum status counter_next(struct insertion *insertion, uint64_t *out) {
     struct exec_context *context = insertion->execution->context;
     uint64_t step = MAX(context->auto_increment_increment, (uint64_t)1);
     uint64_t offset = context->auto_increment_offset % step;
+    if (context->copy != NULL) {
+        const uint64_t lowest = context->copy->next_number;
+        if (context->auto_increment_offset > step) offset = 0;
+        *out = lowest + (offset + step - lowest % step) % step;
+        if (*out < lowest || *out == UINT64_MAX)
+            return diagnostics_error(insertion->execution->eval->diagnostics,
+                                     ER_AUTOINC_READ_FAILED);
+        context->copy->next_number = *out + 1;
+        context->copy->has_numbered = true;
+        insertion->counter.raise_to = MAX(insertion->counter.raise_to, *out);
+        return STATUS_OK;
+    }
     /* After SET insert_id, the values count up from that number and none are taken from the table's
      * sequence. */
     if (context->insert_id != 0) {
@@ -261,6 +274,9 @@ enum status insertion_fill_counter(struct insertion *insertion, const struct val
         insertion->counter.generated = 0;
         note_explicit(&insertion->counter,
                       positive_number(&insertion->values[insertion->counter_column]));
+        struct exec_copy *copy = insertion->execution->context->copy;
+        if (copy != NULL)
+            copy->next_number = MAX(copy->next_number, insertion->counter.explicit_max + 1);
     }
     if (status == STATUS_OK) insertion_note_last_counter(insertion, insertion->values);
     return status;

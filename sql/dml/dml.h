@@ -25,4 +25,7 @@ MUST_USE enum status dml_assign(struct eval_context *eval, const struct column_d
 MUST_USE enum status dml_duplicate_key_error(struct diagnostics *diagnostics, struct slice key,
                                              struct slice table, struct slice index);
 
+/* Returns whether a generated column or a CHECK constraint may depend on the time zone. */
+bool dml_reads_zone(const struct table_definition *table, struct arena *arena);
+
 #endif

@@ -12,11 +12,13 @@
  *       statement warns if the replica could get other values in this way, or none.
  */
 #include "base/planted.h"
+#include "base/text.h"
 #include "binlog/format/session_state.h"
 #include "cluster/transaction.h"
 #include "row/format/stub.h"
 #include "sql/bind/bind.h"
 #include "sql/common/sql_mode.h"
+#include "sql/dml/dml.h"
 #include "sql/dml/private.h"
 
 /* The modes that change the value of an expression, and not only its warnings. */
@@ -40,25 +42,19 @@ struct dml_logging {
 
 /* ---- the settings that expressions read ---- */
 
-static bool text_mentions(struct slice text, struct slice word) {
-    for (size_t at = 0; at + word.size <= text.size; at++)
-        if (slice_equal_nocase(slice_part(text, at, word.size), word)) return true;
-    return false;
-}
-
 /* Searches the stored texts of the expressions, which saves each statement their parsing. A match
  * inside a name or a literal costs at most a needless check or warning. */
 static bool table_mentions(const struct table_definition *table, const char *word) {
     for (uint32_t i = 0; i < table->column_count; i++)
         if ((table->columns[i].options & COLUMN_GENERATED) != 0 &&
-            text_mentions(table->columns[i].default_text, slice_of_text(word)))
+            text_mentions(table->columns[i].default_text, word))
             return true;
     for (uint32_t i = 0; i < table->check_count; i++)
-        if (text_mentions(table->checks[i].text, slice_of_text(word))) return true;
+        if (text_mentions(table->checks[i].text, word)) return true;
     return false;
 }
 
-static bool reads_zone(const struct table_definition *table, struct arena *arena) {
+bool dml_reads_zone(const struct table_definition *table, struct arena *arena) {
     enum { SEARCHES_MAX = 8 };
     for (uint32_t i = 0, search_count = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
@@ -105,7 +101,7 @@ static void note_state(struct dml_logging *logging) {
     struct eval_context *eval = logging->execution->eval;
     const struct slice noted = txn_session_state(context->txn);
     struct session_state own = context->state_of(eval->session);
-    if (!reads_zone(table, eval->arena)) own.time_zone = SLICE_EMPTY;
+    if (!dml_reads_zone(table, eval->arena)) own.time_zone = SLICE_EMPTY;
     struct session_state state = noted.size > 0 ? session_state_decode(noted) : own;
     if (state.time_zone.size == 0) state.time_zone = own.time_zone;
     const bool needs_locale = reads_locale(table);

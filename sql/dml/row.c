@@ -432,6 +432,12 @@ enum status dml_convert_for_alter(struct execution *execution,
     }
     *out = value_null();
     if (value_is_null(given) && column_type_is_nullable(to)) return STATUS_OK;
+    /* MySQL takes the current time whenever it copies the table, which it must without strict
+     * mode. */
+    if (to->kind == COLUMN_TIMESTAMP && !(is_strict(execution) && dml_trusts_rows(execution))) {
+        *out = dml_now(execution, column);
+        return STATUS_OK;
+    }
     struct diagnostics *diagnostics = execution->eval->diagnostics;
     /* A spatial type has no zero value to store instead of NULL. */
     if (column_type_is_spatial(to)) return diagnostics_error(diagnostics, ER_INVALID_USE_OF_NULL);

@@ -249,6 +249,7 @@ struct eval_context {
     const struct time_zone *zone;
     const struct locale *locale; /* lc_time_names, or NULL for en_US */
     struct random *random;       /* the session's generator, for RAND() without a seed */
+    uint64_t *rand_seeds;        /* two words that replace it, unless NULL or zeros */
     /* The generator state of each RAND(n) call: two words, zeroed when an execution starts. */
     uint64_t *rand_states;
     uint64_t *uuid_short_last; /* the last UUID_SHORT() of any session of this SQL daemon */

@@ -319,12 +319,24 @@ static enum status eval_bit_count(const struct expr *expr, struct eval_context *
     return status;
 }
 
+#define RAND_MODULUS UINT64_C(0x3FFFFFFF)
+
+/* This is MySQL's generator, with two 30-bit words of state, so that a seed gives the same sequence
+ * as in MySQL. */
+static double rand_next(uint64_t *state) {
+    state[0] = (state[0] * 3 + state[1]) % RAND_MODULUS;
+    state[1] = (state[0] + state[1] + 33) % RAND_MODULUS;
+    return (double)state[0] / (double)RAND_MODULUS;
+}
+
 /* Evaluates RAND. Without an argument, it draws from the session's generator. RAND(n) has its own
  * sequence, which is seeded with n at each execution, or at each row if n is not constant. */
 static enum status eval_rand(const struct expr *expr, struct eval_context *context,
                              struct value *out) {
     if (expr->arg_count == 0) {
-        *out = value_of_double(random_unit(context->random));
+        uint64_t *seeds = context->rand_seeds;
+        const bool is_seeded = seeds != NULL && (seeds[0] | seeds[1]) != 0;
+        *out = value_of_double(is_seeded ? rand_next(seeds) : random_unit(context->random));
         return STATUS_OK;
     }
     struct value arg;
@@ -334,20 +346,15 @@ static enum status eval_rand(const struct expr *expr, struct eval_context *conte
     if (status == STATUS_OK && !is_null)
         status = operand_to_int(expr->args[0], context, &arg, &seed);
     if (status != STATUS_OK) return status;
-    /* This is MySQL's generator, with two 30-bit words of state, so that a seed gives the same
-     * sequence as in MySQL. */
-    static const uint64_t modulus = 0x3FFFFFFF;
     uint64_t *state = &context->rand_states[2 * expr->operation];
     bool is_first = state[0] == 0 && state[1] == 0;
     bool is_varying = (expr->args[0]->flags & EXPR_STATEMENT_CONSTANT) == 0;
     if (is_first || is_varying) {
         uint32_t start = (uint32_t)seed;
-        state[0] = ((uint64_t)(uint32_t)(start * 0x10001u + 55555555u)) % modulus;
-        state[1] = ((uint64_t)(uint32_t)(start * 0x10000001u)) % modulus;
+        state[0] = ((uint64_t)(uint32_t)(start * 0x10001u + 55555555u)) % RAND_MODULUS;
+        state[1] = ((uint64_t)(uint32_t)(start * 0x10000001u)) % RAND_MODULUS;
     }
-    state[0] = (state[0] * 3 + state[1]) % modulus;
-    state[1] = (state[0] + state[1] + 33) % modulus;
-    *out = value_of_double((double)state[0] / (double)modulus);
+    *out = value_of_double(rand_next(state));
     return STATUS_OK;
 }
 

@@ -44,6 +44,7 @@ struct ast_schedule {
     struct ast_expr *at; /* The time after AT, or the number of units after EVERY. */
     enum ast_interval_unit unit;
     struct ast_expr *starts, *ends; /* The STARTS and ENDS times, or NULL if absent. */
+    struct slice source;            /* The text after ON SCHEDULE, up to the next clause. */
     enum ast_event_completion completion;
     enum ast_event_status status;
     /* The name after RENAME TO. Its `object` is empty if there is no such clause. */

@@ -369,8 +369,8 @@ struct ast_unsupported {
     const char *name;
 };
 
-/* The places in the text at which the clauses begin that the binlog must hide from MySQL: Tessera's
- * own options, and ALGORITHM and LOCK, which Tessera accepts in more cases. They are in order. */
+/* The places in the text at which the clauses begin that the binlog may hide from MySQL: Tessera's
+ * own options, those of storage engines, and ALGORITHM and LOCK. They are in order. */
 struct ast_local_clauses {
     const uint8_t **items;
     uint32_t count, capacity;

@@ -75,7 +75,7 @@ static bool may_see(void *session, const struct table_definition *table) {
            privilege_sees_definition(session, table->database, table->name);
 }
 
-static struct session_state state_of(void *context) {
+struct session_state query_session_state(void *context) {
     struct session *session = context;
     const struct settings *settings = session->settings;
     const struct value zone = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
@@ -119,13 +119,13 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .statement_extent = session->transaction->is_single,
         .row_limit = query->is_own ? UINT64_MAX : settings->select_limit,
         .cte_rounds_max = settings->cte_rounds_max,
-        .safe_updates = settings->safe_updates,
+        .safe_updates = settings->safe_updates && !session->frame->truncates,
         .sql_mode = (uint32_t)settings->sql_mode,
         .checks_foreign_keys = settings->checks_foreign_keys,
         .has_old_timestamps = settings->has_old_timestamps,
         .explains_shards = settings->explains_shards,
         .may_see = may_see,
-        .state_of = state_of,
+        .state_of = query_session_state,
         .auto_increment_increment = settings->auto_increment_increment,
         .auto_increment_offset = settings->auto_increment_offset,
         .no_auto_value_on_zero = (settings->sql_mode & SQL_MODE_NO_AUTO_VALUE_ON_ZERO) != 0 ||

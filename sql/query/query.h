@@ -162,4 +162,7 @@ void set_var_end(struct session *session, struct variable_before *before);
 statement_handler set_transaction_run, lock_tables_run, unlock_tables_run, begin_run, end_run,
     savepoint_run;
 
+/* Returns the settings that the binlog has for a session's rows. `context` is the session. */
+struct session_state query_session_state(void *context);
+
 #endif

@@ -78,6 +78,7 @@ void query_context(struct session *session, struct arena *arena, struct eval_con
         .zone = settings->zone,
         .locale = settings->locale,
         .random = &session->random,
+        .rand_seeds = session->frame->recall->rand_seeds,
         .uuid_short_last = &session->server->uuid_short_last,
         .diagnostics = session->frame->diagnostics,
         .facts = facts_of(session, arena),

@@ -151,6 +151,7 @@ enum status routine_fire(void *context, const struct trigger_row *row) {
     /* A temporary table has no triggers. Triggers are looked up by table name, so without this test
      * it would fire those of the stored table that it hides. */
     if ((row->table->definition->options & TABLE_TEMPORARY) != 0) return STATUS_OK;
+    if (session->frame->truncates) return STATUS_OK;
     const struct frame_triggers *list = list_of(&firing);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < list->triggers.count && status == STATUS_OK; i++) {

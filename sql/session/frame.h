@@ -61,6 +61,7 @@ struct recall {
     uint64_t last_insert_id, found_rows;
     uint64_t insert_id_next; /* The value of SET insert_id, or 0 if none is pending. */
     int64_t row_count;
+    uint64_t rand_seeds[2]; /* The state of RAND() in a statement of MySQL's binlog, or zeros. */
 };
 
 /* The context of one running statement. A new frame inherits the fields from `arena` to
@@ -79,6 +80,10 @@ struct frame {
      * form for the binlog (statement/logged.h). */
     const struct ast_statement *statement;
     enum status (*log_change)(struct session *session, struct ddl_change *change);
+    const char *replica_obstacle; /* Why MySQL cannot follow that statement (ddl/replica.h). */
+    bool needs_lax_mode; /* MySQL would test stored values again, which Tessera leaves alone. */
+    bool repeats_mysql;  /* MySQL has run that statement, and the result must be the same here. */
+    bool truncates; /* The DELETE stands for a TRUNCATE. It fires no trigger and needs no WHERE. */
     /* The query or DML statement of a stored procedure that is running, with ? for variables. */
     struct slice procedure_text;
     struct slice selected; /* The value of DATABASE(). */

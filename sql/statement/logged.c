@@ -5,7 +5,7 @@
  *     CREATE TABLE .. SELECT       the table's definition, which its rows follow as row events
  *     CREATE TABLE .. LIKE         the definition, if the other table is temporary
  *     CREATE TABLE                 the definition, if a variable may have given it an invisible
- *                                  primary key, the engine NDB or full replication
+ *                                  primary key, or if it follows the rules of NDB
  *     DROP TABLE                   only the tables that were dropped and are not temporary
  *     CREATE USER, ALTER USER, SET PASSWORD       no passwords (logged_account.c)
  *
@@ -14,14 +14,18 @@
  */
 #include "sql/statement/logged.h"
 
+#include "base/text.h"
 #include "binlog/format/event.h"
 #include "binlog/format/journal.h"
 #include "cluster/binlog/client.h"
+#include "cluster/dictionary/ddl.h"
 #include "cluster/transaction.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 #include "sql/common/quote.h"
-#include "sql/ddl/ndb.h"
+#include "sql/ddl/replica.h"
+#include "sql/expr/locale.h"
+#include "sql/parse/parse.h"
 #include "sql/statement/show.h"
 #include "sql/statement/statement.h"
 
@@ -44,27 +48,51 @@ static uint16_t collation_of(struct session *session, enum variable variable) {
     return collation_find_name(value_slice(&name))->id;
 }
 
-static struct binlog_query query_of(struct session *session, enum ast_kind kind) {
+/* MySQL tests defaults and values that an earlier, laxer session has stored, and which Tessera has
+ * left alone. The event therefore lacks the modes that would refuse them. */
+static uint64_t mode_of(const struct session *session, const struct table_definition *table) {
+    const uint64_t mode = session->settings->sql_mode;
+    const uint64_t dates = SQL_MODE_NO_ZERO_DATE | SQL_MODE_NO_ZERO_IN_DATE | SQL_MODE_TRADITIONAL;
+    const uint64_t strict = SQL_MODE_STRICT_TRANS_TABLES | SQL_MODE_STRICT_ALL_TABLES;
+    if (session->frame->needs_lax_mode)
+        return (mode & ~(dates | strict)) | SQL_MODE_ALLOW_INVALID_DATES;
+    for (uint32_t i = 0; table != NULL && (mode & strict) != 0 && i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
+        if (ddl_has_date(&column->type) && column->default_kind == DEFAULT_VALUE &&
+            !value_is_null(&column->default_value) &&
+            text_mentions(column_default_text(column, session->frame->arena), "-00"))
+            return mode & ~dates;
+    }
+    return mode;
+}
+
+static uint32_t options_of(struct session *session) {
+    const bool checks_unique =
+        settings_read(session, AST_SCOPE_SESSION, VARIABLE_unique_checks).i != 0;
+    return (session->settings->checks_foreign_keys ? 0 : BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS) |
+           (session->settings->null_is_inserted_id ? BINLOG_OPTION_AUTO_IS_NULL : 0) |
+           (checks_unique ? 0 : BINLOG_OPTION_RELAXED_UNIQUE_CHECKS);
+}
+
+static struct binlog_query query_of(struct session *session, const struct ddl_change *change) {
     const struct settings *settings = session->settings;
-    const struct value zone = settings_read(session, AST_SCOPE_SESSION, VARIABLE_time_zone);
     struct binlog_query query = {
         .database = session->frame->database,
-        .options = settings->checks_foreign_keys ? 0 : BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS,
-        .sql_mode = settings->sql_mode,
+        .options = options_of(session),
+        .sql_mode = mode_of(session, change->definition),
         .client_collation = COLLATION_DEFAULT,
         .connection_collation = settings->connection_collation,
         .server_collation = collation_of(session, VARIABLE_collation_server),
         .utf8mb4_collation = settings_default_collation(session, CHARSET_UTF8MB4),
-        /* The zone SYSTEM is UTC in Tessera, but need not be on the consumer. */
-        .time_zone = settings->zone == NULL ? SLICE_LITERAL("+00:00") : value_slice(&zone),
+        .auto_increment_increment = (uint16_t)settings->auto_increment_increment,
+        .auto_increment_offset = (uint16_t)settings->auto_increment_offset,
+        .time_names = locale_number(settings->locale),
+        .time_zone = SLICE_LITERAL("+00:00"), /* A generated text has its times in UTC. */
         .microseconds = (uint32_t)(session->command->now_us % 1000000),
         .invoker_user = session_principal(session)->account.user,
         .invoker_host = session_principal(session)->account.host,
         .explicit_defaults_for_timestamp = settings->has_old_timestamps ? BINLOG_OFF : BINLOG_ON,
         .require_primary_key = settings->require_primary_key ? BINLOG_ON : BINLOG_OFF};
-    /* Tessera accepts the names of engines that the consumer may lack. */
-    if (kind == AST_CREATE_TABLE || kind == AST_ALTER_TABLE)
-        query.sql_mode &= ~(uint64_t)SQL_MODE_NO_ENGINE_SUBSTITUTION;
     return query;
 }
 
@@ -72,12 +100,12 @@ static struct binlog_query query_of(struct session *session, enum ast_kind kind)
 
 /* Reverses statement_in_utf8, because a literal with an introducer stands for the client's
  * bytes. */
-static void put_copied(struct session *session, const struct ast_statement *statement,
+static void put_copied(struct session *session, const struct ddl_change *change,
                        struct binlog_query *query) {
     uint8_t client = session->settings->client_charset;
     uint8_t connection = collation_charset(session->settings->connection_collation)->id;
     struct arena *arena = session->frame->arena;
-    struct slice text = query->text = logged_text_copy(session, statement);
+    struct slice text = query->text = logged_text_copy(session, session->frame->statement, change);
     if (charset_is_part_of_utf8mb4(client)) return;
     enum status status = STATUS_OK;
     if (!charset_is_recoded(client) || client != connection)
@@ -96,10 +124,28 @@ static void put_generated(struct binlog_query *query, struct slice text) {
     query->sql_mode &= ~(uint64_t)SQL_MODE_NO_BACKSLASH_ESCAPES;
 }
 
+struct slice logged_definition(struct session *session, const struct table_definition *definition,
+                               uint64_t next) {
+    const struct settings *settings = session->settings;
+    struct settings quoting = *settings;
+    quoting.quote_names = 1;
+    session->settings = &quoting;
+    const struct parse_input input = {.text = show_create_table_at(session, definition, next),
+                                      .mode = session->settings->parse_mode &
+                                              ~(uint32_t)PARSE_NO_BACKSLASH_ESCAPES};
+    session->settings = settings;
+    struct parse_result result;
+    if ((!definition->is_ndb && definition->storage_options.size == 0) ||
+        parse_single_statement(session->frame->arena, &input, &result) != STATUS_OK)
+        return input.text;
+    return logged_text_copy(session, result.statement,
+                            &(struct ddl_change){.definition = definition});
+}
+
 static bool needs_definition(struct session *session, const struct ast_create_table *create,
                              const struct table_definition *definition) {
     if (create->query != NULL) return true;
-    if (!create->is_like && ddl_engine_may_be_implied(session, definition)) return true;
+    if (!create->is_like && definition->is_ndb) return true;
     const enum variable variable = VARIABLE_sql_generate_invisible_primary_key;
     if (!create->is_like) return settings_read(session, AST_SCOPE_SESSION, variable).i != 0;
     struct slice database =
@@ -137,19 +183,21 @@ static void put_text(struct session *session, const struct ddl_change *change,
                      struct binlog_query *query) {
     const struct ast_statement *statement = session->frame->statement;
     enum ast_kind kind = statement->kind;
+    logged_find_obstacle(session, change);
     if (kind == AST_CREATE_TABLE &&
         needs_definition(session, statement->create_table, change->definition)) {
-        put_generated(query, show_create_table_at(session, change->definition,
-                                                  statement->create_table->query == NULL
-                                                      ? change->definition->auto_increment
-                                                      : 0));
+        put_generated(query, logged_definition(session, change->definition,
+                                               statement->create_table->query == NULL
+                                                   ? change->definition->auto_increment
+                                                   : 0));
         query->database = change->definition->database;
     } else if (kind == AST_DROP_TABLE) {
         put_generated(query, drop_text(session, change));
     } else if (kind == AST_CREATE_USER || kind == AST_ALTER_USER || kind == AST_SET_PASSWORD) {
         put_generated(query, logged_account_print(session, statement, change));
     } else {
-        put_copied(session, statement, query);
+        query->time_zone = logged_time_zone(session, change);
+        put_copied(session, change, query);
     }
     if (kind >= AST_CREATE_DATABASE && kind <= AST_DROP_DATABASE) {
         query->database = change->database;
@@ -176,7 +224,7 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
     const struct ast_statement *statement = session->frame->statement;
     struct binlog_query query = {0};
     if (is_logged(statement->kind, change) && session->origin_server_id != TXN_ORIGIN_UNLOGGED) {
-        query = query_of(session, statement->kind);
+        query = query_of(session, change);
         put_text(session, change, &query);
     }
     if (statement->kind == AST_FLUSH) query.text = SLICE_LITERAL(LOGGED_ROTATION);

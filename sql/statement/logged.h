@@ -22,10 +22,25 @@ MUST_USE enum status logged_attach_query(struct session *session, struct ddl_cha
 void logged_attach_expiry(const struct sql_server *server, struct slice name, struct arena *arena,
                           struct ddl_change *change);
 
+/* Returns a CREATE TABLE for the definition that MySQL can run, with backslash escapes. `next` is
+ * the next AUTO_INCREMENT value, or 0. */
+struct slice logged_definition(struct session *session, const struct table_definition *definition,
+                               uint64_t next);
+
+/* ---- logged_obstacle.c ---- */
+
+/* Returns the session's time zone for the event of a change. */
+struct slice logged_time_zone(struct session *session, const struct ddl_change *change);
+/* Notes why MySQL could not run the frame's statement, if there is a reason (sql/ddl/replica.h). */
+void logged_find_obstacle(struct session *session, const struct ddl_change *change);
+/* Warns of the obstacle if the frame's statement has ended with OK, and forgets it. */
+void logged_warn(struct session *session, enum status status);
+
 /* ---- logged_text.c ---- */
 
 /* Returns the statement's own text with the edits that the top of that file lists. */
-struct slice logged_text_copy(struct session *session, const struct ast_statement *statement);
+struct slice logged_text_copy(struct session *session, const struct ast_statement *statement,
+                              const struct ddl_change *change);
 /* Appends `user`@`host`. */
 void logged_put_account(const struct session *session, const struct ast_account *account,
                         struct buffer *out);

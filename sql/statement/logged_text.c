@@ -2,24 +2,34 @@
  *
  *   - Executable comments are opened, so a consumer of any version runs what Tessera has run.
  *   - Tessera's own options go into feature comments, which MySQL ignores and Tessera reads.
+ *   - So do other engines than InnoDB, tablespaces, and the partitioning of an NDB table. They do
+ *     not change how Tessera stores rows, and MySQL would refuse them or lose transactions.
+ *   - The schedule of an event has its values, because it may read variables and tables.
+ *   - NDB_STORED_USER becomes USAGE, which is its effect here.
  *   - ALGORITHM and LOCK are left out, because MySQL refuses some that Tessera accepts.
  *   - A view or a stored program names its DEFINER.
  *   - CURRENT_USER is spelled out where it names an account.
  */
 #include "sql/statement/logged.h"
 
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "sql/catalog/event.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/user.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
+#include "sql/parse/parse.h"
 
 struct copier {
     struct session *session;
     const struct ast_statement *statement;
+    const struct ddl_change *change;
     struct lexer lexer;
     struct token token; /* The next token to copy. */
     struct slice gap;   /* What is to be written before it. */
     struct buffer out;
+    uint32_t depth;        /* The number of open parentheses that have been copied. */
     uint32_t clause_index; /* The next one of statement->local_clauses. */
     /* The tokens of "ALTER TABLE name" have been copied, and no other. */
     bool is_at_first_action;
@@ -70,18 +80,76 @@ static uint16_t peek(const struct copier *copier) {
     return lexer_next(&ahead).kind;
 }
 
+static struct slice next_word(const struct copier *copier) {
+    return slice_of(copier->token.data, copier->token.size);
+}
+
+static bool is_at_mark(const struct copier *copier) {
+    const struct ast_local_clauses *clauses = &copier->statement->local_clauses;
+    return copier->clause_index < clauses->count &&
+           clauses->items[copier->clause_index] == copier->token.data;
+}
+
 static void copy_token(struct copier *copier) {
+    copier->clause_index += is_at_mark(copier);
+    copier->depth += (copier->token.kind == TOKEN_LP) - (copier->token.kind == TOKEN_RP);
     buffer_append(&copier->out, copier->gap);
-    buffer_append(&copier->out, slice_of(copier->token.data, copier->token.size));
+    buffer_append(&copier->out, next_word(copier));
     advance(copier);
 }
 
 /* ---- local clauses ---- */
 
+static bool redefines_timestamp(const struct ast_statement *statement) {
+    for (uint32_t i = 0;
+         statement->kind == AST_ALTER_TABLE && i < statement->alter_table->actions.count; i++) {
+        const struct ast_alter *action = &statement->alter_table->actions.items[i];
+        if ((action->kind == AST_ALTER_MODIFY_COLUMN || action->kind == AST_ALTER_CHANGE_COLUMN) &&
+            action->column->type->kind == AST_TYPE_TIMESTAMP)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether a clause begins here that MySQL must not see. */
 static bool is_at_clause(const struct copier *copier) {
-    const struct ast_local_clauses *clauses = &copier->statement->local_clauses;
-    return copier->clause_index < clauses->count &&
-           clauses->items[copier->clause_index] == copier->token.data;
+    if (!is_at_mark(copier)) return false;
+    struct copier value = *copier;
+    do advance(&value);
+    while (value.token.kind == TOKEN_EQ);
+    const struct slice word = next_word(&value);
+    switch (copier->token.kind) {
+    case TOKEN_ENGINE: return !slice_is_word(word, "InnoDB");
+    case TOKEN_ROW_FORMAT: return slice_is_word(word, "FIXED");
+    case TOKEN_ALGORITHM: /* Only a copy replaces NULL by the current time. */
+        return !slice_is_word(word, "COPY") ||
+               !(copier->session->frame->repeats_mysql || redefines_timestamp(copier->statement));
+    }
+    return true;
+}
+
+/* Moves the next token to `hidden`. */
+static void hide_token(struct copier *copier, struct buffer *hidden) {
+    buffer_append_byte(hidden, ' ');
+    buffer_append(hidden, next_word(copier));
+    advance(copier);
+}
+
+/* Writes a feature comment. MySQL does not see the quotes in it, so a name could end the comment
+ * and have its rest executed. Such a text is left out. Tessera's applier does not need it. */
+static void put_comment(struct copier *copier, const char *feature, struct slice text) {
+    for (size_t at = 0; at + 1 < text.size; at++)
+        if (memcmp(text.data + at, "*/", 2) == 0 || memcmp(text.data + at, "/*", 2) == 0)
+            text = SLICE_EMPTY;
+    buffer_printf(&copier->out, " /*T![%s]", feature);
+    buffer_append(&copier->out, text);
+    buffer_printf(&copier->out, " */");
+}
+
+static void hide_rest(struct copier *copier, const char *feature) {
+    struct buffer hidden = buffer_of(copier->out.arena);
+    while (!is_at_end(copier)) hide_token(copier, &hidden);
+    put_comment(copier, feature, buffer_slice(&hidden));
 }
 
 /* Returns the feature comment for the clause that begins with this token, or NULL to omit it. */
@@ -89,7 +157,8 @@ static const char *feature_of(uint16_t kind) {
     if (kind == TOKEN_AUTO_ID_CACHE) return "auto_id_cache";
     if (kind == TOKEN_WORD_RULES) return "word_rules";
     if (kind == TOKEN_SHARD_RUN_LENGTH) return "shard_run_length";
-    return kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL ? "global_index" : NULL;
+    if (kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL) return "global_index";
+    return kind == TOKEN_ALGORITHM || kind == TOKEN_LOCK ? NULL : "engine";
 }
 
 /* Consumes adjacent local clauses, and appends those that Tessera needs to `hidden`. Returns the
@@ -98,14 +167,15 @@ static const char *clauses_take(struct copier *copier, struct buffer *hidden) {
     const char *feature = NULL;
     for (; is_at_clause(copier); copier->clause_index++) {
         uint16_t kind = copier->token.kind;
-        uint32_t count = kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL ? 1
-                         : peek(copier) == TOKEN_EQ                  ? 3
-                                                                     : 2;
-        if (feature_of(kind) != NULL) feature = feature_of(kind);
-        for (uint32_t i = 0; i < count; i++, advance(copier))
-            if (feature_of(kind) != NULL)
-                buffer_printf(hidden, " %.*s", (int)copier->token.size,
-                              (const char *)copier->token.data);
+        const bool is_one_word = kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL ||
+                                 (kind == TOKEN_STORAGE && peek(copier) == TOKEN_ENGINE);
+        const uint32_t count = is_one_word ? 1 : peek(copier) == TOKEN_EQ ? 3 : 2;
+        const size_t size = hidden->size;
+        for (uint32_t i = 0; i < count; i++) hide_token(copier, hidden);
+        if (feature_of(kind) != NULL)
+            feature = feature_of(kind);
+        else
+            hidden->size = size;
     }
     return feature;
 }
@@ -131,9 +201,7 @@ enum comma { COMMA_NONE, COMMA_BEFORE };
  * next to them must be hidden too. `before` says whether a comma has just been consumed. */
 static void clauses_hide(struct copier *copier, enum comma before) {
     struct buffer hidden = buffer_of(copier->out.arena);
-    bool is_table_option = copier->token.kind != TOKEN_GLOBAL &&
-                           copier->token.kind != TOKEN_LOCAL &&
-                           copier->token.kind != TOKEN_WORD_RULES;
+    bool is_table_option = copier->depth == 0;
     const char *feature = clauses_take(copier, &hidden);
     bool is_create = copier->statement->kind == AST_CREATE_TABLE;
     /* The options of CREATE TABLE need no commas at all. */
@@ -143,11 +211,54 @@ static void clauses_hide(struct copier *copier, enum comma before) {
     if (before == COMMA_BEFORE && !hides_before) buffer_append_byte(&copier->out, ',');
     if (hides_after) advance(copier);
     bool keeps_after = hides_after && !is_create && feature != NULL && item_follows(*copier);
-    if (feature != NULL)
-        buffer_printf(&copier->out, " /*T![%s]%s%.*s%s */", feature, hides_before ? " ," : "",
-                      (int)hidden.size, (const char *)hidden.data, keeps_after ? " ," : "");
+    struct buffer text = buffer_of(copier->out.arena);
+    if (hides_before) buffer_printf(&text, " ,");
+    buffer_append(&text, buffer_slice(&hidden));
+    if (keeps_after) buffer_printf(&text, " ,");
+    if (feature != NULL) put_comment(copier, feature, buffer_slice(&text));
     if (copier->gap.size == 0 && copier->token.kind != TOKEN_COMMA)
         copier->gap = SLICE_LITERAL(" ");
+}
+
+static bool is_at_partitioning(const struct copier *copier) {
+    return (copier->token.kind == TOKEN_PARTITION && peek(copier) == TOKEN_BY) ||
+           (copier->token.kind == TOKEN_REMOVE && peek(copier) == TOKEN_PARTITIONING);
+}
+
+/* Returns whether the rest of the statement concerns partitions that an NDB table does not have. */
+static bool is_at_shard_clause(const struct copier *copier) {
+    const struct table_definition *table = copier->change->definition;
+    if (table == NULL || table->partitioning != NULL || copier->depth > 0) return false;
+    if (copier->token.kind == TOKEN_REMOVE && is_at_partitioning(copier)) {
+        const struct table *old =
+            schema_table(copier->session->schema, table->database, table->name);
+        return old != NULL && old->partitions == NULL;
+    }
+    const uint16_t kind = copier->token.kind;
+    if (kind == TOKEN_ADD || kind == TOKEN_COALESCE)
+        return copier->is_at_first_action && peek(copier) == TOKEN_PARTITION;
+    return is_at_partitioning(copier);
+}
+
+/* Repeats the table's comment if ALTER TABLE has merged it with earlier NDB_TABLE options. */
+static void put_merged_comment(struct copier *copier) {
+    if (copier->statement->kind != AST_ALTER_TABLE || copier->change->definition == NULL) return;
+    const struct ast_alters *actions = &copier->statement->alter_table->actions;
+    const struct slice comment = copier->change->definition->comment;
+    const bool escapes = (copier->statement->parse_mode & PARSE_NO_BACKSLASH_ESCAPES) == 0;
+    bool is_merged = false;
+    for (uint32_t i = 0; i < actions->count; i++)
+        if (actions->items[i].kind == AST_ALTER_OPTION &&
+            actions->items[i].option.kind == AST_OPTION_COMMENT)
+            is_merged = comment.size > actions->items[i].option.value.size;
+    if (!is_merged) return;
+    buffer_printf(&copier->out, ", COMMENT '");
+    for (size_t i = 0; i < comment.size; i++) {
+        const uint8_t byte = comment.data[i];
+        if (byte == '\'' || (byte == '\\' && escapes)) buffer_append_byte(&copier->out, byte);
+        buffer_append_byte(&copier->out, byte);
+    }
+    buffer_append_byte(&copier->out, '\'');
 }
 
 static void copy_table_statement(struct copier *copier) {
@@ -159,18 +270,24 @@ static void copy_table_statement(struct copier *copier) {
         }
         copier->is_at_first_action = true;
     }
+    bool is_past_options = false;
     while (!is_at_end(copier)) {
+        if (is_at_partitioning(copier)) put_merged_comment(copier);
+        is_past_options = is_past_options || is_at_partitioning(copier);
         struct copier next = *copier;
         if (copier->token.kind == TOKEN_COMMA) advance(&next);
         if (is_at_clause(&next)) {
             enum comma before = copier->token.kind == TOKEN_COMMA ? COMMA_BEFORE : COMMA_NONE;
             *copier = next;
             clauses_hide(copier, before);
+        } else if (is_at_shard_clause(copier)) {
+            hide_rest(copier, "engine");
         } else {
             copier->is_at_first_action = false;
             copy_token(copier);
         }
     }
+    if (!is_past_options) put_merged_comment(copier);
 }
 
 /* ---- accounts ---- */
@@ -205,20 +322,69 @@ static void copy_up_to_object(struct copier *copier) {
     logged_put_account(copier->session, &(struct ast_account){.is_current = true}, &copier->out);
 }
 
-struct slice logged_text_copy(struct session *session, const struct ast_statement *statement) {
+/* Copies the privileges of a GRANT or REVOKE. Returns whether NDB_STORED_USER was the only one. */
+static bool copy_privileges(struct copier *copier) {
+    bool is_replaced = false;
+    while (!is_at_end(copier) && copier->token.kind != TOKEN_ON) {
+        if (copier->depth > 0 || !slice_is_word(next_word(copier), "NDB_STORED_USER")) {
+            copy_account_token(copier);
+            continue;
+        }
+        buffer_printf(&copier->out, " USAGE");
+        advance(copier);
+        is_replaced = true;
+    }
+    return is_replaced && copier->statement->grant->privileges.count == 1;
+}
+
+static void copy_account_statement(struct copier *copier) {
+    const enum ast_kind kind = copier->statement->kind;
+    struct copier ahead = *copier;
+    while (!is_at_end(&ahead) && ahead.token.kind != TOKEN_ON) advance(&ahead);
+    const bool has_privileges = (kind == AST_GRANT || kind == AST_REVOKE) && !is_at_end(&ahead);
+    /* With USAGE, the grant option would extend to all privileges of the account. */
+    const bool drops_option = has_privileges && copy_privileges(copier);
+    while (!is_at_end(copier) && !(drops_option && copier->token.kind == TOKEN_WITH))
+        copy_account_token(copier);
+    while (!is_at_end(copier)) advance(copier);
+}
+
+/* ---- events ---- */
+
+static void copy_schedule(struct copier *copier) {
+    const struct slice source = copier->statement->routine->schedule.source;
+    const struct ddl_change *change = copier->change;
+    struct reader bytes = reader_of(
+        change->part_count > 0 ? change->parts[change->part_count - 1].object : change->object);
+    struct stored_routine event;
+    if (source.size == 0 || !routine_decode(&bytes, copier->out.arena, &event)) return;
+    while (!is_at_end(copier) && copier->token.data < source.data) copy_token(copier);
+    while (!is_at_end(copier) && copier->token.data < source.data + source.size) advance(copier);
+    event_put_schedule(&copier->out, &event.schedule, copier->session->settings->zone);
+    copier->gap = SLICE_LITERAL(" ");
+}
+
+struct slice logged_text_copy(struct session *session, const struct ast_statement *statement,
+                              const struct ddl_change *change) {
     struct copier copier = {.session = session,
                             .statement = statement,
-                            .lexer = lexer_of(statement->source, 0, session->settings->parse_mode),
+                            .change = change,
+                            .lexer = lexer_of(statement->source, 0, statement->parse_mode),
                             .out = buffer_of(session->frame->arena)};
     enum ast_kind kind = statement->kind;
     copier.lexer.in_executable = statement->begins_in_comment;
     advance(&copier);
-    if (statement->local_clauses.count > 0) copy_table_statement(&copier);
+    if (kind >= AST_CREATE_TABLE && kind <= AST_DROP_INDEX) copy_table_statement(&copier);
+    if (kind >= AST_CREATE_TABLESPACE && kind <= AST_DROP_LOGFILE_GROUP) {
+        /* A replica records no GTID for a mere comment, so it gets a statement without effect. */
+        buffer_printf(&copier.out, "FLUSH OPTIMIZER_COSTS");
+        hide_rest(&copier, "tablespace");
+    }
     if (kind == AST_CREATE_VIEW || kind == AST_ALTER_VIEW || kind == AST_ALTER_EVENT ||
         (kind >= AST_CREATE_PROCEDURE && kind <= AST_CREATE_EVENT))
         copy_up_to_object(&copier);
-    while (kind >= AST_CREATE_USER && !is_at_end(&copier)) copy_account_token(&copier);
+    if (kind == AST_CREATE_EVENT || kind == AST_ALTER_EVENT) copy_schedule(&copier);
+    if (kind >= AST_CREATE_USER) copy_account_statement(&copier);
     while (!is_at_end(&copier)) copy_token(&copier);
-    /* While the binlog is off, the statement may have been parsed in another SQL mode. */
     return copier.token.kind == TOKEN_ILLEGAL ? statement->source : buffer_slice(&copier.out);
 }

@@ -12,6 +12,7 @@
 #include "sql/common/quote.h"
 #include "sql/ddl/install.h"
 #include "sql/ddl/user.h"
+#include "sql/statement/logged.h"
 #include "sql/statement/restore_item.h"
 #include "sql/statement/show.h"
 
@@ -103,7 +104,7 @@ struct binlog_query restore_logged_table(struct session *session,
             warn(session, "half-converted parent table", table->name);
     }
     return restore_logged_text(table->database,
-                               show_create_table_at(session, &shown, table->auto_increment));
+                               logged_definition(session, &shown, table->auto_increment));
 }
 
 /* ---- views and stored programs ---- */

@@ -492,6 +492,7 @@ static enum status dispatch(struct session *session, const struct ast_statement 
     session->frame->statement = statement;
     session->frame->log_change = logged_attach;
     status = rule->run(session, statement);
+    logged_warn(session, status);
     session->frame->source = SLICE_EMPTY;
     session->frame->statement = NULL;
     if (rule->flags & RULE_COMMITS) {

@@ -10,7 +10,7 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "live", "lib"))
 from live import Cases, Cluster, expect, import_from, wait_until  # noqa: E402
-from logged_statements import cases  # noqa: E402
+from logged_statements import UNFOLLOWED, cases  # noqa: E402
 from queries import error_of, run  # noqa: E402
 
 launch, = import_from("isolation", "launch")
@@ -26,6 +26,19 @@ COMPARED = (
     "SELECT * FROM d.t", "SELECT * FROM d.p", "SELECT * FROM d.other", "SELECT * FROM d.latin",
     *(f"SELECT *, my_row_id FROM d.{table}" for table in ("links", "roles", "split")),
 )
+
+NUMBERS = "NULL 0 1 -1 32 97 -120 12345.678 -99999.5 2001 123456789012".split()
+DATES = ["0", *(f"'20{i:02}-{i:02}-1{i} 0{i}:12:3{i}.{i}23456'" for i in range(1, 10))]
+ASCII = ["''", "'x  y '", *(f"_ascii 0x{byte:02x}" for byte in range(32, 127))]
+TEXTS = [*ASCII, "'é'", "'ßЖ'", r"'a\0b'", "'👍'", r"'a \t'", "'表'"]
+COLLATIONS = "utf8mb4_bin utf8mb4_general_ci utf8mb3_general_ci utf8mb4_unicode_ci utf8mb4_unicode_520_ci latin1_swedish_ci ascii_general_ci cp1251_bin binary"
+HASHED = {  # The types and values that PARTITION BY KEY places as in MySQL.
+    **dict.fromkeys("TINYINT MEDIUMINT BIGINT FLOAT DOUBLE DECIMAL(5,2) DECIMAL(65,30) YEAR BIT(20) TIME TIME(1) TIME(6)".split(), NUMBERS),
+    **{f"{kind}{tuple(f'm{i}' for i in range(count))}": range(1, 128) for kind, count in (("ENUM", 300), ("SET", 7))},
+    **dict.fromkeys("DATE DATETIME DATETIME(3) TIMESTAMP TIMESTAMP(6)".split(), DATES),
+    **{f"{kind}(9) COLLATE utf8mb4_0900_ai_ci": ASCII for kind in ("CHAR", "VARCHAR")},
+    **{f"{kind}(9) COLLATE '{name}'": TEXTS for kind in ("CHAR", "VARCHAR") for name in COLLATIONS.split()},
+}
 
 
 def connect(port, charset="utf8mb4"):
@@ -57,6 +70,14 @@ def compare(source, replica, query):
     expect(ours and ours == theirs, f"{ours}\n{theirs}")
 
 
+def compare_placement(source, replica, column_type, values):
+    run(source, "DROP TABLE IF EXISTS hashed")
+    run(source, f"CREATE TABLE hashed (i INT, a {column_type}) PARTITION BY KEY (a, i) PARTITIONS 3")
+    run(source, "INSERT IGNORE INTO hashed VALUES " + ", ".join(f"({i}, {value})" for i, value in enumerate([*values] * 3)))
+    await_replica(source, replica)
+    compare(source, replica, "SELECT i FROM d.hashed PARTITION (p0)")
+
+
 def main():
     results = Cases()
     with Cluster("--binlog") as cluster, launch.private_mysql() as port:
@@ -69,6 +90,11 @@ def main():
         results.run("MySQL runs the binlog", await_replica, source, replica)
         for query in COMPARED:
             results.run(query[:70], compare, source, replica, query)
+        for column_type, values in HASHED.items():
+            results.run(f"KEY places {column_type[:45]} alike", compare_placement, source, replica, column_type, values)
+        run(replica, "USE d")
+        for sql, _ in UNFOLLOWED:
+            results.fact(f"MySQL refuses {sql[:50]}", error_of(replica, sql) is not None)
     results.end()
 
 

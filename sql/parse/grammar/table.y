@@ -217,7 +217,8 @@ number_option(A) ::= AUTO_INCREMENT|MAX_ROWS|MIN_ROWS|AVG_ROW_LENGTH|CHECKSUM|TA
 number_option(A) ::= AUTO_ID_CACHE|SHARD_RUN_LENGTH(T). { A = build_number_option(&T); build_local_clause(p, &T); }
 %type option_number {struct token}
 option_number(A) ::= INTEGER_NUMBER|HEX_STRING|DEFAULT(T). { A = T; }
-word_option(A) ::= ENGINE|SECONDARY_ENGINE|ROW_FORMAT|INSERT_METHOD|TABLESPACE|STORAGE|AUTOEXTEND_SIZE(T). { A = build_word_option(&T); }
+word_option(A) ::= ENGINE|ROW_FORMAT|TABLESPACE|STORAGE(T). { A = build_word_option(&T); build_local_clause(p, &T); }
+word_option(A) ::= SECONDARY_ENGINE|INSERT_METHOD|AUTOEXTEND_SIZE(T). { A = build_word_option(&T); }
 %type option_word {struct slice}
 option_word(A) ::= ident_or_text(A).
 option_word(A) ::= INTEGER_NUMBER(T). { A = slice_of(T.data, T.size); }
@@ -305,8 +306,10 @@ bound_expr(A) ::= bound_expr(L) STAR bound_expr(R). { A = build_chain(p, AST_EXP
 partition_options(A) ::= . { A = build_new(p, struct ast_options); }
 partition_options(A) ::= partition_options(A) partition_option(O). { build_options(p, A, O); }
 %type partition_option {struct ast_option *}
-partition_option(A) ::= TABLESPACE equal_opt ident(W). { A = build_option(p, AST_OPTION_TABLESPACE, W); }
-partition_option(A) ::= storage_opt ENGINE equal_opt ident_or_text(W). { A = build_option(p, AST_OPTION_ENGINE, W); }
+partition_option(A) ::= TABLESPACE(T) equal_opt ident(W). { A = build_option(p, AST_OPTION_TABLESPACE, W); build_local_clause(p, &T); }
+partition_option(A) ::= storage_opt ENGINE(T) equal_opt ident_or_text(W). {
+    A = build_option(p, AST_OPTION_ENGINE, W);
+    build_local_clause(p, &T); }
 partition_option(A) ::= COMMENT equal_opt text(T). { A = build_option(p, AST_OPTION_COMMENT, T); }
 partition_option(A) ::= DATA DIRECTORY equal_opt text(T). { A = build_option(p, AST_OPTION_DATA_DIRECTORY, T); }
 partition_option(A) ::= INDEX DIRECTORY equal_opt text(T). { A = build_option(p, AST_OPTION_INDEX_DIRECTORY, T); }
@@ -314,7 +317,7 @@ partition_option(A) ::= MAX_ROWS equal_opt option_number(N). { A = build_option_
 partition_option(A) ::= MIN_ROWS equal_opt option_number(N). { A = build_option_number(p, AST_OPTION_MIN_ROWS, N); }
 partition_option(A) ::= NODEGROUP equal_opt option_number(N). { A = build_option_number(p, AST_OPTION_NODEGROUP, N); }
 storage_opt ::= .
-storage_opt ::= STORAGE.
+storage_opt ::= STORAGE(T). { build_local_clause(p, &T); }
 %type subpartitions_opt {struct ast_partitions *}
 subpartitions_opt(A) ::= . { A = build_new(p, struct ast_partitions); }
 subpartitions_opt(A) ::= LP subpartition_list(L) RP. { A = L; }

@@ -41,13 +41,15 @@ static void take_every(struct steps_parser *r) {
 
 static void take_schedule(struct steps_parser *r) {
     struct ast_schedule *schedule = &r->routine->schedule;
+    const uint8_t *start = r->token.data;
     if (steps_take(r, "EVERY")) {
         take_every(r);
-        return;
+    } else {
+        steps_expect(r, "AT");
+        schedule->time = AST_EVENT_AT;
+        schedule->at = steps_expression(r, until_clause).expr;
     }
-    steps_expect(r, "AT");
-    schedule->time = AST_EVENT_AT;
-    schedule->at = steps_expression(r, until_clause).expr;
+    schedule->source = slice_of(start, (size_t)(r->token.data - start));
 }
 
 static void take_completion(struct steps_parser *r) {

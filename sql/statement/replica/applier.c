@@ -287,6 +287,10 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
     switch ((int)type) {
     case BINLOG_EXECUTE_LOAD_QUERY:
     case BINLOG_QUERY: return on_query(applier, event, bytes);
+    case BINLOG_USER_VAR:
+    case BINLOG_INTVAR:
+    case BINLOG_RAND:
+        return applier->machine.state == OPENED ? variables_apply(applier, event) : STATUS_OK;
     case BINLOG_XID: return on_xid(applier);
     case BINLOG_XA_PREPARE: return on_xa_prepare(applier, event);
     case BINLOG_FORMAT_DESCRIPTION:
@@ -300,8 +304,6 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
     case BINLOG_HEARTBEAT_V2:
     case BINLOG_ROWS_QUERY:
     /* These prepare a statement that changes rows, which is then either filtered out or refused. */
-    case BINLOG_INTVAR:
-    case BINLOG_RAND:
     case BINLOG_BEGIN_LOAD_QUERY:
     case BINLOG_APPEND_BLOCK:
     case BINLOG_DELETE_FILE:

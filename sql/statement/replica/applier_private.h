@@ -115,4 +115,9 @@ MUST_USE enum status xa_store_end(struct applier *applier);
 MUST_USE enum status xa_decide(struct applier *applier, struct slice xid,
                                enum branch_decision decision);
 
+/* ---- variables.c ---- */
+
+/* Gives the session the value of a User_var, Intvar or Rand event. */
+MUST_USE enum status variables_apply(struct applier *applier, const struct binlog_event *event);
+
 #endif

@@ -17,6 +17,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/dictionary/ddl.h"
 #include "sql/common/stack.h"
+#include "sql/expr/locale.h"
 #include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
 #include "sql/statement/statement.h"
@@ -61,6 +62,7 @@ static enum status put_variables(struct replicated *replicated) {
     const struct binlog_query *query = &replicated->event->query;
     double time_s = replicated->event->header.time_s + query->microseconds / 1e6;
     const struct collation *utf8mb4 = collation_find(query->utf8mb4_collation);
+    const struct locale *locale = locale_of_number(query->time_names);
     const struct {
         enum variable variable;
         bool is_present;
@@ -71,6 +73,12 @@ static enum status put_variables(struct replicated *replicated) {
         {VARIABLE_sql_mode, true,
          value_of_uint(query->sql_mode & ~(uint64_t)SQL_MODE_PAD_CHAR_TO_FULL_LENGTH)},
         {VARIABLE_timestamp, true, value_of_double(time_s)},
+        {VARIABLE_auto_increment_increment, true,
+         value_of_int(MAX(query->auto_increment_increment, 1))},
+        {VARIABLE_auto_increment_offset, true, value_of_int(MAX(query->auto_increment_offset, 1))},
+        {VARIABLE_lc_time_names, true,
+         value_of_string(slice_of_text(locale != NULL ? locale_title(locale) : ""),
+                         COLLATION_DEFAULT)},
         {VARIABLE_foreign_key_checks, true,
          value_of_int((query->options & BINLOG_OPTION_NO_FOREIGN_KEY_CHECKS) == 0)},
         /* The source has enforced the first two, and has written the result of the third. */
@@ -261,6 +269,7 @@ static enum status run(struct replicated *replicated, struct slice tag) {
     struct frame *frame = session->frame;
     frame->database = frame->selected =
         filter_database(&replicated->applier->options->filter, query->database);
+    frame->repeats_mysql = query->ddl_xid != 0; /* Tessera writes no such field. */
     /* A client of BINLOG could forge the invoker, and so act as that account. */
     if (session->is_applier && query->invoker_user.size > 0) {
         struct principal *invoker = arena_new(frame->arena, struct principal);

@@ -35,8 +35,8 @@ STATEMENTS = (
     ("ALTER TABLE r SHARD_RUN_LENGTH=2, ALGORITHM=COPY", "ALTER TABLE r /*T![shard_run_length] SHARD_RUN_LENGTH = 2 */"),
     # Values that a replica would compute differently are refused, unless no row gets one.
     ("ALTER TABLE t ADD y CHAR(36) DEFAULT (UUID())", 1598),
-    ("ALTER TABLE t ADD y INT AUTO_INCREMENT UNIQUE", 1598),
-    ("ALTER TABLE t MODIFY w INT AUTO_INCREMENT UNIQUE", 1598),
+    "ALTER TABLE t ADD y INT AUTO_INCREMENT UNIQUE",
+    "ALTER TABLE t MODIFY y INT",
     "ALTER TABLE t MODIFY id INT AUTO_INCREMENT",
     ("CREATE TABLE copied AS SELECT id, u FROM t", "CREATE TABLE `copied` (\n  `id` int…"),
     ("CREATE TABLE failed (UNIQUE (u)) SELECT u FROM t", 1062, "CREATE TABLE `failed` (…", "DROP TABLE `failed`"),
@@ -75,7 +75,12 @@ STATEMENTS = (
      f"CREATE {ROOT} PROCEDURE make() whole: BEGIN -- a remark\n CREATE TABLE made (a INT); END"),
     ("CALL make()", "CREATE TABLE made (a INT)"),
     ("CREATE EVENT e ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1", f"CREATE {ROOT} EVENT e ON…"),
+    ("SET @time = '2037-01-01'",),
+    ("ALTER EVENT e ON SCHEDULE AT @time + INTERVAL 1 DAY DISABLE", f"ALTER {ROOT} EVENT e ON SCHEDULE AT '2037-01-02 00:00:00' DISABLE"),
     "DROP EVENT e",
+    ("CREATE TABLE hole (a INT PRIMARY KEY) ENGINE MEMORY", "CREATE TABLE hole (a INT PRIMARY KEY) /*T![engine] ENGINE MEMORY */"),
+    ("ALTER TABLE hole ENGINE NDB PARTITION BY KEY (a)", "ALTER TABLE hole /*T![engine] ENGINE NDB */ /*T![engine] PARTITION BY KEY ( a ) */"),
+    ("CREATE TABLESPACE s ADD DATAFILE '*/, LOGS /*.ibd'", "FLUSH OPTIMIZER_COSTS /*T![tablespace] */"),
     "CREATE ROLE reader",
     ("CREATE USER ann IDENTIFIED BY 'secret1', bob DEFAULT ROLE reader REQUIRE SSL WITH MAX_USER_CONNECTIONS 3 PASSWORD HISTORY 2 COMMENT 'it''s'",
      f"CREATE USER `ann`@`%` {HASH}, `bob`@`%` DEFAULT ROLE `reader`@`%` REQUIRE SSL WITH MAX_USER_CONNECTIONS 3 PASSWORD HISTORY 2 COMMENT 'it\\'s'"),
@@ -91,6 +96,25 @@ STATEMENTS = (
     ("INSERT INTO t (id) VALUES (3)",),
     "CREATE DATABASE last",
     "DROP DATABASE last",
+)
+
+# These follow the statements above. MySQL refuses each of them, and Tessera's warning has the given words.
+UNFOLLOWED = (
+    ("CREATE TABLE wide (a VARCHAR(65533)) CHARSET latin1", "65,535"),
+    (f"CREATE TABLE page ({', '.join(f'c{i} BINARY(255)' for i in range(32))})", "page"),
+    (f"CREATE TABLE many (id INT PRIMARY KEY, {', '.join(f'c{i} INT UNIQUE' for i in range(64))})", "64 keys"),
+    ("CREATE TABLE old (a VARCHAR(255) UNIQUE) ROW_FORMAT COMPACT", "767"),
+    ("CREATE TABLE blocks (a INT) KEY_BLOCK_SIZE 3", "KEY_BLOCK_SIZE"),
+    ("CREATE TABLE reserved (db_row_id INT)", "reserves"),
+    (f"CREATE TABLE {'表' * 60} (a INT)", "file name"),
+    ("CREATE TABLE late (a INT NOT NULL AS (1))", "generated column"),
+    ("ALTER TABLE r ADD x TEXT, ADD y TEXT, ADD FULLTEXT (x), ADD FULLTEXT (y)", "two FULLTEXT"),
+    ("ALTER TABLE child RENAME COLUMN id TO parent, ADD a INT AS (1) STORED", "foreign key"),
+    ("CREATE VIEW limited AS SELECT 1 FROM t WHERE id IN (SELECT id FROM t LIMIT 1)", "LIMIT"),
+    ("CREATE VIEW history AS SELECT id FROM mysql.tessera_dictionary_history", "only Tessera"),
+    ("CREATE PROCEDURE own() SET tessera_explain_shards = 1", "system variable"),
+    ("CREATE FUNCTION plain() RETURNS INT RETURN 1", "DETERMINISTIC"),
+    ("CREATE USER native IDENTIFIED WITH mysql_native_password", "plugin"),
 )
 
 

@@ -1,0 +1,361 @@
+/* replica_alter.c: the forms of ALTER TABLE that MySQL would refuse, or would run differently.
+ *
+ *     the difference                    Tessera as the source       Tessera as MySQL's replica
+ *     KEY places a string elsewhere     TRUNCATE deletes the rows,  stops
+ *                                       and EXCHANGE warns
+ *     a copy recomputes STORED columns  warns                       recomputes them too
+ *     no EXCHANGE after an instant      logs ALTER TABLE .. FORCE
+ *     ADD COLUMN or DROP COLUMN         first
+ *     MySQL refuses the combination     warns
+ *
+ * The first two look at the rows, so that they neither warn nor stop without a cause.
+ */
+#include "base/text.h"
+#include "cluster/dictionary.h"
+#include "cluster/table.h"
+#include "row/table/partition.h"
+#include "row/text/mysql_hash.h"
+#include "sql/catalog/storage_option.h"
+#include "sql/common/foreign_key.h"
+#include "sql/common/primary_key.h"
+#include "sql/common/quote.h"
+#include "sql/ddl/alter.h"
+#include "sql/ddl/replica.h"
+#include "sql/parse/ast_make.h"
+#include "sql/parse/parse.h"
+#include "sql/query/transaction.h"
+
+static bool concerns_mysql(struct session *session) {
+    return session->frame->repeats_mysql || (ddl_is_logged(session) && !ddl_is_replicated(session));
+}
+
+static struct ast_expr *expression_of(struct slice text, struct arena *arena) {
+    struct parse_result result;
+    enum status status = parse_expression(arena, &(struct parse_input){.text = text}, &result);
+    return status == STATUS_OK ? result.expr : NULL;
+}
+
+enum status ddl_find_row(struct session *session, const struct table_definition *table,
+                         struct slice condition) {
+    struct arena *arena = session->frame->arena;
+    const struct ast_name from = catalog_name_of(table, arena);
+    struct ast_expr *one = expression_of(SLICE_LITERAL("1"), arena);
+    struct ast_query *query = ast_make_select(arena, &(struct ast_exprs){.items = &one, .count = 1},
+                                              &from, expression_of(condition, arena));
+    query->limit.count = one;
+    struct recorder rows;
+    struct diagnostics ignored;
+    recorder_open(&rows, arena, 1);
+    diagnostics_open(&ignored, arena, 0);
+    frame_push_system(session)->diagnostics = &ignored;
+    enum status status =
+        query_record_query(session, &(struct query){.ast = ast_make_query(arena, query)}, &rows);
+    frame_pop(session);
+    transaction_roll_back(session);
+    if (status == STATUS_OK) return rows.row_count > 0 ? STATUS_OK : STATUS_END;
+    return status == STATUS_INVALID ? STATUS_OK
+                                    : diagnostics_status(session->frame->diagnostics, status);
+}
+
+/* ---- PARTITION BY KEY ---- */
+
+/* Returns the condition for the rows that MySQL may have in other partitions, or an empty text. */
+static struct slice misplaced_rows_of(const struct table_definition *table, struct arena *arena) {
+    struct buffer out = buffer_of(arena);
+    for (const struct partitioning *level = table->partitioning; level != NULL; level = level->sub)
+        for (uint32_t i = 0; level->kind == PARTITION_BY_KEY && i < level->column_count; i++) {
+            const struct column_definition *column = &table->columns[level->columns[i]];
+            if (level->count == 1 || !column_kind_is_text(column->type.kind)) continue;
+            const enum mysql_hash_match match = mysql_hash_match_of(column->type.collation);
+            if (match == MYSQL_HASH_ALL) continue;
+            if (match == MYSQL_HASH_NONE) return SLICE_LITERAL("TRUE");
+            buffer_printf(&out, "%sREGEXP_LIKE(", out.size > 0 ? " OR " : "");
+            quote_name(&out, column->name);
+            buffer_printf(&out, ", _utf8mb4'[^ -~]', _utf8mb4'c')");
+        }
+    return buffer_slice(&out);
+}
+
+enum status alter_compare_placement(struct session *session, const struct table_definition *table,
+                                    const struct table_definition *rows) {
+    if (!concerns_mysql(session)) return STATUS_OK;
+    const struct slice condition = misplaced_rows_of(table, session->frame->arena);
+    const enum status status =
+        condition.size == 0 ? STATUS_END : ddl_find_row(session, rows, condition);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    return ddl_report_divergence(session, "find the same rows in a partition, because PARTITION BY "
+                                          "KEY hashes some of these strings differently in MySQL");
+}
+
+static enum status delete_partitions(const struct ddl_alter *alter,
+                                     const struct ast_identifiers *names) {
+    struct session *session = alter->table.session;
+    const struct ast_name table = catalog_name_of(alter->old, alter->table.arena);
+    struct ast_statement *statement = ast_make_delete(alter->table.arena, &table);
+    statement->delete->tables.items[0]->partitions = *names;
+    struct answer answer = {0};
+    struct frame *frame = frame_push_system(session);
+    frame->answer = &answer;
+    frame->truncates = true;
+    enum status status = query_run_tree(session, statement);
+    if (status == STATUS_OK)
+        status = transaction_commit_implicitly(session);
+    else
+        transaction_roll_back(session);
+    frame_pop(session);
+    return status;
+}
+
+static bool names_hashed_partition(const struct partitioning *partitioning,
+                                   const struct ast_identifiers *names) {
+    for (uint32_t i = 0; i < names->count; i++)
+        if (partitioning->sub == NULL ||
+            partition_find(partitioning, names->items[i]) == PARTITION_NONE)
+            return true;
+    return false;
+}
+
+enum status alter_truncate_by_rows(struct ddl_alter *alter, const struct ast_alter *action) {
+    struct session *session = alter->table.session;
+    if (action->kind != AST_ALTER_TRUNCATE_PARTITIONS || !concerns_mysql(session) ||
+        misplaced_rows_of(alter->old, alter->table.arena).size == 0 ||
+        !names_hashed_partition(alter->old->partitioning, &action->names))
+        return STATUS_OK;
+    alter->based_on = schema_version(session->schema);
+    if (ddl_is_replicated(session)) return alter_compare_placement(session, alter->old, alter->old);
+    const enum status status = delete_partitions(alter, &action->names);
+    return status == STATUS_OK ? STATUS_END : status;
+}
+
+/* ---- EXCHANGE PARTITION ---- */
+
+static bool adds_or_drops_column(const struct ddl_alter *alter) {
+    for (uint32_t i = 0; i < alter->table.column_count; i++)
+        if (alter->sources[i] < 0) return true;
+    return alter->table.column_count != table_visible_column_count(alter->old);
+}
+
+void alter_note_instant_columns(const struct ddl_alter *alter, struct table_definition *wanted) {
+    const enum storage_option option = STORAGE_OPTION_INSTANT_COLUMNS;
+    if (ddl_is_logged(alter->table.session) && adds_or_drops_column(alter))
+        storage_option_set(wanted, option, SLICE_LITERAL("1"), alter->table.arena);
+    else if (alter->is_forced && storage_option_get(wanted, option).size > 0)
+        storage_option_set(wanted, option, SLICE_EMPTY, alter->table.arena);
+}
+
+/* Runs an ALTER TABLE .. FORCE, which enters the binlog as a statement of its own. */
+static enum status force_rebuild(struct session *session, const struct table_definition *table) {
+    struct buffer text = buffer_of(session->frame->arena);
+    buffer_printf(&text, "ALTER TABLE ");
+    quote_name(&text, table->database);
+    buffer_append_byte(&text, '.');
+    quote_name(&text, table->name);
+    buffer_printf(&text, " FORCE");
+    struct parse_result result;
+    enum status status = parse_single_statement(
+        text.arena, &(struct parse_input){.text = buffer_slice(&text)}, &result);
+    if (status != STATUS_OK) return diagnostics_status(session->frame->diagnostics, status);
+    struct frame *frame = frame_push(session);
+    frame->statement = result.statement;
+    frame->source = result.statement->source;
+    status = ddl_alter_table_run(session, result.statement);
+    frame_pop(session);
+    return status == STATUS_OK ? STATUS_OLD_SCHEMA : status;
+}
+
+static const char *exchange_obstacle(const struct table_definition *partitioned,
+                                     const struct table_definition *plain) {
+    const enum storage_option block = STORAGE_OPTION_KEY_BLOCK_SIZE;
+    if (strcmp(storage_option_row_format(partitioned), storage_option_row_format(plain)) != 0 ||
+        !slice_equal(storage_option_get(partitioned, block), storage_option_get(plain, block)))
+        return "exchange a partition with a table of another ROW_FORMAT or KEY_BLOCK_SIZE";
+    if (storage_option_get(plain, STORAGE_OPTION_MAX_ROWS).size > 0 ||
+        storage_option_get(plain, STORAGE_OPTION_MIN_ROWS).size > 0)
+        return "exchange a partition unless it has the table's MAX_ROWS and MIN_ROWS";
+    return NULL;
+}
+
+enum status alter_prepare_exchange(struct session *session,
+                                   const struct table_definition *partitioned,
+                                   const struct table_definition *plain) {
+    if (!ddl_is_logged(session) || ddl_is_replicated(session)) return STATUS_OK;
+    const struct table_definition *tables[] = {partitioned, plain};
+    for (size_t i = 0; i < ARRAY_COUNT(tables); i++)
+        if (storage_option_get(tables[i], STORAGE_OPTION_INSTANT_COLUMNS).size > 0)
+            return force_rebuild(session, tables[i]);
+    ddl_note_obstacle(session, exchange_obstacle(partitioned, plain));
+    return STATUS_OK;
+}
+
+/* ---- generated columns ---- */
+
+static bool calls_session_function(struct slice text) {
+    static const char *const calls[] = {"week(",        "dayname(",       "monthname(",
+                                        "date_format(", "from_unixtime(", "unix_timestamp("};
+    for (size_t i = 0; i < ARRAY_COUNT(calls); i++)
+        if (text_mentions(text, calls[i])) return true;
+    return false;
+}
+
+/* Returns the condition for the rows with a STORED value that the ALTER keeps, but that this
+ * session would compute differently. It is empty if no such column depends on the session. */
+static struct slice stale_rows_of(const struct ddl_alter *alter, const int32_t *copied) {
+    const struct ddl_table *table = &alter->table;
+    uint8_t *varies = arena_alloc_zeroed(table->arena, table->column_count);
+    struct buffer out = buffer_of(table->arena);
+    for (uint32_t i = 0; i < table->column_count; i++)
+        varies[i] = table->columns[i].type.kind == COLUMN_TIMESTAMP;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
+        if ((column->options & COLUMN_GENERATED) == 0) continue;
+        varies[i] = varies[i] || calls_session_function(column->default_text) ||
+                    ddl_text_find_column(table, column->default_text, varies) >= 0;
+        if (!varies[i] || copied[i] < 0 || column_is_virtual(column)) continue;
+        buffer_printf(&out, "%sNOT (", out.size > 0 ? " OR " : "");
+        quote_name(&out, alter->old->columns[copied[i]].name);
+        buffer_printf(&out, " <=> (");
+        buffer_append(&out, column->default_text);
+        buffer_printf(&out, "))");
+    }
+    return buffer_slice(&out);
+}
+
+/* A Query event has no field for these two variables. */
+static const char *setting_obstacle(const struct ddl_alter *alter, const int32_t *copied) {
+    const struct settings *settings = alter->table.session->settings;
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        const struct column_definition *column = &alter->table.columns[i];
+        const bool is_stored = (column->options & COLUMN_GENERATED_STORED) != 0;
+        if (column_is_virtual(column) || (copied[i] >= 0 && !is_stored)) continue;
+        if (settings->week_format != 0 && text_mentions(column->default_text, "week("))
+            return "compute a column with this session's default_week_format";
+        if (settings->division_scale != DECIMAL_DIV_INCREMENT &&
+            text_mentions(column->default_text, "/"))
+            return "compute a column with this session's div_precision_increment";
+    }
+    return NULL;
+}
+
+static enum status compare_generated(struct ddl_alter *alter,
+                                     const struct table_definition *wanted) {
+    struct session *session = alter->table.session;
+    const int32_t *copied = alter_copied_sources(alter, wanted);
+    const struct slice condition = stale_rows_of(alter, copied);
+    ddl_note_obstacle(session, setting_obstacle(alter, copied));
+    if (condition.size == 0) return STATUS_OK;
+    if (alter->based_on == 0) alter->based_on = schema_version(session->schema);
+    const enum status status = ddl_find_row(session, alter->old, condition);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    alter->recomputes = session->frame->repeats_mysql;
+    ddl_note_obstacle(session, "keep the values of a STORED column. It computes them again with "
+                               "this session's time zone and locale, and gets other results");
+    return STATUS_OK;
+}
+
+/* ---- combinations that MySQL refuses ---- */
+
+static bool is_in_foreign_key(const struct ddl_alter *alter, uint32_t place) {
+    const struct ddl_table *table = &alter->table;
+    for (uint32_t i = 0; i < table->foreign_key_count; i++)
+        for (uint32_t p = 0; p < table->foreign_keys[i].part_count; p++)
+            if (table->foreign_keys[i].columns[p] == place) return true;
+    const struct table *old = schema_table_by_id(table->session->schema, alter->old->id);
+    const struct slice name = alter->old->columns[alter->sources[place]].name;
+    for (uint32_t i = 0; old != NULL && i < old->child_key_count; i++) {
+        const struct table *child =
+            schema_table_by_id(table->session->schema, old->child_keys[i].table_id);
+        if (child == NULL) continue;
+        const struct foreign_key_definition *key =
+            &child->definition->foreign_keys[old->child_keys[i].foreign_key];
+        for (uint32_t p = 0; p < key->part_count; p++)
+            if (slice_equal_nocase(key->parent_columns[p], name)) return true;
+    }
+    return false;
+}
+
+static bool renames_foreign_key_column(const struct ddl_alter *alter) {
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        const int32_t source = alter->sources[i];
+        if (source >= 0 &&
+            !slice_equal_nocase(alter->old->columns[source].name, alter->table.columns[i].name) &&
+            is_in_foreign_key(alter, i))
+            return true;
+    }
+    return false;
+}
+
+/* InnoDB loses track of such a column if the same statement gives columns other positions. */
+static bool moves_columns(const struct ddl_alter *alter) {
+    for (uint32_t i = 0; i < alter->table.column_count; i++)
+        if (alter->sources[i] >= 0 && alter->sources[i] != (int32_t)i) return true;
+    return false;
+}
+
+/* CONVERT TO keeps the bytes of an ENUM's or SET's members in MySQL, and their characters here. */
+static bool converts_members(const struct ddl_alter *alter) {
+    for (uint32_t i = 0; alter->converts_charset && i < alter->table.column_count; i++) {
+        if (alter->sources[i] < 0) continue;
+        const struct column_type *from = &alter->old->columns[alter->sources[i]].type;
+        const struct column_type *to = &alter->table.columns[i].type;
+        for (uint32_t m = 0;
+             from->collation != to->collation && m < MIN(from->member_count, to->member_count); m++)
+            if (!slice_equal(from->members[m], to->members[m])) return true;
+    }
+    return false;
+}
+
+/* A strict copy refuses a stored zero date, and the value of a VIRTUAL column that does not fit. */
+static bool may_have_lax_values(const struct ddl_table *table) {
+    for (uint32_t i = 0; i < table->column_count; i++)
+        if (column_is_virtual(&table->columns[i]) || ddl_has_date(&table->columns[i].type))
+            return true;
+    return false;
+}
+
+enum status alter_compare_dropped_column(const struct ddl_alter *alter, uint32_t place) {
+    const struct ddl_table *table = &alter->table;
+    const struct ast_statement *statement = table->session->frame->statement;
+    if (!concerns_mysql(table->session) || ddl_is_temporary(alter->old) ||
+        statement->kind != AST_ALTER_TABLE)
+        return STATUS_OK;
+    bool is_keyed = index_has_column(&table->primary, place);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        is_keyed = is_keyed || index_has_column(&table->indexes[i], place);
+    const struct ast_alters *actions = &statement->alter_table->actions;
+    for (uint32_t i = 0; is_keyed && i < actions->count; i++)
+        if (actions->items[i].kind == AST_ALTER_ADD_COLUMN &&
+            slice_equal_nocase(actions->items[i].column->name, table->columns[place].name))
+            return ddl_report_divergence(table->session,
+                                         "get the same keys, because MySQL passes those of a "
+                                         "dropped column to a new one of that name");
+    return STATUS_OK;
+}
+
+static const char *engine_obstacle(const struct ddl_alter *alter,
+                                   const struct table_definition *wanted) {
+    if ((alter->old->shard_clause != NULL && wanted->partitioning != NULL &&
+         !alter->repartitions) ||
+        (alter->old->partitioning != NULL && wanted->shard_clause != NULL))
+        return "follow a change between partitions and NDB's PARTITION BY KEY";
+    return NULL;
+}
+
+enum status alter_compare_with_mysql(struct ddl_alter *alter,
+                                     const struct table_definition *wanted) {
+    struct session *session = alter->table.session;
+    if (!concerns_mysql(session)) return STATUS_OK;
+    ddl_note_obstacle(session, engine_obstacle(alter, wanted));
+    if (renames_foreign_key_column(alter) && (alter->is_copied_by_mysql || moves_columns(alter)))
+        ddl_note_obstacle(session, "rename a column of a foreign key in a statement that moves "
+                                   "columns or copies the table. Use two statements");
+    const bool reinserts = alter_numbers_rows(alter) && primary_key_presented(alter->old) == NULL &&
+                           !ddl_is_replicated(session);
+    if (!alter->is_copied_by_mysql) return reinserts ? compare_generated(alter, wanted) : STATUS_OK;
+    session->frame->needs_lax_mode =
+        (session->settings->eval_mode & EVAL_STRICT) != 0 && may_have_lax_values(&alter->table);
+    if (converts_members(alter))
+        return ddl_report_divergence(
+            session,
+            "convert the members of an ENUM or SET alike, because MySQL keeps their bytes");
+    return compare_generated(alter, wanted);
+}
