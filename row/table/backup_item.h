@@ -71,9 +71,9 @@ enum restore_flag {
     RESTORE_DISABLES_EVENTS = 2,
     /* Events are disabled as on a replica, and existing accounts and databases are replaced. */
     RESTORE_SEEDS_STANDBY = 4,
-    /* The call fails with ER_VIEW_INVALID (1356) if a MySQL replica could not create the view yet.
-     */
-    RESTORE_DEFERS_VIEW = 8,
+    /* While the binlog is on, a view or table that refers to a missing object fails with
+     * ER_NO_SUCH_TABLE (1146), so that the caller can install that object first. */
+    RESTORE_DEFERS = 8,
     /* The account is installed, and the call writes its grants to the binlog. */
     RESTORE_LOGS_GRANTS = 16,
 };

@@ -13,6 +13,7 @@
 #include "row/table/dictionary_table.h"
 #include "row/table/table_settle.h"
 #include "sql/catalog/account.h"
+#include "sql/catalog/named_grant.h"
 #include "sql/catalog/persisted.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/storage_option.h"
@@ -171,10 +172,20 @@ enum status install_table(struct session *session, struct slice bytes,
 
 /* ---- views and stored programs ---- */
 
+/* A text that does not parse is safe, because the binder takes it for an invalid view. */
+static bool query_is_sound(struct session *session, struct slice text) {
+    struct parse_input input = {.text = text, .waiter = session->waiter};
+    struct parse_result parsed;
+    const enum status status = parse_statement(session->frame->arena, &input, &parsed);
+    if (status != STATUS_OK) return status == STATUS_INVALID || status == STATUS_UNSUPPORTED;
+    input.mode = PARSE_NO_PARAMETERS;
+    return parse_single_statement(session->frame->arena, &input, &parsed) == STATUS_OK &&
+           parsed.statement->kind == AST_SELECT;
+}
+
 static bool view_map(struct session *session, const struct install_target *target,
                      struct pack_change *change) {
     struct arena *arena = session->frame->arena;
-    struct parse_result parsed;
     struct slice user, host;
     struct view view;
     if (!table_name_is_legal(backup_item_name(ITEM_VIEW, change->name)) ||
@@ -183,12 +194,8 @@ static bool view_map(struct session *session, const struct install_target *targe
     struct buffer definer = buffer_of(arena);
     view_definer(&view, arena, &user, &host);
     role_put_name(&definer, user, host);
-    const struct parse_input input = {
-        .text = view.text, .mode = PARSE_NO_PARAMETERS, .waiter = session->waiter};
     if (host.size == 0 || !word_is_plain(view.algorithm) ||
-        !slice_equal(buffer_slice(&definer), view.definer) ||
-        parse_single_statement(arena, &input, &parsed) != STATUS_OK ||
-        parsed.statement->kind != AST_SELECT)
+        !slice_equal(buffer_slice(&definer), view.definer) || !query_is_sound(session, view.text))
         return false;
     if (slice_equal(view.database, change->database))
         view.database = name_or(target->database, view.database);
@@ -247,7 +254,14 @@ static bool account_is_sound(const struct pack_change *change, struct arena *are
     if (account_decode(change->object, arena, &account) != STATUS_OK) return false;
     for (uint32_t i = 0; i < account.routine_count; i++)
         if (account.routines[i].kind > AST_FUNCTION) return false;
-    return word_is_plain(account.plugin) && account.tls <= ACCOUNT_TLS_X509 &&
+    for (uint32_t i = 0; i < account.named_count; i++) {
+        const struct named_grant *grant = &account.named[i];
+        if (grant->kind > NAMED_RESTRICTION ||
+            (grant->kind == NAMED_DYNAMIC && !word_is_plain(grant->name)))
+            return false;
+    }
+    return word_is_plain(account.plugin) && account.tls <= ACCOUNT_TLS_SPECIFIED &&
+           password_is_hash_of(account.plugin, account.stored) &&
            slice_equal(change->name, account_object_name(account.user, account.host, arena));
 }
 

@@ -210,7 +210,7 @@ static enum status make(struct session *session, struct account *account, struct
 /* Returns whether `hash` has the plugin's format. caching_sha2_password stores "$A$", the rounds, a
  * salt and a digest in 70 bytes. mysql_native_password stores "*" and a SHA-1 digest in
  * hexadecimal. */
-static bool is_hash_of(struct slice plugin, struct slice hash) {
+bool password_is_hash_of(struct slice plugin, struct slice hash) {
     if (hash.size == 0 || !is_known(plugin)) return true;
     if (slice_equal(plugin, PLUGIN_SHA2))
         return hash.size == 70 && slice_equal(slice_part(hash, 0, 3), SLICE_LITERAL("$A$"));
@@ -251,7 +251,7 @@ enum status password_put(struct session *session, struct account *account,
         status = check_history(session, account, spec->password);
         if (status == STATUS_OK) status = make(session, account, spec->password);
         if (status != STATUS_OK) return status;
-    } else if (is_hash_of(account->plugin, spec->password)) {
+    } else if (password_is_hash_of(account->plugin, spec->password)) {
         account->stored = spec->password;
     } else {
         return diagnostics_error(session->frame->diagnostics, ER_PASSWORD_FORMAT);

@@ -13,6 +13,8 @@ void user_name(const struct session *session, const struct ast_account *ast, str
                struct slice *host_out);
 /* Formats the account as 'user'@'host' in the statement's arena. */
 const char *user_text(struct session *session, const struct ast_account *ast);
+/* Returns whether `hash` is empty or has the format of the authentication plugin. */
+bool password_is_hash_of(struct slice plugin, struct slice hash);
 /* Fails with ER_WRONG_STRING_LENGTH (1470) if the user or the host name is too long. */
 MUST_USE enum status user_check_lengths(struct session *session, const struct ast_account *ast);
 /* Returns the account, or NULL if it does not exist. The pointer is valid until the daemon's list

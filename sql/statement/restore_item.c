@@ -138,6 +138,16 @@ static enum status table_create(struct installation *installation,
                                 .database = definition->database,
                                 .name = definition->name,
                                 .definition = definition};
+    const bool defers =
+        (installation->request->flags & RESTORE_DEFERS) && restore_is_logged(session);
+    for (uint32_t i = 0; defers && i < definition->foreign_key_count; i++) {
+        const struct foreign_key_definition *key = &definition->foreign_keys[i];
+        if (!slice_equal(key->table, definition->name) &&
+            schema_table(session->schema, key->database, key->table) == NULL)
+            return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
+                                     session_text(session, key->database),
+                                     session_text(session, key->table));
+    }
     installation->query = restore_logged_table(session, definition);
     enum status status = ddl_check_database(session, definition->database);
     if (status == STATUS_OK) status = dictionary_change(session, &change);
@@ -182,9 +192,8 @@ static enum status view_install(struct installation *installation) {
     const struct slice name = installation->item.name;
     if (schema_table(session->schema, entry->database, name) != NULL)
         return refuse_taken(session, name);
-    if ((installation->request->flags & RESTORE_DEFERS_VIEW) &&
-        restore_view_is_refused(session, entry))
-        return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
+    if ((installation->request->flags & RESTORE_DEFERS) && restore_view_is_refused(session, entry))
+        return diagnostics_error(session->frame->diagnostics, ER_NO_SUCH_TABLE,
                                  session_text(session, entry->database),
                                  session_text(session, name));
     return entry_commit(installation, restore_logged_view(session, entry));

@@ -88,8 +88,8 @@ static bool item_create(struct restore *restore, uint32_t place, uint32_t flags)
     enum status status = item->kind == ITEM_TRIGGERS && table_has_failed(restore, item)
                              ? STATUS_INVALID
                              : restore_install(restore, place, flags);
-    if (status == STATUS_ABORTED && (flags & RESTORE_DEFERS_VIEW) &&
-        job->link.error_number == ER_VIEW_INVALID)
+    if (status == STATUS_ABORTED && (flags & RESTORE_DEFERS) &&
+        job->link.error_number == ER_NO_SUCH_TABLE)
         return true;
     if (status == STATUS_OK && item->kind == ITEM_ACCOUNT && (flags & RESTORE_LOGS_GRANTS) == 0)
         return true;
@@ -114,26 +114,28 @@ static bool kind_create(struct restore *restore, enum backup_item_kind kind, uin
     return true;
 }
 
-/* Each pass creates at least the views whose own views exist. The views that remain are invalid. */
-static bool views_create(struct restore *restore) {
+/* Each pass creates the views whose own views exist, or the tables whose parents exist. Those that
+ * remain refer to a missing object or to each other. */
+static bool kind_create_in_order(struct restore *restore, enum backup_item_kind kind) {
     for (uint32_t before = UINT32_MAX;;) {
         uint32_t count = 0;
         for (uint32_t i = 0; i < restore->backup.definitions.item_count; i++)
-            count += item_is_due(restore, i, ITEM_VIEW);
-        if (count == before) return kind_create(restore, ITEM_VIEW, 0);
-        if (!kind_create(restore, ITEM_VIEW, RESTORE_DEFERS_VIEW)) return false;
+            count += item_is_due(restore, i, kind);
+        if (count == before) return kind_create(restore, kind, 0);
+        if (!kind_create(restore, kind, RESTORE_DEFERS)) return false;
         before = count;
     }
 }
 
 bool restore_create_tables(struct restore *restore) {
     return kind_create(restore, ITEM_TABLESPACES, 0) && kind_create(restore, ITEM_DATABASE, 0) &&
-           kind_create(restore, ITEM_TABLE, 0);
+           kind_create_in_order(restore, ITEM_TABLE);
 }
 
 bool restore_create_rest(struct restore *restore) {
     return kind_create(restore, ITEM_PROCEDURE, 0) && kind_create(restore, ITEM_FUNCTION, 0) &&
            kind_create(restore, ITEM_TRIGGERS, 0) && kind_create(restore, ITEM_ACCOUNT, 0) &&
-           views_create(restore) && kind_create(restore, ITEM_ACCOUNT, RESTORE_LOGS_GRANTS) &&
+           kind_create_in_order(restore, ITEM_VIEW) &&
+           kind_create(restore, ITEM_ACCOUNT, RESTORE_LOGS_GRANTS) &&
            kind_create(restore, ITEM_EVENT, 0) && kind_create(restore, ITEM_VARIABLE, 0);
 }

@@ -212,6 +212,27 @@ def test_loose_definitions_and_persisted_variables_are_restored(tmp_path):
         assert query(server.port, "SELECT @@time_zone, @@read_only, @@lock_wait_timeout > 9") == (("+02:00", 0, 1),)
 
 
+@pytest.mark.slow
+def test_a_restore_reaches_a_standby_that_a_backup_has_seeded(cluster, store, tmp_path):
+    with Cluster(*EMBEDDED, "--binlog") as primary, Cluster(*EMBEDDED, "--binlog") as standby:
+        primary.mysql("CREATE DATABASE d; USE d; CREATE TABLE p (k CHAR PRIMARY KEY, gone INT) CHARSET latin1;"
+                      "CREATE TABLE c (k CHAR, FOREIGN KEY (k) REFERENCES p (k)) CHARSET latin1; CREATE VIEW v AS SELECT gone FROM p;"
+                      "SET foreign_key_checks = 0; ALTER TABLE p CONVERT TO CHARACTER SET utf8mb4, DROP gone;"
+                      "ALTER USER root@localhost COMMENT 'primary'")
+        standby.mysql("SET sql_log_bin = 0; CREATE USER stranger")
+        succeed("backup", tmp_path, "--data", primary.data)
+        succeed("restore", tmp_path, "--standby", "--data", standby.data)
+        standby.mysql(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {primary.port}, SOURCE_USER = 'root',"
+                      "SOURCE_AUTO_POSITION = 1; START REPLICA")
+        said = succeed("restore", tmp_path, "--database", "d", "--as", "again", "--data", primary.data)
+        assert "invalid view 'v'" in said and "half-converted foreign key" in said
+        succeed("restore", store, "--data", primary.data)
+        assert wait_until(lambda: standby.mysql("SELECT @@gtid_executed") == primary.mysql("SELECT @@gtid_executed"))
+        for statement in "SELECT user FROM mysql.user ORDER BY 1", "SHOW CREATE USER root@localhost", "SHOW GRANTS FOR ann":
+            assert standby.mysql(statement) == primary.mysql(statement)
+        assert standby.mysql("CHECKSUM TABLE shop.kinds, shop.big") == cluster.mysql("CHECKSUM TABLE shop.kinds, shop.big")
+
+
 def test_a_backup_that_has_lost_a_file_is_not_called_complete(cluster, tmp_path):
     with stalled(cluster.port, "backup", tmp_path, "--file-size", "64K"):
         assert wait_until(lambda: has_progress(tmp_path))
