@@ -511,6 +511,10 @@ static enum gtid_next_use gtid_use_of(const struct ast_statement *statement) {
         return kind == AST_CREATE_TABLE && statement->create_table->query != NULL
                    ? GTID_NEXT_DDL_AND_ROWS
                    : GTID_NEXT_DDL;
+    /* MySQL logs these under a GTID, which the output of mysqlbinlog must use up here too. */
+    if (kind == AST_FLUSH || kind == AST_ANALYZE_TABLE || kind == AST_OPTIMIZE_TABLE ||
+        kind == AST_REPAIR_TABLE)
+        return GTID_NEXT_DDL;
     bool writes =
         (statement_is_query(kind) && kind != AST_SELECT) || kind == AST_LOAD || kind == AST_BINLOG;
     return writes ? GTID_NEXT_DML : GTID_NEXT_OTHER;

@@ -151,7 +151,7 @@ class Pair:
         catch_up(self.mysql, self.tessera)
         run(self.tessera, "STOP REPLICA")
         run(self.mysql, "FLUSH BINARY LOGS")
-        self.make("piped", "\n".join(line for line in CHANGES.splitlines() if not line.startswith("XA ")))
+        self.make("piped", CHANGES)
         text = self.tool("mysqlbinlog", "--read-from-remote-server", value(self.mysql, "SHOW BINARY LOG STATUS"))
         for _ in range(2):  # The second time, every transaction is skipped.
             self.load(text, self.cluster.port)

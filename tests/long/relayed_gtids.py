@@ -7,6 +7,7 @@ The last line is "N passed, M failed".
 """
 import concurrent.futures
 import os
+import subprocess
 import sys
 import threading
 
@@ -22,7 +23,8 @@ CLUSTER_OPTIONS = ("--storage", "1", "--replicas", "1", "--shards", "4", "--sql"
 # Twenty small events change more bytes than the journal of a batch holds.
 WIDE = ("CREATE TABLE wide (id INT PRIMARY KEY, n INT, b LONGBLOB)\nINSERT INTO wide VALUES (1, 0, REPEAT('x', 500000))\n"
         + "UPDATE wide SET n = n + 1\n" * 20)
-CASCADES = "\n".join(f"UPDATE parent SET id = {new} WHERE id = {old}\nUPDATE child SET id = id + 100" for old, new in ((1, 7), (7, 8)))
+CASCADES = "\n".join(f"UPDATE parent SET id = {new} WHERE id = {old}\nUPDATE child SET id = id + 100 WHERE parent = {new}"
+                     for old, new in ((1, 7), (7, 8)))
 
 
 def follow(replica, source):
@@ -45,6 +47,20 @@ def pass_along(servers, database, settings):
         run(replica, "STOP REPLICA")
         expect_equal(source, replica, database)
         expect(logged_gtids(replica) == logged_gtids(source), f"port {replica.port} has {value(replica, 'SELECT @@gtid_executed')}")
+
+
+def load_through_mysqlbinlog(source):
+    def client(name, port, *arguments, text=None):
+        command = [os.path.join(launch.mysql_directory(), "bin", name), "--no-defaults", "-h127.0.0.1", f"-P{port}", "-uroot", *arguments]
+        return subprocess.run(command, input=text, stdout=subprocess.PIPE, check=True).stdout
+
+    text = client("mysqlbinlog", source.port, "--read-from-remote-server", value(source, "SHOW BINARY LOG STATUS"))
+    with Cluster("--embedded", "--binlog") as cluster, connect(cluster.port) as target:
+        for _ in range(2):  # The second time, every transaction is skipped.
+            client("mysql", cluster.port, "--binary-mode", text=text)
+            expect_equal(source, target, "tagged")
+            expect([gtid for _, gtid in logged_gtids(target)] == [gtid for _, gtid in logged_gtids(source)],
+                   f"the cluster has {value(target, 'SELECT @@gtid_executed')}")
 
 
 def move_with_the_primary(east, west, consumer):
@@ -84,6 +100,7 @@ def main():
         cases.run("a chain has the same transactions everywhere", pass_along, servers, "plain", "binlog_row_image = FULL")
         cases.run("so it has with tags and minimal images", pass_along, servers, "tagged",
                   "binlog_row_image = MINIMAL, gtid_next = 'AUTOMATIC:blue'")
+        cases.run("so has a cluster that loads the output of mysqlbinlog", load_through_mysqlbinlog, servers[0])
         cases.run("MySQL moves to the new primary, and back", move_with_the_primary, *servers[1:])
     cases.end()
 

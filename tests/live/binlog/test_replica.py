@@ -133,7 +133,7 @@ def test_gtid_next_gives_each_kind_of_transaction_its_gtid(source, replica):
                "BEGIN\nCOMMIT": "Query Query", "ALTER TABLE shop.given MODIFY n BIGINT": "Query",
                "CREATE TABLE shop.chosen SELECT * FROM shop.given": "Query Query Write_rows Xid",
                "XA START 'x'\nINSERT INTO shop.given VALUES (2)\nXA END 'x'\nXA PREPARE 'x'": "Query Query",
-               "XA COMMIT 'x'": "Query Write_rows Xid"}
+               "XA COMMIT 'x'": "Query Write_rows Xid", "ANALYZE TABLE shop.given": "Query Query"}
     starts = {side: run(side, "SHOW BINARY LOG STATUS")[0] for side in (source, replica)}
     for number, script in 2 * list(enumerate(scripts, 1)):  # The second round is skipped.
         run_all(source, f"SET gtid_next = '{OTHER}:{number}'\n{script}\nSET gtid_next = AUTOMATIC")
