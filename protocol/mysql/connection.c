@@ -35,6 +35,8 @@
 
 /* Input up to this size is exempt from the memory limit (PROTOCOL-CONNECTION-6). */
 #define SHORT_PACKET_BYTES (256 * KIB)
+/* Client libraries send a file in pieces of up to this size, even if max_allowed_packet is less. */
+#define FILE_PIECE_BYTES ((size_t)16 * 1024)
 
 enum connection_state { GREETING, TLS, LOGIN, READY, DROPPING, EXECUTING, INFILE, CLOSED };
 
@@ -172,6 +174,7 @@ static enum status connection_packet(struct protocol *protocol, struct slice *pa
     enum packet_order order = uses_compression ? PACKET_ORDER_ADOPTED : PACKET_ORDER_CHECKED;
     size_t bytes_max =
         is_unauthenticated(protocol) ? LOGIN_PACKET_BYTES_MAX : (size_t)protocol->packet_bytes_max;
+    if (protocol->machine.state == INFILE) bytes_max = MAX(bytes_max, FILE_PIECE_BYTES);
     enum status status;
     do {
         status = packet_take(&protocol->input, bytes_max, order, &protocol->sequence, payload_out);

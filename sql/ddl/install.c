@@ -30,13 +30,9 @@ enum status install_refuse(struct session *session) {
                                   "The definition is damaged, or its name is illegal");
 }
 
-static bool text_is_legal(struct slice text) {
-    return charset_check(CHARSET_UTF8MB4, text) == text.size &&
-           (text.size == 0 || memchr(text.data, 0, text.size) == NULL);
-}
-
 static bool name_is_legal(struct slice name) {
-    return text_is_legal(name) && charset_length(CHARSET_UTF8MB4, name) <= IDENTIFIER_CHARS_MAX;
+    return charset_check(CHARSET_UTF8MB4, name) == name.size &&
+           charset_length(CHARSET_UTF8MB4, name) <= IDENTIFIER_CHARS_MAX;
 }
 
 /* The server's own databases and tables have names that end with a space. */

@@ -128,7 +128,9 @@ def stalled(port, *arguments):
 def test_a_backup_is_restored_into_another_shape(cluster, store):
     assert "is intact" in succeed("backup", "verify", store)
     with Cluster(*EMBEDDED) as target:
+        target.mysql("SET GLOBAL max_allowed_packet = 1024")
         assert "8012 rows" in succeed("restore", store, "--data", target.data)
+        target.mysql("SET GLOBAL max_allowed_packet = DEFAULT")
         expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
         for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
                           "SHOW CREATE DATABASE shop", "SHOW CREATE USER ann", "SHOW GRANTS FOR ann", "SHOW TABLES FROM mysql",
