@@ -124,7 +124,8 @@ struct evaluation {
     struct value *values;
     bool has_added;   /* A VIRTUAL column has got a value that the row does not record. */
     bool key_differs; /* The value of a STORED or keyed column is not the recorded one. */
-    bool has_failed;  /* An expression has no value, or a CHECK constraint is false. */
+    bool has_failed;  /* The expression of a column has no value. */
+    bool violates;    /* A CHECK constraint is false or has no value. */
 };
 
 static enum status expressions_open(struct dml_logging *logging) {
@@ -171,7 +172,7 @@ static void evaluate_checks(const struct bound_checks *checks, struct eval_conte
         if (check->definition->state != CONSTRAINT_PUBLIC) continue;
         for (uint32_t c = 0; c < check->column_count; c++)
             eval->slots[checks->row_slot + check->columns[c]] = result->values[check->columns[c]];
-        result->has_failed |= expr_truth(check->condition, eval, &truth) != STATUS_OK || truth == 0;
+        result->violates |= expr_truth(check->condition, eval, &truth) != STATUS_OK || truth == 0;
     }
 }
 
@@ -212,14 +213,15 @@ static enum status restate(struct row_restater *restater, struct slice row, stru
     return dml_encode(logging->execution, logging->table->layout, result.values, arena, row_out);
 }
 
-/* LOGGING-3. A replica needs the keys of the old row to remove its index entries. */
+/* LOGGING-3. A replica computes the columns of the old row too, but checks only the new one. */
 static enum status check_write(struct dml_logging *logging, const struct row_write *write) {
     struct evaluation old = {0}, new = {0};
     if (write->kind == ROW_INSERT || row_is_stub(write->old_row)) return STATUS_OK;
     enum status status = evaluate(logging, write->old_row, &old);
     if (status == STATUS_OK && write->kind == ROW_UPDATE)
         status = evaluate(logging, write->row, &new);
-    if (status == STATUS_OK && (old.key_differs || new.key_differs || new.has_failed))
+    if (status == STATUS_OK &&
+        (old.key_differs || old.has_failed || new.key_differs || new.has_failed || new.violates))
         warn(logging, "a row that was written under other settings, or before the expression");
     return status;
 }
