@@ -53,7 +53,7 @@ static enum status lock_position(struct applier *applier, const struct replica_s
 
 static enum status store_position(struct applier *applier) {
     const struct replica_state state = batch_state(applier, &applier->batch.arena);
-    if (PLANTED(EARLY_POSITION)) applier->boundary = applier->read;
+    if (PLANTED(STALE_POSITION) && applier->batch.added_count > 1) return STATUS_OK;
     if (applier->position_name.size == 0) return STATUS_OK;
     return batch_report(applier,
                         replica_state_write(&state, &applier->batch.position,
