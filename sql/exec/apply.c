@@ -17,7 +17,7 @@
  *     IN, ANY       1 if some comparison is true, else NULL if some is unknown, else 0
  *     ALL           0 if some comparison is false, else NULL if some is unknown, else 1
  */
-#include "row/text/collation.h"
+#include "row/format/row.h"
 #include "sql/exec/gather.h"
 #include "sql/exec/in_subquery.h"
 
@@ -152,7 +152,7 @@ static bool is_current(const struct applied *applied, const struct bound_subquer
     for (uint32_t i = 0; i < subquery->outer_slot_count; i++) {
         const struct value *now = &slots[subquery->outer_slots[i]];
         if (now->kind != applied->outer[i].kind || now->collation != applied->outer[i].collation ||
-            value_compare_total(now, &applied->outer[i], COLLATION_BINARY) != 0) {
+            !row_values_identical(now, &applied->outer[i])) {
             return false;
         }
     }
