@@ -48,6 +48,10 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
                                             .now_epoch_us = session->command->now_us};
     struct column_type type = column->type;
     struct value source = *given, converted;
+    uint8_t memory[VALUE_TEXT_BYTES_MAX];
+    /* MySQL shows a default member with an emoji as a hexadecimal literal (LITERAL-1). */
+    if (type.member_count > 0 && source.kind == VALUE_BIT)
+        source = value_of_binary(value_text(given, memory));
     if (type.kind == COLUMN_TIMESTAMP) type.kind = COLUMN_DATETIME;
     enum status status = value_convert(&source, &type, &options, table->arena, &converted);
     if (status != STATUS_OK) return refuse_default(table, column);

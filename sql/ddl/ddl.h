@@ -424,6 +424,9 @@ MUST_USE enum status grant_check_grantor(struct session *session,
 bool grant_revokes_everything(const struct ast_statement *statement);
 /* Checks that the session may name this account as the DEFINER of a view or stored program. */
 MUST_USE enum status ddl_check_definer(struct session *session, const struct ast_account *definer);
+/* Returns whether the session copies the definitions of another server, as `tessera import` does.
+ * Those were valid once, but the objects that they name may have changed, and time has passed. */
+bool ddl_keeps_stale(struct session *session);
 
 /* Runs SHOW GRANTS. */
 MUST_USE enum status grant_show(struct session *session, const struct ast_show *show);

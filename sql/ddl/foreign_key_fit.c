@@ -41,8 +41,9 @@ static bool types_fit(const struct ddl_table *table, const struct ends *ends,
         return a->kind == b->kind &&
                (!column_kind_is_integer(a->kind) || ((a->flags ^ b->flags) & COLUMN_UNSIGNED) == 0);
     if (a->collation == b->collation) return true;
-    return !ends->is_new && !table->session->settings->checks_foreign_keys &&
-           a->collation != COLLATION_BINARY && b->collation != COLLATION_BINARY;
+    return (!ends->is_new || ddl_keeps_stale(table->session)) &&
+           !table->session->settings->checks_foreign_keys && a->collation != COLLATION_BINARY &&
+           b->collation != COLLATION_BINARY;
 }
 
 static enum status check_not_virtual(const struct ddl_table *table,

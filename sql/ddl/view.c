@@ -278,14 +278,21 @@ static void keep_unnamed(struct session *session, const struct ast_create_view *
     if (ast->algorithm.size == 0) view->algorithm = arena_copy(arena, old.algorithm);
 }
 
+bool ddl_keeps_stale(struct session *session) {
+    return session->binlog_input != NULL &&
+           settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_replica_mode).i != 0;
+}
+
 /* A source's view may use a table that is filtered out, or a table or function that only MySQL has.
  * No row depends on it, so a channel clears the error and stores it as an invalid view. */
 static bool keeps_invalid(struct session *session) {
     const uint16_t number = session->frame->diagnostics->error.number;
-    const bool keeps =
-        session->is_applier && (number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR ||
-                                number == ER_UNKNOWN_TABLE || number == ER_SP_DOES_NOT_EXIST ||
-                                number == ER_NOT_SUPPORTED_YET || number == ER_VIEW_INVALID);
+    const bool keeps = (session->is_applier || ddl_keeps_stale(session)) &&
+                       (number == ER_BAD_FIELD_ERROR || number == ER_NON_UNIQ_ERROR ||
+                        number == ER_VIEW_RECURSIVE || number == ER_SP_WRONG_NO_OF_ARGS ||
+                        number == ER_NO_SUCH_TABLE || number == ER_BAD_DB_ERROR ||
+                        number == ER_UNKNOWN_TABLE || number == ER_SP_DOES_NOT_EXIST ||
+                        number == ER_NOT_SUPPORTED_YET || number == ER_VIEW_INVALID);
     if (keeps) diagnostics_clear(session->frame->diagnostics);
     return keeps;
 }

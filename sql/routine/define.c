@@ -286,7 +286,9 @@ static enum status find_table(struct session *session, const struct ast_routine 
         return diagnostics_error(session->frame->diagnostics, ER_TRG_ON_VIEW_OR_TEMP_TABLE,
                                  session_text(session, name.object));
     status = catalog_table(session, &name, table_out);
-    return status == STATUS_OK ? check_columns(session, ast, *table_out) : status;
+    return status == STATUS_OK && !ddl_keeps_stale(session)
+               ? check_columns(session, ast, *table_out)
+               : status;
 }
 
 /* Inserts a trigger into its table's list and stores the whole list. Returns OLD_SCHEMA if the

@@ -110,7 +110,7 @@ static enum status check_past(struct session *session, const struct ast_routine 
     int64_t last_s = schedule->is_repeated ? schedule->ends_s : schedule->starts_s;
     bool is_past =
         ast->schedule.time != AST_EVENT_TIME_UNSET && last_s != 0 && last_s < now_s(session);
-    if (!is_past) return STATUS_OK;
+    if (!is_past || ddl_keeps_stale(session)) return STATUS_OK;
     if (!schedule->is_preserved && dropped == ER_EVENT_CANNOT_ALTER_IN_THE_PAST)
         return diagnostics_error(diagnostics, dropped);
     if (!schedule->is_preserved) {
