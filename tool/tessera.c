@@ -65,6 +65,8 @@ static const struct {
     {"restore", tool_restore, COPY,
      "Load a backup, or one database or table of it, into the cluster."},
     {"import", tool_import, COPY, "Move a running MySQL server into the cluster."},
+    {"compare", tool_compare, COPY,
+     "Compare the cluster with a MySQL server, a standby or a backup."},
     {"binlog", tool_binlog, COPY, "Turn the cluster's MySQL binlog on or off, or show its state."},
     {"switchover", tool_switchover, COPY,
      "Make a standby cluster the primary, and let the old primary follow it."},

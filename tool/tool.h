@@ -9,6 +9,7 @@
 
 /* The exit statuses of a command that finds the cluster unhealthy. */
 enum { EXIT_DEGRADED = 5, EXIT_UNAVAILABLE = 6 };
+enum { EXIT_DIFFERENT = 10 }; /* `tessera compare` has found a difference. */
 
 int tool_up(int argument_count, char **arguments);
 int tool_invite(int argument_count, char **arguments);
@@ -29,6 +30,7 @@ int tool_replicas(int argument_count, char **arguments);
 int tool_scale(int argument_count, char **arguments);
 int tool_leave(int argument_count, char **arguments);
 int tool_import(int argument_count, char **arguments);
+int tool_compare(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
 int tool_binlog(int argument_count, char **arguments);
 int tool_switchover(int argument_count, char **arguments);

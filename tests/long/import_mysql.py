@@ -24,13 +24,15 @@ RATE = "--rate=50"
 PASSWORD = "p@ss/word"
 SCHEMA = r"""
 CREATE USER mover IDENTIFIED BY 'p@ss/word'
-GRANT ALL ON *.* TO mover
+GRANT SELECT, RELOAD, SHOW VIEW, TRIGGER, EVENT, REPLICATION SLAVE, SYSTEM_VARIABLES_ADMIN ON *.* TO mover
+CREATE USER admin ACCOUNT LOCK
+GRANT ALL ON *.* TO admin
 CREATE DATABASE sbtest
 CREATE DATABASE shop
 USE shop
 SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'
-CREATE TABLE `all types` (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, z INT(6) ZEROFILL, d DECIMAL(30, 10), f FLOAT, g DOUBLE, b BIT(64), y YEAR, e ENUM('2', '1'), s SET('a', 'b'), day DATE, t TIME(6), dt DATETIME(6), ts TIMESTAMP(3) NULL, l VARCHAR(9) CHARSET latin1, w CHAR(4) CHARSET utf16, u TEXT, bin BINARY(4), bl LONGBLOB, j JSON, p POINT, twice DOUBLE AS (f * 2) STORED, unseen INT INVISIBLE DEFAULT 3)
-INSERT INTO `all types` VALUES (0, 7, -12345678901234567890.0123456789, 16777215, 0.1e0 + 0.2e0, ~0, 0, '1', 'a,b', '0000-00-00', '-838:59:59', '9999-12-31 23:59:59.999999', '2038-01-19 03:14:07', X'E981', '😀', 'it''s \\ \0 😀', X'00275C', REPEAT(X'FF00', 600000), '{"a": [1, 2.5, "\\"é"]}', POINT(1, 2), DEFAULT)
+CREATE TABLE `all types` (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, z INT(6) ZEROFILL, d DECIMAL(30, 10), f FLOAT, g DOUBLE, b BIT(64), y YEAR, e ENUM('2', '1'), s SET('a', '👍'), day DATE, t TIME(6), dt DATETIME(6), ts TIMESTAMP(3) NULL, l VARCHAR(9) CHARSET latin1, w CHAR(4) CHARSET utf16, u TEXT, bin BINARY(4), bl LONGBLOB, j JSON, p POINT, twice DOUBLE AS (f * 2) STORED, unseen INT INVISIBLE DEFAULT 3)
+INSERT INTO `all types` VALUES (0, 7, -12345678901234567890.0123456789, 16777215, 0.1e0 + 0.2e0, ~0, 0, '1', 'a,👍', '0000-00-00', '-838:59:59', '9999-12-31 23:59:59.999999', '2038-01-19 03:14:07', X'E981', '😀', 'it''s \\ \0 😀', X'00275C', REPEAT(X'FF00', 600000), '{"a": [1, 2.5, "\\"é"]}', POINT(1, 2), DEFAULT)
 INSERT INTO `all types` (id, e, u, bl, f) VALUES (9223372036854775808, 'wrong', '', '', 1.2345678e-20)
 CREATE TABLE parent (name VARCHAR(9) PRIMARY KEY)
 CREATE TABLE child (name VARCHAR(9), FOREIGN KEY (name) REFERENCES parent (name) ON DELETE CASCADE)
@@ -106,12 +108,9 @@ class Move:
     def lists_obstacles(self):
         run(self.mysql, "CREATE TABLE shop.old (n INT) ENGINE MyISAM")
         run(self.mysql, "CREATE VIEW shop.xml AS SELECT EXTRACTVALUE('<a/>', 'a') AS a")
-        text = self.tool(status=1)
+        text = self.tool("--check", status=1)
         expect("`old`" in text and "`xml`" in text and "2 obstacles" in text, text)
         expect(error_of(self.tessera, "USE shop") == 1049 and run(self.tessera, "SELECT @@gtid_executed") == (("",),), "traces remain")
-        run(self.mysql, "DROP TABLE shop.old")
-        run(self.mysql, "DROP VIEW shop.xml")
-        self.tool("--check")
 
     def resumes(self):
         def has_copied_a_table():
@@ -124,8 +123,12 @@ class Move:
             first.kill()
             first.wait()
             expect(has_begun, "the copy does not advance")
+            text = self.tool(status=1)
+            expect(re.search(r"Resuming with [1-9]", text) and "2 obstacles" in text and "the rows of 0 of" in text, text)
+            for statement in ("INSERT INTO shop.old VALUES (1)", "DROP TABLE shop.old", "DROP VIEW shop.xml"):
+                run(self.mysql, statement)
             text = self.tool()
-        expect(re.search(r"Resuming with [1-9]", text) and "are equal" in text, text)
+        expect("are equal" in text, text)
         self.expect_equal(self.mysql, self.tessera)
         with connect(self.cluster.port, user="app", password="secret") as app:
             expect(run(app, "SELECT n FROM shop.a_second") == ((6,),), "the account or the views differ")
@@ -195,7 +198,7 @@ def main():
             Cluster("--sql", "2", "--binlog") as cluster:
         move = Move(cluster, port, rows)
         for name, *stage in (("MySQL is filled", move.fills), ("obstacles are listed first", move.lists_obstacles),
-                             ("a killed import resumes under load", move.resumes), ("Tessera keeps up", move.keeps_up, seconds / 4),
+                             ("a killed import resumes under load, past its obstacles", move.resumes), ("Tessera keeps up", move.keeps_up, seconds / 4),
                              ("a differing row prevents the cut-over", move.finds_a_difference),
                              ("the cut-over loses no write", move.cuts_over), ("MySQL follows Tessera", move.follows_back),
                              ("MySQL follows from the position in a dump under load", move.follows_a_dump)):

@@ -7,6 +7,7 @@ foreach script : [
     'backup.py',
     'benchmarks.py',
     'catchup.py',
+    'compare_mysql.py',
     'console.py',
     'conversions.sh',
     'copies.sh',

@@ -32,6 +32,14 @@ struct take_options {
 /* Continues this cluster's unfinished backup in the store, or takes a new one. */
 bool backup_take(const struct backup_access *access, const struct take_options *options,
                  char id_out[BACKUP_ID_BYTES]);
+struct job;
+struct stored_backup;
+/* Makes the cluster keep a new snapshot, and fills *backup with its definitions and the beginning
+ * of a manifest. They point into `items` and its arena. */
+bool backup_begin_snapshot(struct job *job, uint32_t hold_s, struct buffer *items,
+                           struct stored_backup *backup);
+/* Releases the snapshot on all SQL daemons. */
+void backup_end_snapshot(struct job *job, const struct manifest *manifest);
 
 /* ---- stored.c ---- */
 

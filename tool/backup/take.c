@@ -38,16 +38,15 @@ enum status take_renew(struct job *job, const struct take *take) {
 static enum status renew_work(struct job *job, void *take) { return take_renew(job, take); }
 
 /* A lease that stays behind only expires later, so failures are ignored. */
-static void take_release(struct take *take) {
-    const struct manifest *manifest = &take->backup.manifest;
+void backup_end_snapshot(struct job *job, const struct manifest *manifest) {
     char statement[128];
     snprintf(statement, sizeof statement, "CALL mysql.tessera_backup_end(%" PRIu64 ", %" PRIu64 ")",
              manifest->cluster_id, manifest->snapshot);
-    for (uint32_t i = 0; i < take->access->servers->count; i++) {
-        enum status status = job_connect(&take->spare);
-        if (status == STATUS_OK) status = sql_link_run(&take->spare.link, slice_of_text(statement));
+    for (uint32_t i = 0; i < job->access->servers->count; i++) {
+        enum status status = job_connect(job);
+        if (status == STATUS_OK) status = sql_link_run(&job->link, slice_of_text(statement));
         (void)status;
-        job_move_on(&take->spare);
+        job_move_on(job);
     }
 }
 
@@ -90,20 +89,19 @@ bool take_write_progress(struct take *take, struct slice manifest) {
 }
 
 struct listing {
-    const struct take *take;
-    struct buffer bytes;
+    uint32_t hold_s;
+    struct buffer *bytes;
 };
 
 static enum status begin_work(struct job *job, void *context) {
     struct listing *listing = context;
     const char *statement =
-        arena_printf(&job->arena, "CALL mysql.tessera_backup_begin(%" PRIu32 ")",
-                     listing->take->options->hold_s);
+        arena_printf(&job->arena, "CALL mysql.tessera_backup_begin(%" PRIu32 ")", listing->hold_s);
     struct slice item;
-    listing->bytes.size = 0;
+    listing->bytes->size = 0;
     enum status status = sql_link_query(&job->link, slice_of_text(statement));
     while (status == STATUS_OK && (status = sql_link_next(&job->link, &item, 1)) == STATUS_OK)
-        buffer_append(&listing->bytes, item);
+        buffer_append(listing->bytes, item);
     return status == STATUS_END ? STATUS_OK : status;
 }
 
@@ -142,15 +140,13 @@ static void take_warn_of_position(struct take *take) {
                 arena_text(&take->arena, definitions->items[i].bytes));
 }
 
-static bool take_begin(struct take *take) {
-    struct stored_backup *backup = &take->backup;
-    struct listing listing = {take, buffer_of(&take->arena)};
-    struct archive_listing ids;
+bool backup_begin_snapshot(struct job *job, uint32_t hold_s, struct buffer *items,
+                           struct stored_backup *backup) {
+    struct listing listing = {hold_s, items};
     *backup = (struct stored_backup){0};
-    if (!job_report(&take->main, job_run(&take->main, begin_work, &listing), "begin the backup"))
-        return false;
-    const struct slice bytes = buffer_slice(&listing.bytes);
-    if (definitions_decode(bytes, &take->arena, &backup->definitions) != STATUS_OK ||
+    if (!job_report(job, job_run(job, begin_work, &listing), "begin the backup")) return false;
+    const struct slice bytes = buffer_slice(items);
+    if (definitions_decode(bytes, items->arena, &backup->definitions) != STATUS_OK ||
         !format_range_has(format_range_of_program(),
                           definitions_manifest(&backup->definitions).format_level)) {
         log_error("the SQL daemon has another format level than this program. Use the `tessera` of "
@@ -158,10 +154,18 @@ static bool take_begin(struct take *take) {
         return false;
     }
     backup->manifest = definitions_manifest(&backup->definitions);
+    return true;
+}
+
+static bool take_begin(struct take *take) {
+    struct stored_backup *backup = &take->backup;
+    struct buffer items = buffer_of(&take->arena);
+    struct archive_listing ids;
+    if (!backup_begin_snapshot(&take->main, take->options->hold_s, &items, backup)) return false;
     backup->manifest.is_scheduled = take->options->is_scheduled;
     take_warn_of_position(take);
     if (!take_stay_alive(take) || !backup_list_ids(take->main.archive, &take->arena, &ids) ||
-        !take_choose_id(take, &ids) || !take_write_definitions(take, bytes))
+        !take_choose_id(take, &ids) || !take_write_definitions(take, buffer_slice(&items)))
         return false;
     job_print(take->access, "Backup %s begins, with %" PRIu32 " tables.\n", backup->id,
               backup->manifest.table_count);
@@ -347,7 +351,7 @@ bool backup_take(const struct backup_access *access, const struct take_options *
                   " s to continue it.",
                   take.backup.id, options->hold_s);
     else if (take.backup.manifest.snapshot != 0)
-        take_release(&take);
+        backup_end_snapshot(&take.spare, &take.backup.manifest);
     memcpy(id_out, take.backup.id, BACKUP_ID_BYTES);
     job_close(&take.spare);
     job_close(&take.main);

@@ -25,22 +25,22 @@ enum {
 
 static const char *position_clause(struct arena *arena, const struct import_position *position) {
     return arena_printf(arena, "SOURCE_LOG_FILE = %s, SOURCE_LOG_POS = %" PRIu64,
-                        import_string(arena, position->file), position->offset);
+                        query_string(arena, position->file), position->offset);
 }
 
 /* Reads how far the channel is. `file` is NULL if it does not follow by position, or does not
  * exist. */
 static bool channel_position(struct importer *import, struct import_position *position_out) {
-    struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
+    struct query_result status = {.column_count = STATUS_COLUMN_COUNT};
     const char *count;
     *position_out = (struct import_position){0};
-    if (!import_value(
+    if (!query_value(
             &import->target, &count,
             "SELECT COUNT(*) FROM performance_schema.replication_connection_configuration WHERE "
             "CHANNEL_NAME = '" IMPORT_CHANNEL "' AND AUTO_POSITION = '0'"))
         return false;
     if (strcmp(count, "0") == 0) return true;
-    if (!import_query(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
+    if (!query_fetch(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
         status.count == 0)
         return false;
     position_out->file = status.cells[AT_APPLIED_FILE];
@@ -51,16 +51,16 @@ static bool channel_position(struct importer *import, struct import_position *po
 /* An import that has begun by position goes on that way, even if the source gets GTIDs
  * meanwhile. */
 bool channel_source_position(struct importer *import, struct import_position *position_out) {
-    struct import_rows facts = {.column_count = 3}, end = {.column_count = 2};
+    struct query_result facts = {.column_count = 3}, end = {.column_count = 2};
     if (!channel_position(import, position_out) ||
-        !import_query(&import->source, &facts,
-                      "SELECT @@GLOBAL.gtid_executed, @@gtid_mode, @@version") ||
+        !query_fetch(&import->source, &facts,
+                     "SELECT @@GLOBAL.gtid_executed, @@gtid_mode, @@version") ||
         facts.count == 0)
         return false;
     position_out->gtids = facts.cells[0];
     if (position_out->file == NULL && strcmp(facts.cells[1], "ON") == 0) return true;
-    if (!import_query(&import->source, &end, "SHOW %s STATUS",
-                      strncmp(facts.cells[2], "8.0.", 4) == 0 ? "MASTER" : "BINARY LOG") ||
+    if (!query_fetch(&import->source, &end, "SHOW %s STATUS",
+                     strncmp(facts.cells[2], "8.0.", 4) == 0 ? "MASTER" : "BINARY LOG") ||
         end.count == 0)
         return false;
     position_out->file = end.cells[0];
@@ -76,20 +76,25 @@ static const char *database_pattern(struct arena *arena, const char *database) {
         buffer_append_byte(&pattern, (uint8_t)*at);
     }
     buffer_append(&pattern, SLICE_LITERAL(".%"));
-    return import_string(arena, arena_text(arena, buffer_slice(&pattern)));
+    return query_string(arena, arena_text(arena, buffer_slice(&pattern)));
 }
 
 static bool channel_filter(struct importer *import, enum channel_scope scope) {
     struct arena *arena = import->arena;
     struct buffer chosen = buffer_of(arena), uncopied = buffer_of(arena);
-    for (uint32_t i = 0; i < import->database_count; i++)
+    for (uint32_t i = 0; i < import->choice.database_count; i++)
         buffer_printf(&chosen, "%s%s", i > 0 ? ", " : "",
-                      database_pattern(arena, import->databases[i]));
-    for (uint32_t i = 0; i < import->catalog.table_count && scope == CHANNEL_COPIED_TABLES; i++)
+                      database_pattern(arena, import->choice.databases[i]));
+    for (uint32_t i = 0; i < import->catalog.listing.table_count && scope == CHANNEL_COPIED_TABLES;
+         i++)
         if (!import->catalog.tables[i].is_copied)
             buffer_printf(&uncopied, "%s%s", uncopied.size > 0 ? ", " : "",
-                          import->catalog.tables[i].title);
-    return import_run(
+                          import->catalog.tables[i].listed->title);
+    for (uint32_t i = 0; i < import->omitted_count; i++)
+        if (import->omitted[i].kind == OBJECT_TABLE || import->omitted[i].kind == OBJECT_VIEW)
+            buffer_printf(&uncopied, "%s%s", uncopied.size > 0 ? ", " : "",
+                          import->omitted[i].title);
+    return query_execute(
         &import->target,
         "CHANGE REPLICATION FILTER REPLICATE_WILD_DO_TABLE = (%s), "
         "REPLICATE_WILD_IGNORE_TABLE = (%s), REPLICATE_IGNORE_TABLE = (%s)" FOR_CHANNEL,
@@ -100,9 +105,9 @@ static bool channel_filter(struct importer *import, enum channel_scope scope) {
 bool channel_define(struct importer *import, enum channel_scope scope) {
     const struct sql_servers *source = &import->source_servers;
     struct arena *arena = import->arena;
-    struct import_rows cipher = {.column_count = 2};
+    struct query_result cipher = {.column_count = 2};
     struct import_position kept; /* It is given again, because another address would reset it. */
-    if (!import_query(&import->source, &cipher, "SHOW SESSION STATUS LIKE 'Ssl_cipher'") ||
+    if (!query_fetch(&import->source, &cipher, "SHOW SESSION STATUS LIKE 'Ssl_cipher'") ||
         !channel_stop(import) || !channel_position(import, &kept))
         return false;
     /* The channel is encrypted exactly if this command's own connection is. */
@@ -111,15 +116,15 @@ bool channel_define(struct importer *import, enum channel_scope scope) {
         source->ca_file == NULL
             ? ""
             : arena_printf(arena, ", SOURCE_SSL_VERIFY_SERVER_CERT = 1, SOURCE_SSL_CA = %s",
-                           import_string(arena, source->ca_file));
-    return import_run(
+                           query_string(arena, source->ca_file));
+    return query_execute(
                &import->target,
                "CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %u, SOURCE_USER = %s, "
                "SOURCE_PASSWORD = %s, %s, SOURCE_CONNECT_RETRY = 2, "
                "SOURCE_RETRY_COUNT = 0, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_SSL = "
                "%d%s" FOR_CHANNEL,
-               import_string(arena, source->addresses[0].name), source->addresses[0].port,
-               import_string(arena, source->user), import_string(arena, source->password),
+               query_string(arena, source->addresses[0].name), source->addresses[0].port,
+               query_string(arena, source->user), query_string(arena, source->password),
                kept.file == NULL ? "SOURCE_AUTO_POSITION = 1" : position_clause(arena, &kept),
                has_tls, verification) &&
            channel_filter(import, scope);
@@ -128,19 +133,19 @@ bool channel_define(struct importer *import, enum channel_scope scope) {
 bool channel_set_position(struct importer *import, const struct import_position *position) {
     const char *missing, *gtids = position->gtids;
     if (position->file != NULL &&
-        !import_run(&import->target,
-                    "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, %s" FOR_CHANNEL,
-                    position_clause(import->arena, position)))
+        !query_execute(&import->target,
+                       "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 0, %s" FOR_CHANNEL,
+                       position_clause(import->arena, position)))
         return false;
-    if (!import_value(&import->target, &missing, "SELECT GTID_SUBTRACT(%s, @@GLOBAL.gtid_executed)",
-                      import_string(import->arena, gtids)))
+    if (!query_value(&import->target, &missing, "SELECT GTID_SUBTRACT(%s, @@GLOBAL.gtid_executed)",
+                     query_string(import->arena, gtids)))
         return false;
     return missing[0] == '\0' ||
-           import_run(&import->target, "SET GLOBAL gtid_purged = '+%s'", missing);
+           query_execute(&import->target, "SET GLOBAL gtid_purged = '+%s'", missing);
 }
 
 bool channel_start(struct importer *import) {
-    return import_run(&import->target, "START REPLICA" FOR_CHANNEL);
+    return query_execute(&import->target, "START REPLICA" FOR_CHANNEL);
 }
 
 bool channel_stop(struct importer *import) {
@@ -148,7 +153,7 @@ bool channel_stop(struct importer *import) {
     struct sql_link *link = &import->target.link;
     return sql_link_run(link, SLICE_LITERAL(stop)) == STATUS_OK ||
            link->error_number == ER_REPLICA_CHANNEL_DOES_NOT_EXIST ||
-           import_link_report(&import->target, stop);
+           query_report(&import->target, stop);
 }
 
 /* Waits for up to a second. Sets *has_arrived_out if the target has the transactions then. */
@@ -157,11 +162,11 @@ static bool channel_await(struct importer *import, const struct import_position 
     const char *result;
     const bool is_read =
         position->file == NULL
-            ? import_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
-                           import_string(import->arena, position->gtids))
-            : import_value(&import->target, &result,
-                           "SELECT SOURCE_POS_WAIT(%s, %" PRIu64 ", 1, '" IMPORT_CHANNEL "')",
-                           import_string(import->arena, position->file), position->offset);
+            ? query_value(&import->target, &result, "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)",
+                          query_string(import->arena, position->gtids))
+            : query_value(&import->target, &result,
+                          "SELECT SOURCE_POS_WAIT(%s, %" PRIu64 ", 1, '" IMPORT_CHANNEL "')",
+                          query_string(import->arena, position->file), position->offset);
     *has_arrived_out = strcmp(result, "0") == 0;
     return is_read;
 }
@@ -170,10 +175,10 @@ static bool channel_await(struct importer *import, const struct import_position 
 static bool channel_wait(struct importer *import, const struct import_position *position) {
     for (uint32_t failing_s = 0;;) {
         const struct arena_mark mark = arena_mark(import->arena);
-        struct import_rows status = {.column_count = STATUS_COLUMN_COUNT};
+        struct query_result status = {.column_count = STATUS_COLUMN_COUNT};
         bool has_arrived;
         /* The status is read first, because a channel with UNTIL stops when it has arrived. */
-        if (!import_query(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
+        if (!query_fetch(&import->target, &status, "SHOW REPLICA STATUS" FOR_CHANNEL) ||
             !channel_await(import, position, &has_arrived))
             return false;
         if (has_arrived) return true;
@@ -196,8 +201,8 @@ bool channel_run_until(struct importer *import, const struct import_position *po
     const char *until = position->file != NULL
                             ? position_clause(import->arena, position)
                             : arena_printf(import->arena, "SQL_AFTER_GTIDS = %s",
-                                           import_string(import->arena, position->gtids));
-    return import_run(&import->target, "START REPLICA UNTIL %s" FOR_CHANNEL, until) &&
+                                           query_string(import->arena, position->gtids));
+    return query_execute(&import->target, "START REPLICA UNTIL %s" FOR_CHANNEL, until) &&
            channel_wait(import, position) && channel_stop(import);
 }
 

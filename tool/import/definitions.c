@@ -5,12 +5,19 @@
  */
 #include <stdio.h>
 
+#include "base/codec/base64.h"
+#include "binlog/format/event.h"
 #include "row/mysql_error.h"
 #include "tool/import/import.h"
 
 static void obstacle(uint32_t *count_io, const char *subject, const char *reason) {
     printf("  obstacle: %s: %s\n", subject, reason);
     (*count_io)++;
+}
+
+void definitions_print_obstacle(const struct import_object *object) {
+    printf("  obstacle: %s %s: %s\n", object_kind_name(object->kind), object->title,
+           object->obstacle);
 }
 
 /* ---- checks ---- */
@@ -21,7 +28,7 @@ static bool check_privileges(struct importer *import, uint32_t *count_io) {
     static const char *const needed[] = {"SELECT",  "RELOAD", "SHOW VIEW",
                                          "TRIGGER", "EVENT",  "REPLICATION SLAVE"};
     const char *grant;
-    if (!import_value(&import->source, &grant, "SHOW GRANTS")) return false;
+    if (!query_value(&import->source, &grant, "SHOW GRANTS")) return false;
     const char *end = strstr(grant, " ON *.* TO ");
     const char *global =
         arena_text(import->arena, slice_of(grant, end == NULL ? 0 : (size_t)(end - grant)));
@@ -40,9 +47,9 @@ bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_
                   {"log_replica_updates", "ON"},
                   {"lower_case_table_names", "0"}};
     for (size_t i = 0; i < ARRAY_COUNT(needed); i++) {
-        struct import_rows rows = {.column_count = 2};
-        if (!import_query(&import->source, &rows, "SHOW GLOBAL VARIABLES LIKE '%s'",
-                          needed[i].variable))
+        struct query_result rows = {.column_count = 2};
+        if (!query_fetch(&import->source, &rows, "SHOW GLOBAL VARIABLES LIKE '%s'",
+                         needed[i].variable))
             return false;
         const char *value = rows.count > 0 ? rows.cells[1] : "missing";
         if (strcmp(value, needed[i].value) != 0)
@@ -53,41 +60,36 @@ bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_
     return check_privileges(import, obstacle_count_io);
 }
 
-/* Accounts are not tried, because that would let clients log in. Their plugin is what can fail. */
-static bool has_known_plugin(const struct import_object *account) {
-    return strstr(account->statement, " WITH 'caching_sha2_password'") != NULL ||
-           strstr(account->statement, " WITH 'mysql_native_password'") != NULL;
-}
-
-bool definitions_check_catalog(struct importer *import, uint32_t *obstacle_count_io,
-                               bool *has_room_out) {
-    *has_room_out = true;
+bool definitions_check_target(struct importer *import, uint32_t *obstacle_count_io) {
     const struct import_catalog *catalog = &import->catalog;
     struct arena *arena = import->arena;
-    for (uint32_t i = 0; i < catalog->database_count; i++) {
+    for (uint32_t i = 0; i < catalog->listing.database_count; i++) {
         const char *found;
-        if (!import_value(&import->target, &found,
-                          "SELECT 1 FROM information_schema.schemata WHERE schema_name = %s",
-                          import_string(arena, catalog->databases[i])))
+        if (!query_value(&import->target, &found,
+                         "SELECT 1 FROM information_schema.schemata WHERE schema_name = %s",
+                         query_string(arena, catalog->listing.databases[i])))
             return false;
         if (found[0] == '\0') continue;
-        *has_room_out = false;
-        obstacle(obstacle_count_io, import_name(arena, catalog->databases[i]),
+        obstacle(obstacle_count_io, query_name(arena, catalog->listing.databases[i]),
                  "Tessera already has this database");
     }
-    for (uint32_t i = 0; i < catalog->table_count; i++)
-        if (strcmp(catalog->tables[i].engine, "InnoDB") != 0)
-            obstacle(obstacle_count_io, catalog->tables[i].title,
-                     arena_printf(arena, "its engine %s has no snapshots; convert it to InnoDB",
-                                  catalog->tables[i].engine));
-    for (uint32_t i = 0; i < catalog->object_count; i++)
-        if (catalog->objects[i].kind == OBJECT_ACCOUNT && !has_known_plugin(&catalog->objects[i]))
-            obstacle(obstacle_count_io, catalog->objects[i].title,
-                     "Tessera lacks its authentication plugin; see --no-accounts");
     return true;
 }
 
 /* ---- creating ---- */
+
+/* After a BINLOG statement, the target takes the session's definitions as those of a source. With
+ * pseudo_replica_mode, they may also refer to objects that have changed since. */
+bool definitions_prepare_target(struct importer *import) {
+    struct buffer event = buffer_of(import->arena), text = buffer_of(import->arena);
+    binlog_put_format(&(struct binlog_writer){.out = &event});
+    base64_append(buffer_slice(&event), &text);
+    return query_execute(&import->target, "BINLOG '%s'",
+                         arena_text(import->arena, buffer_slice(&text))) &&
+           query_execute(&import->target,
+                         "SET foreign_key_checks = 0, restrict_fk_on_non_standard_key = 0, "
+                         "sql_generate_invisible_primary_key = 0, sql_require_primary_key = 0");
+}
 
 /* Returns whether the error only says that an interrupted import has created the object. */
 static bool is_repetition(const struct import_object *object, uint32_t error) {
@@ -95,49 +97,55 @@ static bool is_repetition(const struct import_object *object, uint32_t error) {
            (object->kind == OBJECT_EVENT && error == ER_EVENT_ALREADY_EXISTS);
 }
 
-/* Grants the privileges of a global GRANT one by one, because administrators have dozens for parts
- * of MySQL that Tessera lacks. Returns ABORTED if the statement is of another form. */
-static enum status grant_singly(struct importer *import, const struct import_object *grant) {
-    static const char verb[] = "GRANT ";
-    const char *rest = strstr(grant->statement, " ON *.* TO ");
-    struct buffer refused = buffer_of(import->arena);
-    if (rest == NULL || strncmp(grant->statement, verb, strlen(verb)) != 0) return STATUS_ABORTED;
-    for (const char *at = grant->statement + strlen(verb); at < rest;) {
-        const int size = (int)MIN(strcspn(at, ","), (size_t)(rest - at));
-        const char *one = arena_printf(import->arena, "GRANT %.*s%s", size, at, rest);
-        const enum status status = sql_link_run(&import->target.link, slice_of_text(one));
-        if (status == STATUS_UNAVAILABLE) return status;
-        if (status != STATUS_OK) buffer_printf(&refused, " %.*s", size, at);
-        at += size + 1;
-    }
-    printf("  note: %s does not get these privileges, which Tessera lacks:%s\n", grant->title,
-           arena_text(import->arena, buffer_slice(&refused)));
-    return STATUS_OK;
-}
-
-static enum status object_create(struct importer *import, const struct import_object *object) {
+static enum status object_run(struct importer *import, const struct import_object *object) {
     static const char create_user[] = "CREATE USER ";
     struct arena *arena = import->arena;
     struct sql_link *link = &import->target.link;
     const char *statement = object->statement;
+    const char *settings = arena_printf(arena, "SET %s, pseudo_replica_mode = %d", object->settings,
+                                        !object->is_valid_view);
     enum status status = STATUS_OK;
+    if (object->obstacle != NULL) return STATUS_ABORTED;
     if (object->kind == OBJECT_ACCOUNT && strncmp(statement, create_user, strlen(create_user)) == 0)
         statement =
             arena_printf(arena, "CREATE USER IF NOT EXISTS %s", statement + strlen(create_user));
     if (object->database != NULL)
         status = sql_link_run(link, slice_of_text(arena_printf(
-                                        arena, "USE %s", import_name(arena, object->database))));
-    if (status == STATUS_OK)
-        status = sql_link_run(link, slice_of_text(arena_printf(arena, "SET %s", object->settings)));
+                                        arena, "USE %s", query_name(arena, object->database))));
+    if (status == STATUS_OK) status = sql_link_run(link, slice_of_text(settings));
     if (status == STATUS_OK) status = sql_link_run(link, slice_of_text(statement));
-    if (status != STATUS_ABORTED || is_repetition(object, link->error_number))
-        return status == STATUS_UNAVAILABLE ? status : STATUS_OK;
-    return object->kind == OBJECT_GRANT ? grant_singly(import, object) : status;
+    return status == STATUS_ABORTED && is_repetition(object, link->error_number) ? STATUS_OK
+                                                                                 : status;
+}
+
+/* A stored program keeps the collation of its database, so the database has the earlier one while
+ * the program is created, as in a dump. Returns UNAVAILABLE after printing a message. */
+static enum status object_create(struct importer *import, const struct import_object *object) {
+    struct query_link *link = &import->target;
+    const char *present = NULL;
+    if (object->database_collation != NULL &&
+        !query_value(
+            link, &present,
+            "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = %s",
+            query_string(link->arena, object->database)))
+        return STATUS_UNAVAILABLE;
+    const bool switches =
+        present != NULL && present[0] != '\0' && strcmp(present, object->database_collation) != 0;
+    const char *database = switches ? query_name(link->arena, object->database) : "";
+    if (switches && !query_execute(link, "ALTER DATABASE %s COLLATE %s", database,
+                                   query_string(link->arena, object->database_collation)))
+        return STATUS_ABORTED;
+    const enum status status = object_run(import, object);
+    /* The object's settings may have changed how the tool's own statements are read. */
+    const bool is_reset =
+        query_execute(link, "SET sql_mode = '', time_zone = '+00:00', NAMES utf8mb4") &&
+        (!switches || query_execute(link, "ALTER DATABASE %s COLLATE '%s'", database, present));
+    return is_reset ? status : STATUS_UNAVAILABLE;
 }
 
 /* Creates the objects of one kind. A view may need another view, and an account its default roles,
  * so those that fail are tried again for as long as any succeeds. */
-static bool kind_create(struct importer *import, enum object_kind kind, uint32_t *count_io) {
+static bool kind_create(struct importer *import, enum object_kind kind) {
     const struct import_catalog *catalog = &import->catalog;
     const bool has_dependencies = kind == OBJECT_VIEW || kind == OBJECT_ACCOUNT;
     bool *is_created = arena_array(import->arena, bool, catalog->object_count);
@@ -147,27 +155,25 @@ static bool kind_create(struct importer *import, enum object_kind kind, uint32_t
             const struct import_object *object = &catalog->objects[i];
             if (object->kind != kind || is_created[i]) continue;
             const enum status status = object_create(import, object);
-            if (status == STATUS_UNAVAILABLE)
-                return import_link_report(&import->target, object->statement);
+            if (status == STATUS_UNAVAILABLE) return false;
             is_created[i] = status == STATUS_OK;
             has_advanced = has_advanced || is_created[i];
-            if (!is_created[i] && is_last)
-                obstacle(
-                    count_io,
-                    arena_printf(import->arena, "%s %s", object_kind_name(kind), object->title),
-                    import->target.link.error);
+            if (is_created[i] || !is_last) continue;
+            struct import_object omitted = *object;
+            if (omitted.obstacle == NULL)
+                omitted.obstacle = arena_printf(import->arena, "%s", import->target.link.error);
+            definitions_print_obstacle(&omitted);
+            progress_omit(import, omitted);
         }
         if (is_last) return true;
         is_last = !has_advanced;
     }
 }
 
-bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last,
-                        uint32_t *obstacle_count_io) {
+bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last) {
     for (enum object_kind kind = first; kind <= last; kind++)
-        if (!kind_create(import, kind, obstacle_count_io)) return false;
-    /* A stored program's sql_mode may have changed how the tool's own statements are read. */
-    return import_run(&import->target, "SET sql_mode = '', NAMES utf8mb4");
+        if (!kind_create(import, kind)) return false;
+    return true;
 }
 
 bool definitions_enable_events(struct importer *import) {
@@ -178,8 +184,8 @@ bool definitions_enable_events(struct importer *import) {
         if (end == NULL) continue;
         /* Without the DEFINER clause, the tool's account would become the definer. */
         const char *definer = event->statement + strlen(create);
-        if (!import_run(&import->target, "ALTER %.*s EVENT %s ENABLE",
-                        end > definer ? (int)(end - definer) : 0, definer, event->title))
+        if (!query_execute(&import->target, "ALTER %.*s EVENT %s ENABLE",
+                           end > definer ? (int)(end - definer) : 0, definer, event->title))
             return false;
     }
     return true;

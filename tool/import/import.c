@@ -14,6 +14,8 @@
  *   (TOOL-IMPORT-3) The definitions are read before and after each snapshot is taken. They are
  *       those of the snapshot if both readings agree, so no lock against DDL is needed on the
  *       source.
+ *   (TOOL-IMPORT-4) An object that cannot be created is left out, and the rest goes on. Every run
+ *       then fails before the cut-over, for as long as the source has that object.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,53 +23,37 @@
 #include "io/log.h"
 #include "io/memory.h"
 #include "tool/import/import.h"
-#include "tool/link/server_url.h"
 #include "tool/tool.h"
 
 static const char usage[] =
     "tessera import mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE,...] [options]\n\n"
     "Moves a MySQL 8 server into the cluster while it serves. The command lists what Tessera does\n"
-    "not support, copies all tables at one position, starts replication, and compares checksums.\n"
+    "not support, copies all tables at one position, starts replication, and compares all rows.\n"
     "Without a database it moves all of them, and the accounts. Run it again to resume, or to\n"
     "compare again. MySQL's password may also be given in the environment variable MYSQL_PWD.";
 
-enum { THREADS_DEFAULT = 4, SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20 };
+enum { SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20 };
 /* The cut-over begins only when the target has caught up within this time. */
 #define CUT_OVER_LAG_US_MAX 2000000
 
 struct import_options {
     struct sql_options target;
     char *source_ca_file;
-    uint64_t thread_count, source_tls;
+    uint64_t thread_count, chunk_rows, source_tls;
     bool only_checks, cuts_over, omits_accounts;
 };
 
 /* ---- the address ---- */
 
-static bool url_parse(struct importer *import, const char *text) {
-    struct server_url url;
-    if (!server_url_parse(import->arena, text, &url) || strcmp(url.scheme, "mysql") != 0 ||
-        url.user == NULL || !server_url_apply(&url, "MYSQL_PWD", &import->source_servers))
-        return false;
-    for (const char *path = url.path; *path != '\0';) {
-        const size_t size = strcspn(path, ",");
-        if (size == 0 || import->database_count == IMPORT_DATABASES_MAX) return false;
-        import->databases[import->database_count++] =
-            server_url_decode(import->arena, slice_of(path, size));
-        path += size + (path[size] == ',');
-    }
-    return true;
-}
-
 /* Returns the text by which a resumed import recognizes that it has the same task. */
 static bool source_describe(struct importer *import, const char **source_out) {
     struct buffer text = buffer_of(import->arena);
     const char *uuid;
-    if (!import_value(&import->source, &uuid, "SELECT @@server_uuid")) return false;
+    if (!query_value(&import->source, &uuid, "SELECT @@server_uuid")) return false;
     buffer_printf(&text, "%s of the server %s",
-                  import->database_count == 0 ? "all databases" : "the databases", uuid);
-    for (uint32_t i = 0; i < import->database_count; i++)
-        buffer_printf(&text, "%s %s", i == 0 ? ":" : ",", import->databases[i]);
+                  import->choice.database_count == 0 ? "all databases" : "the databases", uuid);
+    for (uint32_t i = 0; i < import->choice.database_count; i++)
+        buffer_printf(&text, "%s %s", i == 0 ? ":" : ",", import->choice.databases[i]);
     if (!import->has_accounts) buffer_printf(&text, ", without accounts");
     *source_out = arena_text(import->arena, buffer_slice(&text));
     return true;
@@ -81,28 +67,38 @@ static bool is_free_of_obstacles(uint32_t count) {
     return count == 0;
 }
 
-/* Creates all definitions but the accounts, and drops them again. No replica sees that. */
+/* Creates the definitions, and drops them again. No replica sees that. Accounts are not tried,
+ * because that would let clients log in. */
 static bool import_rehearse(struct importer *import, const char *source, uint32_t *count_io) {
-    return progress_begin(import, source) && import_run(&import->target, "SET sql_log_bin = 0") &&
-           definitions_create(import, OBJECT_DATABASE, OBJECT_VIEW, count_io) &&
-           definitions_create(import, OBJECT_TRIGGER, OBJECT_EVENT, count_io) &&
-           progress_drop_databases(import) && progress_remove(import);
+    if (!progress_begin(import, source) || !query_execute(&import->target, "SET sql_log_bin = 0") ||
+        !definitions_create(import, OBJECT_DATABASE, OBJECT_VIEW) ||
+        !definitions_create(import, OBJECT_TRIGGER, OBJECT_EVENT))
+        return false;
+    *count_io += import->omitted_count;
+    for (uint32_t i = 0; i < import->catalog.object_count; i++) {
+        const struct import_object *object = &import->catalog.objects[i];
+        if (object->kind != OBJECT_ACCOUNT || object->obstacle == NULL) continue;
+        definitions_print_obstacle(object);
+        (*count_io)++;
+    }
+    return progress_drop_databases(import) && progress_remove(import);
 }
 
-static bool import_check(struct importer *import, const char *source) {
+static bool import_check(struct importer *import, const struct import_options *options,
+                         const char *source) {
     const struct import_catalog *catalog = &import->catalog;
-    uint32_t count = 0;
+    uint32_t count = 0, existing_count = 0;
     uint64_t bytes = 0;
-    bool has_room;
     printf("Checking MySQL and its definitions\n");
     if (!definitions_check_source(import, &count) || !catalog_read(import) ||
-        !definitions_check_catalog(import, &count, &has_room) ||
-        (has_room && !import_rehearse(import, source, &count)))
+        !definitions_check_target(import, &existing_count) ||
+        (options->only_checks && existing_count == 0 && !import_rehearse(import, source, &count)))
         return false;
-    for (uint32_t i = 0; i < catalog->table_count; i++) bytes += catalog->tables[i].estimated_bytes;
-    printf("  databases: %u, tables: %u, rows: about %llu MiB\n", catalog->database_count,
-           catalog->table_count, (unsigned long long)(bytes / MIB));
-    return is_free_of_obstacles(count);
+    for (uint32_t i = 0; i < catalog->listing.table_count; i++)
+        bytes += catalog->tables[i].listed->estimated_bytes;
+    printf("  databases: %u, tables: %u, rows: about %llu MiB\n", catalog->listing.database_count,
+           catalog->listing.table_count, (unsigned long long)(bytes / MIB));
+    return is_free_of_obstacles(count + existing_count);
 }
 
 /* ---- copying ---- */
@@ -113,7 +109,11 @@ static bool import_snapshot(struct importer *import, struct crew *crew,
     if (!catalog_read(import)) return false;
     for (uint32_t attempt = 0; attempt < SNAPSHOT_ATTEMPTS_MAX; attempt++) {
         const uint64_t before = import->catalog.fingerprint;
-        if (!crew_snapshot_source(crew, position_out) || !catalog_read(import)) return false;
+        if (!crew_pause_commits(&import->source)) return false;
+        const bool is_begun =
+            channel_source_position(import, position_out) && crew_snapshot(crew, SIDE_THERE);
+        if (!crew_resume_commits(&import->source) || !is_begun || !catalog_read(import))
+            return false;
         if (import->catalog.fingerprint == before) return true;
     }
     log_error(
@@ -124,13 +124,20 @@ static bool import_snapshot(struct importer *import, struct crew *crew,
 static bool import_define(struct importer *import, const char *source,
                           const struct import_position *position) {
     uint32_t count = 0;
-    bool has_room;
     printf("Creating the definitions\n");
-    return definitions_check_catalog(import, &count, &has_room) && is_free_of_obstacles(count) &&
+    return definitions_check_target(import, &count) && is_free_of_obstacles(count) &&
            progress_begin(import, source) &&
-           definitions_create(import, OBJECT_DATABASE, OBJECT_GRANT, &count) &&
-           is_free_of_obstacles(count) && channel_stop(import) &&
+           definitions_create(import, OBJECT_DATABASE, OBJECT_GRANT) && channel_stop(import) &&
            channel_set_position(import, position) && progress_set_stage(import, STAGE_COPYING);
+}
+
+/* TRUNCATE also resets the AUTO_INCREMENT counter, which may be above all rows. */
+static bool table_empty(struct importer *import, const struct import_table *table) {
+    const char *title = table->listed->title;
+    return query_execute(&import->target, "TRUNCATE TABLE %s", title) &&
+           (table->counter == 0 ||
+            query_execute(&import->target, "ALTER TABLE %s AUTO_INCREMENT = %llu", title,
+                          (unsigned long long)table->counter));
 }
 
 /* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
@@ -139,13 +146,14 @@ static bool import_resume(struct importer *import, const struct import_position 
     uint32_t copied_count = 0;
     if (!progress_mark_tables(import) || !channel_define(import, CHANNEL_COPIED_TABLES))
         return false;
-    for (uint32_t i = 0; i < catalog->table_count; i++) {
+    for (uint32_t i = 0; i < catalog->listing.table_count; i++) {
         copied_count += catalog->tables[i].is_copied;
         if (!catalog->tables[i].is_copied &&
-            !import_run(&import->target, "TRUNCATE TABLE %s", catalog->tables[i].title))
+            !progress_omits(import, OBJECT_TABLE, catalog->tables[i].listed->title) &&
+            !table_empty(import, &catalog->tables[i]))
             return false;
     }
-    printf("Resuming with %u of %u tables copied\n", copied_count, catalog->table_count);
+    printf("Resuming with %u of %u tables copied\n", copied_count, catalog->listing.table_count);
     return copied_count == 0 ? channel_set_position(import, position)
                              : channel_run_until(import, position);
 }
@@ -153,7 +161,6 @@ static bool import_resume(struct importer *import, const struct import_position 
 static bool import_copy(struct importer *import, struct crew *crew,
                         const struct import_progress *progress) {
     struct import_position position;
-    uint32_t count = 0;
     if (!import_snapshot(import, crew, &position)) return false;
     const bool has_begun = progress->stage == STAGE_COPYING;
     const bool resumes = has_begun && progress->fingerprint == import->catalog.fingerprint;
@@ -166,37 +173,42 @@ static bool import_copy(struct importer *import, struct crew *crew,
     if (resumes ? !import_resume(import, &position)
                 : !import_define(import, progress->source, &position))
         return false;
-    printf("Copying with %u threads\n", import->thread_count);
-    /* The triggers come last, because the copied rows must not fire them. */
-    return crew_copy(crew) && definitions_create(import, OBJECT_TRIGGER, OBJECT_EVENT, &count) &&
-           is_free_of_obstacles(count) && progress_set_stage(import, STAGE_FOLLOWING);
+    printf("Copying with %u threads\n", (unsigned)import->crew.thread_count);
+    return copy_tables(import, crew) &&
+           definitions_create(import, OBJECT_TRIGGER, OBJECT_READ_ONLY) &&
+           progress_set_stage(import, STAGE_FOLLOWING);
 }
 
 /* ---- following ---- */
 
-/* Compares snapshots of both servers at the same position. The channel stops before the source's
- * snapshot is taken, so that it cannot pass it. */
-static bool import_compare(struct importer *import, struct crew *crew) {
-    struct import_position position;
-    printf("Comparing checksums\n");
-    const bool has_snapshots = channel_stop(import) && import_snapshot(import, crew, &position) &&
-                               channel_run_until(import, &position) && crew_snapshot_target(crew);
-    return channel_stop(import) && channel_start(import) && has_snapshots && crew_compare(crew);
+/* TOOL-IMPORT-4 */
+static bool import_is_whole(struct importer *import) {
+    const struct import_catalog *catalog = &import->catalog;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < import->omitted_count; i++) {
+        const struct import_object *omitted = &import->omitted[i];
+        bool exists = false;
+        for (uint32_t k = 0; k < catalog->object_count && !exists; k++)
+            exists = catalog->objects[k].kind == omitted->kind &&
+                     strcmp(catalog->objects[k].title, omitted->title) == 0;
+        if (exists) definitions_print_obstacle(omitted);
+        count += exists;
+    }
+    return is_free_of_obstacles(count);
 }
 
 static bool import_follow(struct importer *import) {
+    const struct compare_options options = {import->choice, COMPARE_NAMED_ROWS_DEFAULT,
+                                            COMPARE_TIMEOUT_S_DEFAULT};
     uint64_t duration_us;
     printf("Replicating on the channel '" IMPORT_CHANNEL "'\n");
     if (!channel_define(import, CHANNEL_ALL_TABLES) || !channel_start(import) ||
         !channel_catch_up(import, &duration_us))
         return false;
-    struct crew *crew = crew_open(import);
-    if (crew == NULL) return false;
-    const bool is_equal = import_compare(import, crew);
-    crew_close(crew);
-    if (is_equal)
-        printf("All %u tables are equal. Tessera follows MySQL.\n", import->catalog.table_count);
-    return is_equal;
+    const enum compare_outcome outcome = compare_servers(&options, &import->crew);
+    if (!catalog_read(import) || !import_is_whole(import) || outcome != COMPARE_EQUAL) return false;
+    printf("Tessera follows MySQL.\n");
+    return true;
 }
 
 static bool cut_over_approach(struct importer *import) {
@@ -224,16 +236,15 @@ static bool import_cut_over(struct importer *import) {
     uint64_t duration_us;
     printf("Cutting over\n");
     if (!cut_over_approach(import) ||
-        !import_run(&import->source, "SET GLOBAL super_read_only = ON"))
+        !query_execute(&import->source, "SET GLOBAL super_read_only = ON"))
         return false;
     const bool is_done =
         channel_catch_up(import, &duration_us) && channel_stop(import) &&
-        import_value(&import->source, &gtids, "SELECT @@GLOBAL.gtid_executed") &&
-        import_value(&import->target, &own_gtids,
-                     "SELECT GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s)",
-                     import_string(import->arena, gtids)) &&
-        import_value(&import->target, &has_binlog, "SELECT @@log_bin") &&
-        import_run(&import->target, "RESET REPLICA ALL FOR CHANNEL '" IMPORT_CHANNEL "'") &&
+        query_value(&import->source, &gtids, "SELECT @@GLOBAL.gtid_executed") &&
+        query_value(&import->target, &own_gtids, "SELECT GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s)",
+                    query_string(import->arena, gtids)) &&
+        query_value(&import->target, &has_binlog, "SELECT @@log_bin") &&
+        query_execute(&import->target, "RESET REPLICA ALL FOR CHANNEL '" IMPORT_CHANNEL "'") &&
         definitions_enable_events(import) && progress_remove(import);
     if (is_done)
         cut_over_print(own_gtids, has_binlog);
@@ -247,7 +258,7 @@ static bool import_cut_over(struct importer *import) {
 
 /* Does the stages before STAGE_FOLLOWING that `progress` has not done. */
 static bool import_prepare(struct importer *import, const struct import_progress *progress) {
-    struct crew *crew = crew_open(import);
+    struct crew *crew = crew_open(&import->crew);
     if (crew == NULL) return false;
     const bool is_copied = import_copy(import, crew, progress);
     crew_close(crew);
@@ -271,7 +282,7 @@ static bool import_run_stages(struct importer *import, const struct import_optio
     if (progress.stage == STAGE_DEFINING &&
         !(progress_drop_databases(import) && progress_remove(import)))
         return false; /* TOOL-IMPORT-2 */
-    if (progress.stage < STAGE_COPYING && !import_check(import, source)) return false;
+    if (progress.stage < STAGE_COPYING && !import_check(import, options, source)) return false;
     if (options->only_checks) {
         printf("Nothing stands in the way of the import.\n");
         return true;
@@ -282,21 +293,23 @@ static bool import_run_stages(struct importer *import, const struct import_optio
 
 static bool import_begin(struct importer *import, const struct import_options *options,
                          const char *url) {
-    if (url == NULL || !url_parse(import, url)) {
-        log_error(
-            "expected an address such as mysql://root@db1:3306. See `tessera import --help`.");
+    if (!listing_parse_url(import->arena, url, &import->source_servers, &import->choice))
         return false;
-    }
-    import->thread_count = (uint32_t)options->thread_count;
-    import->has_accounts = import->database_count == 0 && !options->omits_accounts;
+    import->crew = (struct crew_options){.links = {&import->target, &import->source},
+                                         .command = "import",
+                                         .thread_count = options->thread_count,
+                                         .chunk_rows = options->chunk_rows};
+    import->has_accounts = import->choice.database_count == 0 && !options->omits_accounts;
     import->source_servers.ca_file = options->source_ca_file;
     import->source_servers.tls =
         options->source_ca_file != NULL ? SQL_TLS_REQUIRED : (enum sql_tls)options->source_tls;
-    import->source = (struct import_link){.side = SIDE_SOURCE, .arena = import->arena};
-    import->target = (struct import_link){.side = SIDE_TARGET, .arena = import->arena};
+    import->source = (struct query_link){
+        .servers = &import->source_servers, .name = "MySQL", .arena = import->arena};
+    import->target = (struct query_link){
+        .servers = &import->target_servers, .name = "Tessera", .arena = import->arena};
     return sql_servers_find(&options->target, &import->target_servers) &&
-           import_link_open(&import->source, &import->source_servers, 0) &&
-           import_link_open(&import->target, &import->target_servers, 0);
+           query_open(&import->source, 0) && query_open(&import->target, 0) &&
+           definitions_prepare_target(import);
 }
 
 static bool import_main(const struct import_options *options, const char *url) {
@@ -316,8 +329,9 @@ static bool import_main(const struct import_options *options, const char *url) {
 }
 
 int tool_import(int argument_count, char **arguments) {
-    enum { OWN_SETTING_COUNT = 6 };
-    struct import_options options = {.thread_count = THREADS_DEFAULT};
+    enum { OWN_SETTING_COUNT = 7 };
+    struct import_options options = {.thread_count = CREW_THREADS_DEFAULT,
+                                     .chunk_rows = CHUNK_ROWS_DEFAULT};
     struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT] = {
         tool_flag_setting("check", &options.only_checks, "Only list the obstacles to the import."),
         tool_flag_setting("cut-over", &options.cuts_over,
@@ -329,9 +343,10 @@ int tool_import(int argument_count, char **arguments) {
          .kind = SETTING_NUMBER,
          .value = &options.thread_count,
          .least = 1,
-         .greatest = IMPORT_THREADS_MAX,
+         .greatest = CREW_THREADS_MAX,
          .what = "NUMBER",
          .help = "Copy and compare with this many connections."},
+        crew_chunk_setting(&options.chunk_rows),
         {.name = "source-ssl",
          .kind = SETTING_CHOICE,
          .value = &options.source_tls,
@@ -343,7 +358,7 @@ int tool_import(int argument_count, char **arguments) {
             "the file."),
     };
     sql_options_settings(&options.target, settings + OWN_SETTING_COUNT);
-    const char *url = NULL;
+    const char *url = "";
     struct program_options program = {.name = "tessera import",
                                       .group = "import",
                                       .usage = usage,

@@ -6,47 +6,9 @@
 #ifndef TOOL_IMPORT_IMPORT_H
 #define TOOL_IMPORT_IMPORT_H
 
-#include "tool/link/sql_link.h"
+#include "tool/compare/compare.h"
 
-#define IMPORT_CHANNEL  "import"
-#define IMPORT_DATABASE "tessera_import" /* Holds the progress, until the cut-over. */
-enum { IMPORT_THREADS_MAX = 64, IMPORT_DATABASES_MAX = 256 };
-
-/* ---- query.c ---- */
-
-enum import_side { SIDE_SOURCE, SIDE_TARGET };
-struct import_link {
-    struct sql_link link;
-    enum import_side side;
-    struct arena *arena; /* Receives statements and results. */
-};
-/* A whole result, as NUL-terminated text. A NULL is the empty text. */
-struct import_rows {
-    const char **cells;
-    uint32_t count, column_count;
-};
-static inline const char *import_cell(const struct import_rows *rows, uint32_t row,
-                                      uint32_t column) {
-    return rows->cells[(size_t)row * rows->column_count + column];
-}
-
-/* Connects to one of the servers, beginning with the one at `index`, and prepares the session. */
-bool import_link_open(struct import_link *link, const struct sql_servers *servers, uint32_t index);
-/* Prints the link's last error, with the beginning of the statement. Returns false. */
-bool import_link_report(const struct import_link *link, const char *statement);
-bool import_run(struct import_link *link, const char *format, ...) PRINTF_LIKE(2, 3);
-/* Runs a query, and keeps the first rows_io->column_count columns of its rows. */
-bool import_query(struct import_link *link, struct import_rows *rows_io, const char *format, ...)
-    PRINTF_LIKE(3, 4);
-/* Runs a query that returns one value. It is the empty text if there is no row. */
-bool import_value(struct import_link *link, const char **value_out, const char *format, ...)
-    PRINTF_LIKE(3, 4);
-/* Appends the bytes in single quotes, with backslash escapes. */
-void import_put_string(struct buffer *out, struct slice bytes);
-/* These return a string literal, a name in backticks, and `database`.`name`. */
-const char *import_string(struct arena *arena, const char *text);
-const char *import_name(struct arena *arena, const char *name);
-const char *import_full_name(struct arena *arena, const char *database, const char *name);
+#define IMPORT_CHANNEL "import"
 
 /* ---- catalog.c: what the source has ---- */
 
@@ -61,6 +23,7 @@ enum object_kind {
     OBJECT_GRANT,
     OBJECT_TRIGGER,
     OBJECT_EVENT,
+    OBJECT_READ_ONLY, /* The option of a database. */
     OBJECT_KIND_COUNT
 };
 struct import_object {
@@ -69,31 +32,26 @@ struct import_object {
     const char *title;    /* The object's quoted name. */
     const char *settings; /* The session variables that the statement needs, for SET. */
     const char *statement;
-    bool is_enabled; /* An event runs on the source. The statement creates it disabled. */
+    /* The collation that the database had when a stored program was created, or NULL. */
+    const char *database_collation;
+    const char *obstacle; /* Says why the object cannot be imported, or is NULL. */
+    bool is_valid_view;   /* The target must be able to resolve it too. */
+    bool is_enabled;      /* An event runs on the source. The statement creates it disabled. */
 };
 
-enum value_form { FORM_NUMBER, FORM_TEXT, FORM_BYTES };
-struct import_column {
-    const char *name;       /* quoted */
-    const char *expression; /* Selects the value so that its text loses nothing. */
-    enum value_form form;
-};
 struct import_table {
-    const char *database, *name, *title;
-    const char *engine;
-    struct import_column *columns; /* Generated columns are left out. */
-    uint32_t column_count;
-    const char *key; /* The quoted first column of the primary key if it is an integer, or NULL. */
-    struct import_rows parents; /* The database and name of each table that it references. */
-    uint64_t estimated_rows, estimated_bytes;
+    const struct listed_table *listed;
+    const char **virtual_indexes; /* for struct typed_scan */
+    struct query_result parents;  /* The database and name of each table that it references. */
+    uint64_t counter;             /* The option AUTO_INCREMENT, or 0. */
     bool is_copied;
 };
 
 struct import_catalog {
+    struct listing listing;
+    struct import_table *tables; /* One for each table of the listing. */
     struct import_object *objects;
-    struct import_table *tables;
-    const char **databases;
-    uint32_t object_count, object_capacity, table_count, table_capacity, database_count;
+    uint32_t object_count, object_capacity;
     uint64_t fingerprint; /* A hash of all definitions. */
 };
 
@@ -106,10 +64,12 @@ struct import_position {
 struct importer {
     struct arena *arena;
     struct sql_servers source_servers, target_servers;
-    struct import_link source, target;
-    const char *databases[IMPORT_DATABASES_MAX]; /* The databases to move. None means all. */
-    uint32_t database_count;
-    uint32_t thread_count;
+    struct query_link source, target;
+    struct choice choice;
+    struct crew_options crew;
+    /* The objects that could not be imported, each with its kind, title and obstacle. */
+    struct import_object *omitted;
+    uint32_t omitted_count, omitted_capacity;
     bool has_accounts;
     struct import_catalog catalog;
 };
@@ -123,32 +83,30 @@ const char *object_kind_name(enum object_kind kind);
 
 /* ---- definitions.c ---- */
 
-/* These print a line for each obstacle to the move, and count it. The first examines the source's
- * settings and the account. The second examines the catalog, and sets *has_room_out if the target
- * has none of its databases yet. */
+/* These print a line for each obstacle to the whole move, and count it. The first examines the
+ * source's settings and the account. The second looks for databases that the target already has. */
 bool definitions_check_source(struct importer *import, uint32_t *obstacle_count_io);
-bool definitions_check_catalog(struct importer *import, uint32_t *obstacle_count_io,
-                               bool *has_room_out);
-/* Creates the objects of the kinds from `first` to `last`. It prints and counts those that the
- * target refuses, and goes on. */
-bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last,
-                        uint32_t *obstacle_count_io);
+bool definitions_check_target(struct importer *import, uint32_t *obstacle_count_io);
+bool definitions_prepare_target(struct importer *import);
+/* Creates the objects of the kinds from `first` to `last`. It adds those that cannot be created to
+ * import->omitted, and goes on. */
+bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last);
+void definitions_print_obstacle(const struct import_object *object);
 bool definitions_enable_events(struct importer *import);
 
-/* ---- crew.c: the threads that copy and compare ---- */
+/* ---- shown.c ---- */
 
-struct crew;
-/* Connects import->thread_count threads to both servers. Returns NULL after printing a message. */
-struct crew *crew_open(struct importer *import);
-void crew_close(struct crew *crew);
-/* Gives all threads one snapshot of the source, and returns its position. */
-bool crew_snapshot_source(struct crew *crew, struct import_position *position_out);
-/* Gives each thread a snapshot of the target. Nothing may change the target meanwhile. */
-bool crew_snapshot_target(struct crew *crew);
+/* Returns the CREATE TABLE of a table of the source. */
+bool shown_table(struct query_link *link, const struct listed_table *table, const char **text_out);
+/* Returns the option AUTO_INCREMENT of such a text, or 0. */
+uint64_t shown_counter(const char *text);
+/* Replaces the empty name with which MySQL shows an anonymous account by an empty string. */
+const char *shown_quote_anonymous(struct arena *arena, const char *statement);
+
+/* ---- copy.c ---- */
+
 /* Copies the tables that are not copied yet, and records each in the progress table. */
-bool crew_copy(struct crew *crew);
-/* Compares the checksums of all tables. It fails if any differ, and names those tables. */
-bool crew_compare(struct crew *crew);
+bool copy_tables(struct importer *import, struct crew *crew);
 
 /* ---- channel.c: the replication channel from the source ---- */
 
@@ -178,9 +136,12 @@ struct import_progress {
 bool progress_open(struct importer *import, struct import_progress *progress_out);
 /* Records STAGE_DEFINING, and the catalog's databases as belonging to the import. */
 bool progress_begin(struct importer *import, const char *source);
+void progress_omit(struct importer *import, struct import_object object);
+bool progress_omits(const struct importer *import, enum object_kind kind, const char *title);
+/* Records the stage together with import->omitted. */
 bool progress_set_stage(struct importer *import, enum import_stage stage);
 /* Records a table as copied, through any link to the target. */
-bool progress_add_table(struct import_link *link, const struct import_table *table);
+bool progress_add_table(struct query_link *link, const struct import_table *table);
 /* Sets is_copied in the catalog's tables. */
 bool progress_mark_tables(struct importer *import);
 /* Drops the databases that belong to the import. */

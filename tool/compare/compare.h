@@ -1,0 +1,25 @@
+/* tool/compare/compare.h: compares this cluster with another server. README.md has the design. */
+#ifndef TOOL_COMPARE_COMPARE_H
+#define TOOL_COMPARE_COMPARE_H
+
+#include "tool/compare/crew.h"
+
+enum { COMPARE_NAMED_ROWS_DEFAULT = 100, COMPARE_TIMEOUT_S_DEFAULT = 300 };
+
+struct compare_options {
+    struct choice choice;
+    uint64_t named_rows_max; /* for each table */
+    uint64_t timeout_s;      /* The longest wait for a follower. */
+};
+
+enum compare_outcome {
+    COMPARE_EQUAL,
+    COMPARE_DIFFERENT,
+    COMPARE_FAILED, /* Something could not be compared. Differences may have been printed too. */
+};
+
+/* Prints the differences and a verdict. It changes nothing on either server. */
+enum compare_outcome compare_servers(const struct compare_options *options,
+                                     const struct crew_options *crew_options);
+
+#endif

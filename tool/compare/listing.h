@@ -1,0 +1,52 @@
+/* tool/compare/listing.h: the tables of a MySQL server or a cluster, as SQL shows them.
+ *
+ * A function that returns bool returns false after it has printed why it failed. All results are in
+ * the link's arena.
+ */
+#ifndef TOOL_COMPARE_LISTING_H
+#define TOOL_COMPARE_LISTING_H
+
+#include "row/table/table.h"
+#include "tool/link/query.h"
+
+#define IMPORT_DATABASE "tessera_import" /* Holds the progress of an import. */
+
+/* The objects that a command works on. The databases of the system are never among them. */
+struct choice {
+    const char *const *databases;
+    uint32_t database_count; /* 0 means all. */
+    const char *table;       /* NULL means all. */
+};
+bool choice_has_database(const struct choice *choice, const char *database);
+static inline bool choice_has_table(const struct choice *choice, const char *name) {
+    return choice->table == NULL || strcmp(choice->table, name) == 0;
+}
+
+/* Reads mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE,...] into zeroed structs. */
+bool listing_parse_url(struct arena *arena, const char *text, struct sql_servers *servers,
+                       struct choice *choice);
+
+struct listed_table {
+    const char *database, *name, *title; /* The title is the quoted full name. */
+    const char *engine;
+    const char *obstacle; /* Says why the definition is not exact, or is NULL. */
+    uint64_t estimated_rows, estimated_bytes;
+    /* It has the columns with their types and options, the primary key and the time to live. The
+     * members of an ENUM or SET are in UTF-8. */
+    struct table_definition definition;
+};
+struct listing {
+    const char **databases;
+    struct listed_table *tables; /* They are sorted by the bytes of their two names. */
+    uint32_t database_count, table_count, table_capacity;
+};
+
+bool listing_read(struct query_link *link, const struct choice *choice,
+                  struct listing *listing_out);
+/* Returns the table with this name, or NULL. */
+const struct listed_table *listing_find(const struct listing *listing, const char *database,
+                                        const char *name);
+/* Returns the SQL of an ENUM or SET type, such as enum('a','b'). */
+const char *listing_members_text(const struct column_type *type, struct arena *arena);
+
+#endif

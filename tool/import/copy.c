@@ -1,0 +1,160 @@
+/* copy.c: copies the rows of the source, as row events in BINLOG statements.
+ *
+ *     SELECT on MySQL --typed values--> Table_map, Write_rows --> the applier in the target's
+ *     session
+ *
+ * An INSERT would convert each value, compute generated columns and test CHECK constraints, all in
+ * another session than the one that wrote the row. The applier stores the values as they are.
+ *
+ *   (IMPORT-COPY-1) A thread holds at most one batch and one row in memory.
+ *   (IMPORT-COPY-2) A table without a key is a single chunk, so its rows keep their order.
+ */
+#include "base/codec/base64.h"
+#include "binlog/format/rows.h"
+#include "io/log.h"
+#include "row/mysql_error.h"
+#include "tool/compare/typed_scan.h"
+#include "tool/import/import.h"
+
+#define BATCH_BYTES (512 * KIB)
+/* An event with a long row is cut into statements of this size, whatever max_allowed_packet is. */
+#define PIECE_BYTES (3 * MIB)
+enum { SEND_ATTEMPTS_MAX = 20 };
+
+struct copy {
+    const struct import_catalog *catalog;
+    uint32_t *chunks_left; /* For each table. The mutex of the threads guards it. */
+};
+
+struct batch {
+    struct crew_thread *thread;
+    struct typed_scan scan;
+    struct binlog_table map;
+    struct binlog_rows rows;
+    struct buffer events, statement;
+    uint64_t row_count;
+};
+
+static void batch_open(struct batch *batch) {
+    struct arena *arena = &batch->thread->arena;
+    struct table_definition table = batch->scan.table->definition;
+    /* The rows have the numbers of members, so the map needs no names. */
+    struct column_definition *columns =
+        arena_array(arena, struct column_definition, table.column_count);
+    for (uint32_t i = 0; i < table.column_count; i++) {
+        columns[i] = table.columns[i];
+        columns[i].type.members = arena_array(arena, struct slice, columns[i].type.member_count);
+    }
+    table.columns = columns;
+    batch->map = binlog_table_of(&table, 1, arena);
+    const size_t size = (batch->map.column_count + 7) / 8;
+    uint8_t *present = arena_array(arena, uint8_t, size);
+    for (uint32_t i = 0; i < batch->map.column_count; i++)
+        if (typed_scan_reads(&batch->scan, i)) present[i / 8] |= (uint8_t)(1u << i % 8);
+    batch->rows =
+        (struct binlog_rows){.type = BINLOG_WRITE_ROWS,
+                             .table_id = batch->map.id,
+                             .flags = BINLOG_ROWS_STATEMENT_END | BINLOG_ROWS_NO_FOREIGN_KEY_CHECKS,
+                             .column_count = batch->map.column_count,
+                             .after_columns = slice_of(present, size)};
+    batch->events = batch->statement = buffer_of(arena);
+}
+
+/* Appends the next rows to the open event. Returns END if they are the last. */
+static enum status batch_fill(struct batch *batch) {
+    struct arena *arena = &batch->thread->row_arena;
+    batch->row_count = 0;
+    do {
+        arena_reset(arena);
+        enum status status = typed_scan_next(&batch->scan, arena);
+        if (status != STATUS_OK) return status;
+        status = binlog_image_encode(&batch->map, batch->rows.after_columns, batch->scan.values,
+                                     arena, &batch->events);
+        if (status == STATUS_OK && batch->events.size >= BINLOG_EVENT_BYTES_MAX)
+            status = STATUS_TOO_LARGE;
+        if (status != STATUS_OK) {
+            log_error("cannot copy a row of %s: %s", batch->scan.table->title, status_text(status));
+            return status;
+        }
+    } while (++batch->row_count < batch->thread->crew->options.chunk_rows &&
+             batch->events.size < BATCH_BYTES);
+    return STATUS_OK;
+}
+
+static enum status batch_send_once(struct batch *batch, struct sql_link *link) {
+    enum status status = STATUS_OK;
+    for (size_t at = 0; at < batch->events.size && status == STATUS_OK; at += PIECE_BYTES) {
+        batch->statement.size = 0;
+        buffer_append_text(&batch->statement, "BINLOG '");
+        base64_append(slice_part(buffer_slice(&batch->events), at, PIECE_BYTES), &batch->statement);
+        buffer_append_byte(&batch->statement, '\'');
+        status = sql_link_run(link, buffer_slice(&batch->statement));
+    }
+    return status;
+}
+
+/* Repeats a batch that has certainly not committed, as after a failover. */
+static bool batch_send(struct batch *batch) {
+    struct sql_link *link = &batch->thread->links[SIDE_HERE].link;
+    for (uint32_t attempt = 1; batch_send_once(batch, link) != STATUS_OK; attempt++) {
+        if (link->error_number == ER_LOCK_DEADLOCK && attempt < SEND_ATTEMPTS_MAX) continue;
+        log_error("cannot copy the rows of %s: %s", batch->scan.table->title, link->error);
+        return false;
+    }
+    return crew_count_rows(batch->thread, batch->row_count);
+}
+
+static bool rows_copy(struct batch *batch) {
+    struct binlog_writer writer = {.out = &batch->events};
+    binlog_put_format(&writer);
+    binlog_put_table_map(&writer, &batch->map);
+    const size_t head_size = batch->events.size;
+    for (enum status status = STATUS_OK; status == STATUS_OK; batch->events.size = head_size) {
+        const size_t start = binlog_rows_begin(&writer, &batch->rows);
+        status = batch_fill(batch);
+        if (status != STATUS_OK && status != STATUS_END) return false;
+        binlog_event_end(&writer, start);
+        if (batch->row_count > 0 && !batch_send(batch)) return false;
+    }
+    return true;
+}
+
+static bool chunk_copy(struct crew_thread *thread, const struct chunk *chunk, void *context) {
+    struct copy *copy = context;
+    const struct import_table *table = &copy->catalog->tables[chunk->table];
+    struct batch batch = {.thread = thread,
+                          .scan = {.link = &thread->links[SIDE_THERE],
+                                   .table = table->listed,
+                                   .condition = chunk->condition,
+                                   .virtual_indexes = table->virtual_indexes}};
+    batch_open(&batch);
+    if (!typed_scan_open(&batch.scan) || !rows_copy(&batch)) {
+        /* A deadlock has also ended the thread's snapshot. */
+        if (batch.scan.link->link.error_number == ER_LOCK_DEADLOCK)
+            sql_link_close(&batch.scan.link->link);
+        return false;
+    }
+    parallel_lock(thread->parallel);
+    const bool is_last = --copy->chunks_left[chunk->table] == 0;
+    parallel_unlock(thread->parallel);
+    return !is_last || progress_add_table(&thread->links[SIDE_HERE], table);
+}
+
+bool copy_tables(struct importer *import, struct crew *crew) {
+    const struct import_catalog *catalog = &import->catalog;
+    struct copy copy = {catalog,
+                        arena_array(import->arena, uint32_t, catalog->listing.table_count)};
+    for (uint32_t i = 0; i < catalog->listing.table_count; i++) {
+        const struct import_table *table = &catalog->tables[i];
+        const uint32_t before = crew->chunk_count;
+        if (table->is_copied || progress_omits(import, OBJECT_TABLE, table->listed->title))
+            continue;
+        if (table->virtual_indexes != NULL) /* Each chunk would read those indexes in full. */
+            crew_add_whole(crew, i);
+        else if (!crew_add_ranges(crew, table->listed, i))
+            return false;
+        copy.chunks_left[i] = crew->chunk_count - before;
+    }
+    return crew_execute(crew, SIDE_HERE, "SET foreign_key_checks = 0") &&
+           crew_run(crew, &(struct crew_work){chunk_copy, &copy, "copying"});
+}
