@@ -169,7 +169,7 @@ class Reader:
         """`label` has the expressions by which an answer shows its rows."""
         table = quoted(*key)
         for partition, _, _, method in self.state.get(Fact(*key, "partitions"), [])[:PROBES]:
-            if partition:  # MySQL has another hash function for KEY.
+            if partition:  # Under KEY, some strings are placed otherwise than in MySQL.
                 self.state[Fact(*key, f"partition {partition}", "KEY" not in method)] = self.answer(f"SELECT {label} FROM {table} PARTITION ({quoted(partition)})")
 
     def read_indexes(self, key, label, index_parts, stored):
