@@ -77,6 +77,30 @@ static bool may_be_refused(const struct session *session, const struct column_de
            (has_date && (mode & strict) != 0 && (mode & SQL_MODE_NO_ZERO_DATE) != 0);
 }
 
+static void forbid_null(struct column_definition *column) {
+    column->type.flags |= COLUMN_NOT_NULL;
+    if (column->default_kind == DEFAULT_VALUE && value_is_null(&column->default_value))
+        column->default_kind = DEFAULT_NONE;
+}
+
+/* Moves the keys of a dropped column that has waited for it to the new column at `place`. */
+static void inherit_keys(struct ddl_alter *alter, uint32_t place) {
+    struct ddl_table *table = &alter->table;
+    struct column_definition *column = &table->columns[place];
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (table->columns[i].name.size > 0 ||
+            !slice_equal_nocase(alter->old->columns[alter->sources[i]].name, column->name))
+            continue;
+        if (index_has_column(&table->primary, i)) forbid_null(column);
+        table->columns[i] = *column;
+        alter->sources[i] = -1;
+        alter->needs_copy = true;
+        ddl_place_drop(alter, place);
+        ddl_place_move(alter, i - (i > place), place - (place > i));
+        return;
+    }
+}
+
 static enum status add_column(struct ddl_alter *alter, const struct ast_alter *action) {
     struct ddl_table *table = &alter->table;
     uint32_t place = table->column_count, to;
@@ -94,6 +118,7 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     else
         alter->needs_copy = true;
     ddl_place_move(alter, place, to);
+    if (table->session->frame->repeats_mysql) inherit_keys(alter, to);
     return STATUS_OK;
 }
 
@@ -143,12 +168,7 @@ static enum status change_column(struct ddl_alter *alter, const struct ast_alter
         made.absent_value = value_null();
         alter->needs_copy = true;
     }
-    for (uint32_t i = 0; i < table->primary.part_count; i++)
-        if (table->primary.parts[i].column == place && column_type_is_nullable(&made.type)) {
-            made.type.flags |= COLUMN_NOT_NULL;
-            if (made.default_kind == DEFAULT_VALUE && value_is_null(&made.default_value))
-                made.default_kind = DEFAULT_NONE;
-        }
+    if (index_has_column(&table->primary, (uint32_t)place)) forbid_null(&made);
     bool is_counter = (made.options & COLUMN_AUTO_INCREMENT) != 0;
     bool was_counter = (table->columns[place].options & COLUMN_AUTO_INCREMENT) != 0;
     /* A column that becomes AUTO_INCREMENT needs a copy of the table, because the copy raises the
@@ -170,8 +190,15 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
                                  ddl_text(table, action->name));
     enum status status = ddl_foreign_key_check_drop(alter, (uint32_t)place);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
-    if (status == STATUS_OK) status = alter_compare_dropped_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
+    const bool keeps_keys = alter_mysql_keeps_keys(alter, (uint32_t)place);
+    if (keeps_keys && table->session->frame->repeats_mysql) {
+        table->columns[place].name = SLICE_EMPTY; /* inherit_keys drops it. */
+        return STATUS_OK;
+    }
+    if (keeps_keys)
+        ddl_note_obstacle(table->session, "get the same keys, because it passes those of a dropped "
+                                          "column to a new one of that name");
     ddl_place_drop(alter, (uint32_t)place);
     return STATUS_OK;
 }

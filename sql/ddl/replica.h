@@ -42,8 +42,9 @@ MUST_USE enum status alter_compare_with_mysql(struct ddl_alter *alter,
 MUST_USE enum status alter_compare_placement(struct session *session,
                                              const struct table_definition *table,
                                              const struct table_definition *rows);
-/* Does the same for the column that the ALTER is about to drop. */
-MUST_USE enum status alter_compare_dropped_column(const struct ddl_alter *alter, uint32_t place);
+/* Returns whether a MySQL source or replica passes the keys of a column that the ALTER drops to a
+ * new column of the same name. */
+bool alter_mysql_keeps_keys(const struct ddl_alter *alter, uint32_t place);
 /* Runs a TRUNCATE PARTITION as a DELETE if MySQL may have other rows in the partitions. Returns END
  * if it has done so, and OK if the statement must go on. */
 MUST_USE enum status alter_truncate_by_rows(struct ddl_alter *alter,

@@ -312,12 +312,12 @@ static bool may_have_lax_values(const struct ddl_table *table) {
     return false;
 }
 
-enum status alter_compare_dropped_column(const struct ddl_alter *alter, uint32_t place) {
+bool alter_mysql_keeps_keys(const struct ddl_alter *alter, uint32_t place) {
     const struct ddl_table *table = &alter->table;
     const struct ast_statement *statement = table->session->frame->statement;
     if (!concerns_mysql(table->session) || ddl_is_temporary(alter->old) ||
         statement->kind != AST_ALTER_TABLE)
-        return STATUS_OK;
+        return false;
     bool is_keyed = index_has_column(&table->primary, place);
     for (uint32_t i = 0; i < table->index_count; i++)
         is_keyed = is_keyed || index_has_column(&table->indexes[i], place);
@@ -325,10 +325,8 @@ enum status alter_compare_dropped_column(const struct ddl_alter *alter, uint32_t
     for (uint32_t i = 0; is_keyed && i < actions->count; i++)
         if (actions->items[i].kind == AST_ALTER_ADD_COLUMN &&
             slice_equal_nocase(actions->items[i].column->name, table->columns[place].name))
-            return ddl_report_divergence(table->session,
-                                         "get the same keys, because MySQL passes those of a "
-                                         "dropped column to a new one of that name");
-    return STATUS_OK;
+            return true;
+    return false;
 }
 
 static const char *engine_obstacle(const struct ddl_alter *alter,
