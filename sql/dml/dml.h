@@ -6,6 +6,7 @@
 #include "base/status.h"
 
 struct column_definition;
+struct table_definition;
 struct diagnostics;
 struct eval_context;
 struct exec_context;
