@@ -207,5 +207,9 @@ enum status alter_publish_order(const struct ddl_alter *alter) {
     if (status != STATUS_OK || !ddl_is_logged(session) || ddl_is_replicated(session) ||
         primary_key_presented(alter->old) != NULL || PLANTED(SKIP_REINSERTION))
         return status;
+    /* The stored rows lack the values that MySQL compares when it searches for them (S3a). */
+    if (table_is_partly_recorded(alter->old))
+        ddl_note_obstacle(session, "number rows without a key that are older than a VIRTUAL "
+                                   "column. Run ALTER TABLE .. FORCE, ALGORITHM=COPY first");
     return reinsert_rows(session, alter->old->id);
 }

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
+struct arena;
 struct column_definition;
 struct table_definition;
 struct diagnostics;
