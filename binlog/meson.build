@@ -1,5 +1,6 @@
 # format/ is a library of its own, because sql/ and the tool use it without the rest.
 binlog_format_sources = files(
+    'format/change.c',
     'format/column.c',
     'format/describe.c',
     'format/event_decode.c',

@@ -2,7 +2,7 @@
  *
  *   file     | fe 'b' 'i' 'n' | Format_description | Previous_gtids | transaction .. | Rotate |
  *   rows     | Gtid | Query "BEGIN" | Table_map .. | Write_rows, Update_rows .. | Xid |
- *   DDL      | Gtid | Query |
+ *   DDL      | Gtid | in Tessera, the evaluated change (change.h) | Query |
  *
  *   event    | time: u32 | type: u8 | server id: u32 | size: u32 | end position: u32 | flags: u16 |
  *            | body | CRC-32 of all earlier bytes, if the file has checksums |
@@ -116,7 +116,9 @@ enum binlog_setting { BINLOG_UNSET, BINLOG_OFF, BINLOG_ON };
 /* A statement with its session's state. A field that is 0 or empty is not in the event, except
  * for `options` and `sql_mode`. */
 struct binlog_query {
-    struct slice text;     /* in the character set of client_collation */
+    struct slice text; /* in the character set of client_collation */
+    /* For the encoder, the body of an event of change.h that goes in front, or empty. */
+    struct slice change;
     struct slice database; /* the session's default database; at most 255 bytes */
     uint32_t thread_id, duration_s;
     uint16_t error_code;

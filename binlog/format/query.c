@@ -6,6 +6,7 @@
  * A variable does not state its size. So they are written in the order in which MySQL introduced
  * them, and a reader stops at the first one that it does not know.
  */
+#include "binlog/format/change.h"
 #include "binlog/format/private.h"
 #include "binlog/format/session_state.h"
 
@@ -87,6 +88,7 @@ static void put_variables(struct buffer *out, const struct binlog_query *query) 
 
 void binlog_put_query(struct binlog_writer *writer, const struct binlog_query *query) {
     struct buffer *out = writer->out;
+    if (query->change.size > 0) binlog_put_change(writer, query->change);
     struct binlog_writer timed = *writer;
     if (query->time_s != 0) timed.time_s = query->time_s;
     const size_t start = binlog_event_begin(&timed, BINLOG_QUERY,

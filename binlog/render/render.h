@@ -1,6 +1,7 @@
 /* render.h: the binlog events of one committed transaction (S4).
  *
- *   rows  | Gtid | BEGIN | deletes | updates | inserts | Xid |        DDL  | Gtid | Query |
+ *   rows  | Gtid | BEGIN | deletes | updates | inserts | Xid |
+ *   DDL   | Gtid | the evaluated change | Query |
  *   empty | Gtid | BEGIN | COMMIT |        CREATE .. SELECT  | Gtid | BEGIN | Query | rows | Xid |
  *
  * The input is the net change of each row. The rows are written in groups, each of which a consumer

@@ -11,6 +11,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "binlog/format/change.h"
 #include "row/table/dictionary_table.h"
 
 #define TABLE_KEY_PREFIX SLICE_LITERAL("table/")
@@ -172,10 +173,8 @@ enum status stream_statement_decode(struct slice bytes, struct stream_statement 
     struct reader reader = reader_of(bytes);
     const struct binlog_origin origin = binlog_origin_decode(&reader);
     const struct slice events = reader_take(&reader, reader_left(&reader));
-    struct binlog_decoder decoder = {.has_checksums = true};
     struct binlog_event event;
-    if (binlog_decode(&decoder, events, &event) != STATUS_OK || event.header.type != BINLOG_QUERY)
-        return STATUS_CORRUPT;
+    if (binlog_statement_decode(events, &event) != STATUS_OK) return STATUS_CORRUPT;
     event.query.time_s = event.header.time_s;
     *statement_out = (struct stream_statement){
         .is_present = true, .origin = origin, .bytes = bytes, .query = event.query};

@@ -60,6 +60,7 @@ struct ddl_change {
     struct slice statement, current_database;
     /* The change's statement for the binlog, in the format of wire/meta.h. */
     struct slice logged;
+    struct slice alter_details; /* For `logged`, how an ALTER TABLE converts its rows. */
     struct slice database, name;
     /* For DDL_LIST, the changes, which are made atomically. */
     const struct pack_change *parts;

@@ -2,7 +2,10 @@
 #include "sim/workload/source_model.h"
 
 #include "base/text.h"
+#include "binlog/format/change.h"
 #include "binlog/format/rows.h"
+#include "row/table/table.h"
+#include "row/text/collation.h"
 
 #define COUNTER_COUNT 8
 #define DDL_PERIOD    30
@@ -16,9 +19,19 @@
 static const char *const first_statements[] = {
     "CREATE DATABASE followed", "CREATE TABLE counters (id INT PRIMARY KEY, n INT, UNIQUE (n))",
     "CREATE TABLE journal (n INT)"};
-static const char *const later_statements[] = {
-    "ALTER TABLE journal ADD INDEX by_n (n)", "CREATE TABLE made (id INT PRIMARY KEY)",
-    "RENAME TABLE made TO renamed", "ALTER TABLE journal DROP INDEX by_n", "DROP TABLE renamed"};
+static const struct later_ddl {
+    const char *text;
+    /* A transaction that has a table comes with its evaluated change, as from Tessera (A3). */
+    const char *table;
+    enum change_item_kind kind;
+    uint16_t column_count; /* Of the new definition. */
+} later_ddls[] = {{"CREATE TABLE made LIKE only_on_source", "made", CHANGE_CREATE_TABLE, 1},
+                  {.text = "ALTER TABLE journal ADD INDEX by_n (n)"},
+                  {"ALTER TABLE made ADD n BIGINT UNIQUE", "made", CHANGE_ALTER_TABLE, 2},
+                  {"RENAME TABLE made TO renamed", "made", CHANGE_RENAME, 0},
+                  {.text = "ALTER TABLE renamed DROP INDEX n"},
+                  {.text = "ALTER TABLE journal DROP INDEX by_n"},
+                  {"DROP TABLE renamed", "renamed", CHANGE_DROP_TABLE, 0}};
 enum { FILLING = ARRAY_COUNT(first_statements) + 1 }; /* This one inserts the counters. */
 
 bool source_model_has_rows(uint64_t number) { return number > FILLING && number % DDL_PERIOD != 0; }
@@ -34,6 +47,44 @@ struct gtid_source source_model_gtid_source(void) {
 static void put_statement(struct binlog_writer *writer, const char *text) {
     binlog_put_query(writer, &(struct binlog_query){.text = slice_of_text(text),
                                                     .database = SLICE_LITERAL("followed")});
+}
+
+/* Encodes the table `made` with its first columns, each of which has an index. */
+static struct slice made_definition(uint16_t column_count, struct arena *arena) {
+    const struct column_definition columns[] = {
+        {.name = SLICE_LITERAL("id"), .type = column_type_bigint(COLUMN_NOT_NULL)},
+        {.name = SLICE_LITERAL("n"), .type = column_type_bigint(0), .default_kind = DEFAULT_VALUE}};
+    const struct index_part parts[] = {{.column = 0}, {.column = 1}};
+    const struct index_definition indexes[] = {
+        {.name = SLICE_LITERAL("PRIMARY"), .part_count = 1, .parts = &parts[0]},
+        {.name = SLICE_LITERAL("n"), .kind = INDEX_UNIQUE, .part_count = 1, .parts = &parts[1]}};
+    const struct table_definition table = {.database = SLICE_LITERAL("followed"),
+                                           .name = SLICE_LITERAL("made"),
+                                           .collation = COLLATION_DEFAULT,
+                                           .collation_weights_version = COLLATION_WEIGHTS_VERSION,
+                                           .column_count = column_count,
+                                           .index_count = column_count,
+                                           .partition_part_count = 1,
+                                           .columns = columns,
+                                           .indexes = indexes};
+    struct buffer out = buffer_of(arena);
+    table_encode(&table, &out);
+    return buffer_slice(&out);
+}
+
+static void put_later_ddl(struct binlog_writer *writer, const struct later_ddl *ddl) {
+    struct arena *arena = writer->out->arena;
+    struct change_item item = {.kind = ddl->kind, .entry.database = SLICE_LITERAL("followed")};
+    if (ddl->column_count > 0) item.after = made_definition(ddl->column_count, arena);
+    if (ddl->kind == CHANGE_ALTER_TABLE) item.before = made_definition(1, arena);
+    if (ddl->kind == CHANGE_RENAME)
+        item.other = (struct change_name){item.entry.database, SLICE_LITERAL("renamed")};
+    if (ddl->table != NULL) {
+        item.entry.name = slice_of_text(ddl->table);
+        const struct binlog_change change = {.items = &item, .count = 1};
+        binlog_put_change(writer, binlog_change_encode(&change, arena));
+    }
+    put_statement(writer, ddl->text);
 }
 
 /* Appends a statement that changes one row of `counters`, or of `journal` if it has one value. An
@@ -119,8 +170,7 @@ static struct slice transaction_events(struct source_model *model) {
     if (number < FILLING) {
         put_statement(&writer, first_statements[number - 1]);
     } else if (number % DDL_PERIOD == 0) {
-        put_statement(&writer,
-                      later_statements[(number / DDL_PERIOD - 1) % ARRAY_COUNT(later_statements)]);
+        put_later_ddl(&writer, &later_ddls[(number / DDL_PERIOD - 1) % ARRAY_COUNT(later_ddls)]);
     } else if (number % XA_PERIOD == 0) {
         put_statement(&writer, "XA START X'78',X'',1");
         put_changes(model, &writer);

@@ -178,8 +178,8 @@ static enum status alter_apply(struct ddl_alter *alter, const struct ast_alter *
 
 /* ---- the statement ---- */
 
-static enum status alter_open(struct ddl_alter *alter, struct session *session,
-                              const struct ast_name *name) {
+enum status alter_open(struct ddl_alter *alter, struct session *session,
+                       const struct ast_name *name) {
     const struct table *old;
     *alter = (struct ddl_alter){0};
     struct slice database;
@@ -411,16 +411,18 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
 static enum status alter_tidy(struct session *session, const struct ast_name *name) {
     const struct ast_alter_table nothing = {.table = *name};
     const struct slice source = session->frame->source;
+    const struct slice tag = session->history_tag;
     bool leaves_columns;
-    session->frame->source = SLICE_EMPTY;
+    session->frame->source = session->history_tag = SLICE_EMPTY;
     enum status status = alter_try(session, &nothing, &leaves_columns);
     session->frame->source = source;
+    session->history_tag = tag;
     return status;
 }
 
 /* Drops the hidden columns of indexes that are gone. The client's statement has already taken
  * effect, so an error is not reported (ALTER-SLOTS-1). */
-static void drop_unused_columns(struct session *session, const struct ast_name *name) {
+void alter_drop_unused_columns(struct session *session, const struct ast_name *name) {
     if (alter_tidy(session, name) != STATUS_OK) diagnostics_clear(session->frame->diagnostics);
 }
 
@@ -447,7 +449,7 @@ static enum status alter_run(struct session *session, const struct ast_alter_tab
     }
     if (status == STATUS_OLD_SCHEMA) return ddl_refused(session, status);
     if (status != STATUS_OK) return status;
-    if (leaves_columns) drop_unused_columns(session, &ast->table);
+    if (leaves_columns) alter_drop_unused_columns(session, &ast->table);
     session->frame->answer->info = slice_of_text(
         arena_printf(session->frame->arena, "Records: %llu  Duplicates: 0  Warnings: %u",
                      (unsigned long long)session->frame->answer->affected_rows,

@@ -18,6 +18,14 @@ struct alter_clauses {
     bool blocks_writers; /* LOCK = SHARED or LOCK = EXCLUSIVE */
 };
 
+/* ---- alter.c ---- */
+
+/* Begins an ALTER without actions, from the table's definition in the session's dictionary. */
+MUST_USE enum status alter_open(struct ddl_alter *alter, struct session *session,
+                                const struct ast_name *name);
+/* Runs after an ALTER that has set leaves_columns. */
+void alter_drop_unused_columns(struct session *session, const struct ast_name *name);
+
 /* ---- alter_compare.c ---- */
 
 /* The kinds of change that bear on the method. Any other change needs only a new definition. */

@@ -7,6 +7,7 @@
 #include "cluster/statistics.h"
 #include "cluster/table.h"
 #include "sql/ddl/alter.h"
+#include "sql/ddl/alter_replay.h"
 #include "sql/dml/dml.h"
 
 /* A blocking copy of this many rows delays writers no longer than the cut-over of an online one. */
@@ -14,11 +15,13 @@
 
 static struct ddl_change change_of(const struct ddl_alter *alter, enum ddl_kind kind,
                                    const struct table_definition *definition) {
-    return (struct ddl_change){.kind = kind,
-                               .based_on = alter->based_on,
-                               .database = arena_copy(alter->table.arena, definition->database),
-                               .name = arena_copy(alter->table.arena, definition->name),
-                               .definition = definition};
+    struct ddl_change change = {.kind = kind,
+                                .based_on = alter->based_on,
+                                .database = arena_copy(alter->table.arena, definition->database),
+                                .name = arena_copy(alter->table.arena, definition->name),
+                                .definition = definition};
+    change.alter_details = alter_details_encode(alter, &change);
+    return change;
 }
 
 /* Adds the statement's RENAME TO to the change, which then commits both at once. */
@@ -175,7 +178,7 @@ enum status alter_by_rebuild(struct ddl_alter *alter, const struct alter_clauses
     struct session *session = alter->table.session;
     const struct table *old = schema_table_by_id(session->schema, alter->old->id);
     if (old == NULL) return STATUS_OLD_SCHEMA;
-    ddl_run_length_choose(session, definition);
+    if (!alter->is_replayed) ddl_run_length_choose(session, definition);
     struct column_definition *columns = (struct column_definition *)(uintptr_t)definition->columns;
     ddl_virtuals_mark_recorded(columns, definition->column_count);
     for (uint32_t i = 0; i < definition->column_count; i++) columns[i].absent_value = value_null();

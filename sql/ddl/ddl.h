@@ -114,6 +114,7 @@ struct ddl_alter {
     /* The statement's AUTO_INCREMENT value is below the table's counter. A counter never decreases,
      * so this requires a copy (ALTER-METHOD-2). */
     bool lowers_counter;
+    bool is_replayed;      /* The definition is that of another cluster's ALTER (alter_replay.c). */
     bool adds_foreign_key; /* The statement adds a foreign key, and foreign_key_checks is on. */
 };
 

@@ -46,6 +46,8 @@ bool install_kind_of(struct slice database, struct slice key, enum backup_item_k
  * database, name and object for the target. */
 MUST_USE enum status install_object(struct session *session, const struct install_target *target,
                                     struct pack_change *change_io);
+/* Returns whether the principal holds every privilege, with the right to grant it. */
+bool install_may_grant_all(struct session *session);
 /* Checks that the principal could make a change from install_object with SQL statements. */
 MUST_USE enum status install_authorize(struct session *session, const struct pack_change *change);
 

@@ -85,12 +85,17 @@ static enum status for_all(struct session *session, uint64_t needed) {
     return missing == 0 ? STATUS_OK : privilege_check_global(session, missing & -missing);
 }
 
+bool install_may_grant_all(struct session *session) {
+    return principal_is_system(session_principal(session)) ||
+           ((PRIVILEGES_ALL & ~privilege_global(session)) == 0 &&
+            (PRIVILEGES_DYNAMIC & ~privilege_grantable(session)) == 0);
+}
+
 /* An account can hold any privilege and any role, and others may name it as their role or definer.
  * So only an account that could grant everything may install one. */
 static enum status for_account(struct session *session, const struct pack_change *change) {
     enum status status = for_all(session, PRIVILEGES_ALL);
-    if (status == STATUS_OK && !principal_is_system(session_principal(session)) &&
-        (PRIVILEGES_DYNAMIC & ~privilege_grantable(session)) != 0)
+    if (status == STATUS_OK && !install_may_grant_all(session))
         return privilege_refuse_account(session);
     struct account account;
     if (status != STATUS_OK ||

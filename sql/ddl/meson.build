@@ -8,6 +8,7 @@ sources = files(
     'alter_slots.c',
     'alter_values.c',
     'alter_rename.c',
+    'alter_replay.c',
     'backfill.c',
     'check.c',
     'column.c',

@@ -85,6 +85,17 @@ static enum status report_mismatch(struct replayer *replayer, uint32_t column) {
 
 /* ---- decoding ---- */
 
+/* Returns whether each column of the source has its position here, under any name. */
+static bool columns_correspond(const struct binlog_table *source,
+                               const struct table_definition *table) {
+    const bool has_same_count = source->column_count == table_visible_column_count(table);
+    for (uint32_t i = 0; i < source->column_count; i++) {
+        const int32_t place = table_find_column(table, source->columns[i].name);
+        if (place != (int32_t)i && (place >= 0 || !has_same_count)) return false;
+    }
+    return true;
+}
+
 static enum status use_map(struct replayer *replayer, struct slice body) {
     const struct table_definition *table = replayer->table->definition;
     if (slice_equal(body, replayer->map_body)) return STATUS_OK;
@@ -99,6 +110,10 @@ static enum status use_map(struct replayer *replayer, struct slice body) {
             replayer->execution->eval->diagnostics, ER_SERVER_REPLICA_CONVERSION_FAILED,
             "Table '%s' has a generated invisible primary key on only one of source and replica",
             table_text(replayer));
+    if (replayer->replay->is_exact && !columns_correspond(&replayer->source, table))
+        return diagnostics_error_text(
+            replayer->execution->eval->diagnostics, ER_SERVER_REPLICA_CONVERSION_FAILED,
+            "Table '%s' has other columns than it had on the source", table_text(replayer));
     replayer->map_body = body;
     replayer->column_count = MIN(replayer->source.column_count, table_visible_column_count(table));
     for (uint32_t i = 0; i < replayer->column_count; i++) {
@@ -322,6 +337,22 @@ static enum status compute_row(struct replayer *replayer, const struct row_chang
 
 /* ---- writing ---- */
 
+static enum status check_before_image(struct replayer *replayer, const struct row_change *change,
+                                      struct slice row) {
+    const struct column_definition *columns = replayer->table->definition->columns;
+    row_values(replayer->table->layout, row, replayer->arena, replayer->values);
+    for (uint32_t i = 0; i < change->column_count; i++) {
+        const struct binlog_cell *cell = &change->images.before[i];
+        if (cell->kind == BINLOG_CELL_VALUE && (columns[i].options & COLUMN_GENERATED) == 0 &&
+            value_compare_total(&cell->value, &replayer->values[i], COLLATION_BINARY) != 0)
+            return diagnostics_error_text(
+                replayer->execution->eval->diagnostics, ER_KEY_NOT_FOUND,
+                "A row of '%s' has another value in '%s' than it had on the source",
+                table_text(replayer), arena_text(replayer->arena, columns[i].name));
+    }
+    return STATUS_OK;
+}
+
 static enum status take_old_row(struct replayer *replayer, const struct row_change *change,
                                 struct slice *row_out) {
     const struct found_row *found = change->sought->rows;
@@ -350,6 +381,8 @@ static enum status add_write(struct replayer *replayer, struct row_change *chang
     struct row_write write = {.kind = change->kind};
     enum status status = STATUS_OK;
     if (change->kind != ROW_INSERT) status = take_old_row(replayer, change, &write.old_row);
+    if (status == STATUS_OK && change->kind != ROW_INSERT && replayer->replay->is_exact)
+        status = check_before_image(replayer, change, write.old_row);
     if (status == STATUS_OK && change->kind != ROW_DELETE)
         status = compute_row(replayer, change, &write);
     if (status != STATUS_OK) return status;

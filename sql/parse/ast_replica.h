@@ -37,13 +37,17 @@ struct ast_replica {
     struct slice channel;
 };
 
-/* BINLOG 'base64' [PROGRESS 'name'] [ONLY DATABASE a AS b | ONLY TABLE a.t AS b.u], or
- * RESET BINLOG PROGRESS 'name'. */
+/* BINLOG 'base64' [PROGRESS 'name'] [ONLY DATABASE a AS b | ONLY TABLE a.t AS b.u]
+ * [TABLES (a.t AS b.u, ..)] [EXACT], or RESET BINLOG PROGRESS 'name'. */
 struct ast_binlog {
     bool is_reset;
     struct slice events, progress;
     /* Both are empty without ONLY. A database is in `schema`, and then `object` is empty. */
     struct ast_name only, renamed;
+    /* Pairs of the source's and the local name of each table that passes, besides those of ONLY
+     * DATABASE. Without TABLES, ONLY TABLE is the one pair. */
+    struct ast_names tables;
+    bool is_exact; /* A row must equal its before-image. */
 };
 
 #endif

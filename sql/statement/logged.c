@@ -245,8 +245,12 @@ enum status logged_attach_query(struct session *session, struct ddl_change *chan
                                      : "the name of the database has more than 255 bytes");
         return STATUS_INVALID;
     }
+    if (query.text.size > 0 && cluster_binlog(session_cluster(session)) != NULL)
+        query.change = logged_change(session, change);
+    if (query.text.size + query.change.size > TEXT_BYTES_MAX) query.change = SLICE_EMPTY;
     if (query.text.size > 0 && change->kind == DDL_CREATE_TABLE && change->confirms) {
         undo = query;
+        undo.change = logged_change_drop(change, arena);
         undo.text = text_with_name("DROP TABLE ", change->name, arena);
     }
     struct buffer out = buffer_of(arena);
@@ -259,6 +263,7 @@ enum status logged_attach_query(struct session *session, struct ddl_change *chan
 void logged_attach_expiry(const struct sql_server *server, struct slice name, struct arena *arena,
                           struct ddl_change *change) {
     const struct binlog_query query = {.text = text_with_name("DROP EVENT IF EXISTS ", name, arena),
+                                       .change = logged_change_drop(change, arena),
                                        .database = change->database,
                                        .client_collation = COLLATION_DEFAULT,
                                        .connection_collation = COLLATION_DEFAULT,

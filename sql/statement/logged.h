@@ -45,6 +45,14 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
 void logged_put_account(const struct session *session, const struct ast_account *account,
                         struct buffer *out);
 
+/* ---- logged_change.c ---- */
+
+/* Returns the evaluated change for another Tessera (binlog/format/change.h), or nothing if the
+ * request concerns only this cluster. */
+struct slice logged_change(struct session *session, const struct ddl_change *change);
+/* Returns the change that drops the table or object which the request names. */
+struct slice logged_change_drop(const struct ddl_change *change, struct arena *arena);
+
 /* ---- logged_account.c ---- */
 
 /* Returns a CREATE USER, ALTER USER or SET PASSWORD with hashes in place of its passwords. */

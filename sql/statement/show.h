@@ -17,4 +17,31 @@ struct slice show_create_table_at(struct session *session,
 enum show_form { SHOW_PLAIN, SHOW_IF_NOT_EXISTS };
 struct slice show_create_database(struct session *session, struct slice name, enum show_form form);
 
+/* ---- the parts of CREATE TABLE ---- */
+
+struct slice show_column(struct session *session, const struct table_definition *definition,
+                         uint32_t place);
+/* The indexes and constraints, in the order in which they are printed. */
+struct shown_keys {
+    struct shown_key {
+        const char *kind; /* The words between DROP and the name. */
+        struct slice name, text;
+    } * items;
+    uint32_t count;
+};
+struct shown_keys show_keys(struct session *session, const struct table_definition *definition);
+/* Appends the table options that follow AUTO_INCREMENT. */
+void show_put_options(struct buffer *out, const struct table_definition *definition);
+
+/* ---- show_alter.c ---- */
+
+struct shown_alter {
+    const struct table_definition *before, *after; /* A truncated partition has no id in `after`. */
+    struct slice more;                             /* Another clause, or empty. */
+    bool rebuilds;
+};
+/* Appends what follows the table's name in ALTER TABLE. */
+void show_alter_clauses(struct session *session, const struct shown_alter *alter,
+                        struct buffer *out);
+
 #endif

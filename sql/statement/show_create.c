@@ -101,7 +101,6 @@ static void put_column(struct session *session, struct buffer *out,
                        const struct table_definition *definition, uint32_t place) {
     const struct column_definition *column = &definition->columns[place];
     struct arena *arena = session->frame->arena;
-    buffer_append_text(out, place == 0 ? "  " : ",\n  ");
     session_quote_name(session, out, column->name);
     buffer_append_text(out, " ");
     column_type_print(&column->type, out);
@@ -181,7 +180,6 @@ static void put_parser(struct buffer *out, const struct table_definition *defini
 static void put_index(struct session *session, struct buffer *out,
                       const struct table_definition *definition,
                       const struct index_definition *index) {
-    buffer_append_text(out, ",\n  ");
     buffer_append_text(out, key_word(index));
     if (index->kind != INDEX_PRIMARY) session_quote_name(session, out, index->name);
     put_parts(session, out, definition, index);
@@ -196,38 +194,56 @@ static void put_index(struct session *session, struct buffer *out,
     put_parser(out, definition, index);
 }
 
-static void put_foreign_keys(struct buffer *out, const struct table_definition *definition) {
-    const struct foreign_key_definition **sorted = foreign_keys_by_name(definition, out->arena);
-    for (uint32_t i = 0; i < definition->foreign_key_count; i++) {
-        buffer_append_text(out, ",\n  ");
-        foreign_key_print(out, definition, sorted[i]);
-    }
+struct slice show_column(struct session *session, const struct table_definition *definition,
+                         uint32_t place) {
+    struct buffer out = buffer_of(session->frame->arena);
+    put_column(session, &out, definition, place);
+    return buffer_slice(&out);
 }
 
-static void put_checks(struct session *session, struct buffer *out,
-                       const struct table_definition *definition) {
-    const struct check_definition **checks =
-        table_checks_by_name(definition, session->frame->arena);
-    for (uint32_t i = 0; i < definition->check_count; i++) {
-        buffer_append_text(out, ",\n  CONSTRAINT ");
-        if (checks[i]->name.size > 0) session_quote_name(session, out, checks[i]->name);
-        buffer_append_text(out, " CHECK (");
-        buffer_append(out, checks[i]->text);
-        buffer_append_text(out, ")");
-        if (!checks[i]->is_enforced) buffer_append_text(out, " /*!80016 NOT ENFORCED */");
-    }
+static void put_check(struct session *session, struct buffer *out,
+                      const struct check_definition *check) {
+    buffer_append_text(out, "CONSTRAINT ");
+    if (check->name.size > 0) session_quote_name(session, out, check->name);
+    buffer_append_text(out, " CHECK (");
+    buffer_append(out, check->text);
+    buffer_append_text(out, ")");
+    if (!check->is_enforced) buffer_append_text(out, " /*!80016 NOT ENFORCED */");
 }
 
-/* Appends the table options. `next` is the next AUTO_INCREMENT value, which is printed if it is
- * above 1. */
-static void put_options(struct buffer *out, const struct table_definition *definition,
-                        uint64_t next) {
+struct shown_keys show_keys(struct session *session, const struct table_definition *definition) {
+    struct arena *arena = session->frame->arena;
+    const struct table_definition declared = table_with_spatial_keys(definition, arena);
+    const struct table_definition shown = table_without_pending(definition, arena);
+    const struct foreign_key_definition **foreign_keys = foreign_keys_by_name(&shown, arena);
+    const struct check_definition **checks = table_checks_by_name(&shown, arena);
+    const uint32_t count =
+        (uint32_t)declared.index_count + shown.foreign_key_count + shown.check_count;
+    struct shown_keys keys = {arena_array(arena, struct shown_key, count), 0};
+    for (uint32_t i = table_row_id_column(definition) >= 0 ? 1 : 0; i < declared.index_count; i++) {
+        const struct index_definition *index = &declared.indexes[i];
+        struct buffer out = buffer_of(arena);
+        if (index->state != INDEX_PUBLIC) continue;
+        put_index(session, &out, definition, index);
+        keys.items[keys.count++] = (struct shown_key){"KEY", index->name, buffer_slice(&out)};
+    }
+    for (uint32_t i = 0; i < shown.foreign_key_count; i++) {
+        struct buffer out = buffer_of(arena);
+        foreign_key_print(&out, &shown, foreign_keys[i]);
+        keys.items[keys.count++] =
+            (struct shown_key){"FOREIGN KEY", foreign_keys[i]->name, buffer_slice(&out)};
+    }
+    for (uint32_t i = 0; i < shown.check_count; i++) {
+        struct buffer out = buffer_of(arena);
+        put_check(session, &out, checks[i]);
+        keys.items[keys.count++] = (struct shown_key){"CHECK", checks[i]->name, buffer_slice(&out)};
+    }
+    return keys;
+}
+
+void show_put_options(struct buffer *out, const struct table_definition *definition) {
     const struct collation *collation = collation_find(definition->collation);
     const struct charset *charset = collation_charset(definition->collation);
-    buffer_append_text(out, "\n)");
-    storage_option_print_tablespace(definition, out);
-    buffer_printf(out, " ENGINE=%s", engine_name_of(definition));
-    if (next > 1) buffer_printf(out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
     buffer_printf(out, " DEFAULT CHARSET=%s", charset->name);
     if (!collation->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(out, " COLLATE=%s", collation->name);
@@ -258,20 +274,23 @@ struct slice show_create_table_at(struct session *session,
     session_quote_name(session, &out, definition->name);
     buffer_append_text(&out, " (\n");
     uint32_t columns = table_visible_column_count(definition);
-    for (uint32_t i = 0; i < columns; i++) put_column(session, &out, definition, i);
-    bool has_row_id = table_row_id_column(definition) >= 0;
-    const struct table_definition declared =
-        table_with_spatial_keys(definition, session->frame->arena);
-    for (uint32_t i = has_row_id ? 1 : 0; i < declared.index_count; i++) {
-        if (declared.indexes[i].state == INDEX_PUBLIC)
-            put_index(session, &out, definition, &declared.indexes[i]);
+    for (uint32_t i = 0; i < columns; i++) {
+        buffer_append_text(&out, i == 0 ? "  " : ",\n  ");
+        put_column(session, &out, definition, i);
     }
-    struct table_definition shown = table_without_pending(definition, session->frame->arena);
+    const struct shown_keys keys = show_keys(session, definition);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        buffer_append_text(&out, ",\n  ");
+        buffer_append(&out, keys.items[i].text);
+    }
+    struct table_definition shown = *definition;
     storage_option_set(&shown, STORAGE_OPTION_TABLESPACE, tablespace_of_table(session, definition),
                        session->frame->arena);
-    put_foreign_keys(&out, &shown);
-    put_checks(session, &out, &shown);
-    put_options(&out, &shown, next);
+    buffer_append_text(&out, "\n)");
+    storage_option_print_tablespace(&shown, &out);
+    buffer_printf(&out, " ENGINE=%s", engine_name_of(definition));
+    if (next > 1) buffer_printf(&out, " AUTO_INCREMENT=%llu", (unsigned long long)next);
+    show_put_options(&out, &shown);
     partition_print_clause(&out, definition);
     return buffer_slice(&out);
 }

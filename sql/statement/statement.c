@@ -609,6 +609,19 @@ static enum audit_class audit_class_of(const struct ast_statement *statement) {
     return statement_is_ddl(statement) ? AUDIT_DDL : AUDIT_NONE;
 }
 
+enum status statement_enter_ddl(struct session *session, const struct ast_statement *ddl) {
+    const enum status status = backup_lock_pass_ddl(session, ddl);
+    return status == STATUS_OK ? admit_ddl(session, ddl) : status;
+}
+
+void statement_leave_ddl(struct session *session, const struct ast_statement *ddl,
+                         enum status status) {
+    session_stage_end(session);
+    table_lock_follow(session, ddl);
+    session->table_uses.is_defining = 0;
+    audit_log_statement(session, ddl, audit_class_of(ddl), status);
+}
+
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {
     const enum audit_class class = audit_class_of(statement);
     if (class == AUDIT_NONE) return dispatch_with_gtid(session, statement);

@@ -182,6 +182,26 @@ static void take_only(struct steps_parser *r, struct ast_binlog *binlog) {
     if (steps_take(r, "AS")) binlog->renamed.schema = steps_take_name(r);
 }
 
+static void push_table(struct steps_parser *r, struct ast_binlog *binlog, struct ast_name name) {
+    struct ast_name *pushed = build_push(r->p, &binlog->tables, sizeof name);
+    *pushed = name;
+}
+
+static void take_tables(struct steps_parser *r, struct ast_binlog *binlog) {
+    if (steps_take(r, "TABLES")) {
+        steps_expect(r, "(");
+        while (!steps_is_failed(r) && !steps_take(r, ")")) {
+            if (binlog->tables.count > 0) steps_expect(r, ",");
+            push_table(r, binlog, take_qualified(r));
+            steps_expect(r, "AS");
+            push_table(r, binlog, take_qualified(r));
+        }
+    } else if (binlog->only.object.size > 0) {
+        push_table(r, binlog, binlog->only);
+        push_table(r, binlog, binlog->renamed);
+    }
+}
+
 static bool take_binlog(struct steps_parser *r) {
     struct ast_binlog *binlog = build_new(r->p, struct ast_binlog);
     binlog->is_reset = steps_take(r, "RESET");
@@ -192,7 +212,11 @@ static bool take_binlog(struct steps_parser *r) {
         if (r->token.size <= 2) steps_syntax_error(r); /* The name is empty. */
         binlog->progress = steps_take_text(r);
     }
-    if (!binlog->is_reset && steps_take(r, "ONLY")) take_only(r, binlog);
+    if (!binlog->is_reset && steps_take(r, "ONLY")) {
+        take_only(r, binlog);
+        take_tables(r, binlog);
+    }
+    binlog->is_exact = !binlog->is_reset && steps_take(r, "EXACT");
     steps_take_end(r);
     if (!steps_is_failed(r)) build_statement(r->p, AST_BINLOG, binlog);
     return true;

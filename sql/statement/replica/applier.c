@@ -16,6 +16,7 @@
  *   (APPLIER-3) Row events outside a transaction are applied as they are. The output of mysqlbinlog
  *       has such BINLOG statements between its own BEGIN and COMMIT.
  */
+#include "binlog/format/change.h"
 #include "binlog/format/hidden.h"
 #include "binlog/format/unpacker.h"
 #include "cluster/cluster.h"
@@ -48,12 +49,14 @@ struct applier *applier_open(struct session *session, const struct applier_optio
     machine_open(&applier->machine, states, BETWEEN);
     arena_open(&applier->batch.arena, session_source(session), 0);
     arena_open(&applier->xa.arena, session_source(session), 0);
+    arena_open(&applier->change_arena, session_source(session), 0);
     rows_open(applier);
     return applier;
 }
 
 void applier_close(struct applier *applier) {
     rows_close(applier);
+    arena_close(&applier->change_arena);
     arena_close(&applier->xa.arena);
     arena_close(&applier->batch.arena);
     struct arena arena = applier->arena; /* A copy, because the applier lives in its own arena. */
@@ -137,6 +140,7 @@ static enum status on_gtid(struct applier *applier, const struct binlog_event *e
     applier->report.current = *gtid;
     applier->report.commit_us = event->gtid.commit_us;
     applier->report.batch_count++;
+    applier->change = SLICE_EMPTY;
     batch->rows_event_count = 0;
     batch->journal.has_all_writes &= !is_large;
     batch->step = (struct journal_step){.origin = {.gtid = *gtid,
@@ -273,6 +277,12 @@ static enum status on_xa_prepare(struct applier *applier, const struct binlog_ev
     return status == STATUS_OK ? end_transaction(applier) : status;
 }
 
+static enum status on_change(struct applier *applier, const struct binlog_event *event) {
+    arena_reset(&applier->change_arena);
+    applier->change = arena_copy(&applier->change_arena, event->body);
+    return STATUS_OK;
+}
+
 static enum status on_xid(struct applier *applier) {
     bool is_open = applier->machine.state == ROWS || applier->machine.state == SKIPS_ROWS;
     return is_open ? end_transaction(applier) : refuse_corrupt(applier);
@@ -282,6 +292,7 @@ static enum status on_event(struct applier *applier, const struct binlog_event *
                             struct slice bytes) {
     uint8_t type = event->header.type;
     if (binlog_is_gtid(type)) return on_gtid(applier, event);
+    if (binlog_is_change(event)) return on_change(applier, event);
     if (binlog_is_rows(type) || type == BINLOG_TABLE_MAP || hidden_is_event(event))
         return on_rows(applier, event, bytes);
     switch ((int)type) {

@@ -22,6 +22,8 @@ struct applier_options {
      * applied and none is recorded. */
     struct slice progress;
     struct slice owner; /* Names the channel or the job in its other entries. */
+    struct slice job;   /* The name in BINLOG .. PROGRESS. */
+    bool is_exact;      /* A row must equal its before-image. */
     struct filter filter;
     enum applier_until until;
     struct gtid_set until_set;

@@ -66,6 +66,8 @@ struct applier {
     struct applier_batch batch;
     struct pending_rows rows;
     struct stored_xa xa;
+    struct arena change_arena;
+    struct slice change; /* The evaluated change of the statement that comes next, or empty. */
 };
 
 /* ---- batch.c ---- */

@@ -84,6 +84,12 @@ static enum status set_options(struct session *session, struct binlog_input *inp
                                         .filter = {.only = name_copy(&ast->only, arena),
                                                    .renamed = name_copy(&ast->renamed, arena)}};
     options->owner = options->progress;
+    options->job = arena_copy(arena, ast->progress);
+    options->is_exact = ast->is_exact;
+    struct ast_names *tables = &options->filter.tables;
+    tables->items = arena_array(arena, struct ast_name, ast->tables.count);
+    for (; tables->count < ast->tables.count; tables->count++)
+        tables->items[tables->count] = name_copy(&ast->tables.items[tables->count], arena);
     return ast->progress.size > 0 ? replica_state_create(session) : STATUS_OK;
 }
 

@@ -20,9 +20,10 @@
 #include "sql/expr/locale.h"
 #include "sql/statement/replica/adapt.h"
 #include "sql/statement/replica/applier_private.h"
+#include "sql/statement/replica/change.h"
 #include "sql/statement/statement.h"
 
-#define SETTING_COUNT_MAX 16
+#define SETTING_COUNT_MAX (16 + ALTER_SETTING_COUNT_MAX)
 
 /* A statement on its way, in a frame of its own. */
 struct replicated {
@@ -30,7 +31,8 @@ struct replicated {
     struct session *session;
     const struct binlog_event *event;
     struct filtered_statement source;
-    struct ast_statement *ast; /* The statement as it runs here. */
+    struct ast_statement *ast;     /* The statement as it runs here. */
+    struct replayed_change change; /* It has no items unless the source is Tessera. */
     /* The variables that were changed for the statement, with their earlier values. */
     enum variable variables[SETTING_COUNT_MAX];
     struct value before[SETTING_COUNT_MAX];
@@ -160,7 +162,7 @@ static enum status prepare(struct replicated *replicated) {
     struct slice text;
     source->database = replicated->event->query.database;
     if (!filter_passes_default(filter, source->database)) return STATUS_END;
-    enum status status = put_variables(replicated);
+    enum status status = replicated->variable_count > 0 ? STATUS_OK : put_variables(replicated);
     if (status != STATUS_OK) return status;
     source->text =
         without_start_transaction(statement_in_utf8(session, replicated->event->query.text));
@@ -179,6 +181,26 @@ static enum status prepare(struct replicated *replicated) {
     if (status != STATUS_OK || !replicated->applier->is_from_mysql) return status;
     session->frame->database = filter_database(filter, source->database);
     return adapt_statement(session, replicated->ast);
+}
+
+/* Takes the transaction's evaluated change in place of its statement (A3). */
+static enum status prepare_change(struct replicated *replicated) {
+    struct replayed_change *change = &replicated->change;
+    const struct alter_details *details = &change->table.details;
+    *change = (struct replayed_change){.session = replicated->session,
+                                       .options = replicated->applier->options,
+                                       .query = replicated->event->query};
+    change->query.text = without_start_transaction(change->query.text);
+    change->precedes_rows = change->query.text.size < replicated->event->query.text.size;
+    enum status status = change_filter(change, replicated->applier->change);
+    if (status == STATUS_OK) status = put_variables(replicated);
+    for (uint32_t i = 0; i < details->setting_count && status == STATUS_OK; i++) {
+        const struct alter_setting *setting = &details->settings[i];
+        /* This one also raises the memory that a statement may take. */
+        if (setting->variable != VARIABLE_max_allowed_packet || change->is_trusted)
+            status = put(replicated, setting->variable, setting->value);
+    }
+    return status;
 }
 
 /* ---- exactly once ---- */
@@ -263,6 +285,19 @@ static enum status check_not_run(struct applier *applier, const struct intent *i
                              "run; complete it by hand, and skip it");
 }
 
+static enum status dispatch(struct replicated *replicated) {
+    struct session *session = replicated->session;
+    if (replicated->ast == NULL) {
+        enum status status = change_apply(&replicated->change);
+        if (status != STATUS_UNSUPPORTED || session->frame->diagnostics->error.number != 0)
+            return status;
+        session->frame->database = session->frame->selected;
+        status = prepare(replicated);
+        if (status != STATUS_OK) return status;
+    }
+    return statement_dispatch(session, replicated->ast);
+}
+
 static enum status run(struct replicated *replicated, struct slice tag) {
     struct session *session = replicated->session;
     const struct binlog_query *query = &replicated->event->query;
@@ -277,9 +312,10 @@ static enum status run(struct replicated *replicated, struct slice tag) {
         invoker->account = (struct account_name){query->invoker_user, query->invoker_host};
         frame->principal = invoker;
     }
-    (void)statement_routine_host.begin(session, replicated->ast); /* This sets NOW(). */
+    /* This sets NOW(). */
+    (void)statement_routine_host.begin(session, &(struct ast_statement){.kind = AST_EMPTY});
     session->history_tag = tag;
-    enum status status = statement_dispatch(session, replicated->ast);
+    enum status status = dispatch(replicated);
     session->history_tag = SLICE_EMPTY;
     return status;
 }
@@ -312,7 +348,8 @@ enum status ddl_apply(struct applier *applier, const struct binlog_event *event)
     struct frame *frame = frame_push(session);
     frame_take_arena(session);
     frame->answer = &answer;
-    status = prepare(&replicated);
+    status = applier->change.size > 0 ? prepare_change(&replicated) : prepare(&replicated);
+    applier->change = SLICE_EMPTY;
     if (status == STATUS_OK) status = run_once(&replicated);
     restore_variables(&replicated);
     frame_pop(session);

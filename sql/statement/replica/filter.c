@@ -12,10 +12,10 @@
 #include "sql/statement/replica/filter.h"
 
 #include "base/grow.h"
+#include "sql/catalog/routine.h"
 #include "sql/common/quote.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
-#include "sql/statement/replica/copy.h"
 
 static const char *const rule_names[FILTER_RULE_COUNT] = {
     "REPLICATE_DO_DB",        "REPLICATE_IGNORE_DB",     "REPLICATE_DO_TABLE",
@@ -41,8 +41,35 @@ void filter_print(const struct filter *filter, enum filter_rule rule, struct buf
 
 /* ---- names ---- */
 
-static bool has_only(const struct filter *filter) { return filter->only.schema.size > 0; }
 static bool has_only_table(const struct filter *filter) { return filter->only.object.size > 0; }
+
+static bool is_same_name(const struct ast_name *a, const struct ast_name *b) {
+    return slice_equal(a->schema, b->schema) && slice_equal(a->object, b->object);
+}
+
+/* Returns the local name that ONLY lists for a table of the source, or NULL. */
+static const struct ast_name *listed_name(const struct filter *filter,
+                                          const struct ast_name *source) {
+    for (uint32_t i = 0; i < filter->tables.count; i += 2)
+        if (is_same_name(&filter->tables.items[i], source)) return &filter->tables.items[i + 1];
+    return NULL;
+}
+
+bool filter_is_copy(const struct filter *filter, const struct ast_name *local) {
+    return has_only_table(filter) && !is_same_name(local, &filter->only);
+}
+
+bool filter_keeps_triggers(const struct filter *filter, const struct ast_name *local) {
+    return !filter_has_only(filter) ||
+           (slice_equal(local->schema, filter->renamed.schema) && !filter_is_copy(filter, local));
+}
+
+bool filter_owns(const struct filter *filter, const struct ast_name *local) {
+    for (uint32_t i = 1; i < filter->tables.count; i += 2)
+        if (is_same_name(&filter->tables.items[i], local)) return true;
+    return !filter_has_only(filter) ||
+           (!has_only_table(filter) && slice_equal(local->schema, filter->renamed.schema));
+}
 
 static bool lists(const struct ast_identifiers *list, struct slice name) {
     for (uint32_t i = 0; i < list->count; i++)
@@ -73,7 +100,7 @@ static bool matches(const struct ast_identifiers *patterns, const struct ast_nam
 
 struct slice filter_database(const struct filter *filter, struct slice database) {
     const struct ast_identifiers *pairs = &filter->rules[FILTER_REWRITE_DB];
-    if (has_only(filter) && slice_equal(database, filter->only.schema))
+    if (filter_has_only(filter) && slice_equal(database, filter->only.schema))
         return filter->renamed.schema;
     for (uint32_t i = 0; i + 1 < pairs->count; i += 2)
         if (slice_equal(pairs->items[i], database)) return pairs->items[i + 1];
@@ -92,9 +119,9 @@ bool filter_passes_default(const struct filter *filter, struct slice database) {
 static bool passes_name(const struct filter *filter, const struct ast_name *source,
                         struct arena *arena) {
     const struct ast_identifiers *rules = filter->rules;
-    if (has_only(filter))
-        return slice_equal(source->schema, filter->only.schema) &&
-               (!has_only_table(filter) || slice_equal(source->object, filter->only.object));
+    if (filter_has_only(filter))
+        return listed_name(filter, source) != NULL ||
+               (!has_only_table(filter) && slice_equal(source->schema, filter->only.schema));
     const struct ast_name name = {.schema = filter_database(filter, source->schema),
                                   .object = source->object};
     if (lists_table(&rules[FILTER_DO_TABLE], &name)) return true;
@@ -106,7 +133,8 @@ static bool passes_name(const struct filter *filter, const struct ast_name *sour
 }
 
 static struct ast_name local_name(const struct filter *filter, const struct ast_name *source) {
-    if (has_only_table(filter)) return filter->renamed;
+    const struct ast_name *listed = listed_name(filter, source);
+    if (listed != NULL) return *listed;
     return (struct ast_name){.schema = filter_database(filter, source->schema),
                              .object = source->object};
 }
@@ -116,6 +144,19 @@ bool filter_table(const struct filter *filter, struct ast_name *name_io, struct 
         filter_passes_default(filter, name_io->schema) && passes_name(filter, name_io, arena);
     *name_io = local_name(filter, name_io);
     return passes;
+}
+
+bool filter_passes_accounts(const struct filter *filter, struct slice database,
+                            struct arena *arena) {
+    const struct ast_name name = {.schema = SYSTEM_DATABASE, .object = SLICE_LITERAL("user")};
+    return !filter_has_only(filter) && filter_passes_default(filter, database) &&
+           passes_name(filter, &name, arena);
+}
+
+enum status filter_refuse_mixed(struct session *session) {
+    return diagnostics_unsupported(
+        session->frame->diagnostics,
+        "a statement that names both replicated tables and tables that are filtered out");
 }
 
 /* ---- the names that a statement changes ---- */
@@ -287,15 +328,15 @@ static uint32_t rename_at(const struct filter *filter, const struct filtered_sta
     const struct slice first = name_of(window, &window->at[0], out->arena);
     bool is_qualifier = window->at[1].kind == TOKEN_DOT;
     if (window->before.kind == TOKEN_DOT) return 0;
-    if (has_only_table(filter)) {
-        const struct ast_name name = {
-            .schema = is_qualifier ? first : statement->database,
-            .object = is_qualifier ? name_of(window, &window->at[2], out->arena) : first};
-        if (!is_qualifier && !follows(window, before_table)) return 0;
-        if (!passes_name(filter, &name, out->arena)) return 0;
-        append_name(out, &filter->renamed);
+    const struct ast_name name = {
+        .schema = is_qualifier ? first : statement->database,
+        .object = is_qualifier ? name_of(window, &window->at[2], out->arena) : first};
+    const struct ast_name *listed = listed_name(filter, &name);
+    if (listed != NULL && (is_qualifier || follows(window, before_table))) {
+        append_name(out, listed);
         return is_qualifier ? 3 : 1;
     }
+    if (has_only_table(filter)) return 0;
     bool is_database = kind >= AST_CREATE_DATABASE && kind <= AST_DROP_DATABASE &&
                        follows(window, before_database);
     const struct slice renamed = filter_database(filter, first);
@@ -327,6 +368,30 @@ static struct slice renamed_text(const struct filter *filter, struct session *se
     return buffer_slice(&out);
 }
 
+/* DROP TRIGGER does not name its table, so the local dictionary must tell. */
+static bool is_own_trigger(const struct filter *filter, struct session *session,
+                           struct slice database, struct slice name) {
+    struct stored_triggers triggers;
+    uint32_t place;
+    return slice_equal(database, filter->only.schema) &&
+           filter_keeps_triggers(filter, &filter->renamed) &&
+           trigger_find(session, database, name, &triggers, &place) &&
+           slice_equal(triggers.items[place].table, filter->renamed.object);
+}
+
+/* Returns whether the statement would read a live table's definition, or tie its table to one. */
+static bool depends_on_other_table(const struct ast_statement *ast) {
+    bool depends = ast->kind == AST_CREATE_TABLE && ast->create_table->is_like;
+    for (uint32_t i = 0;
+         ast->kind == AST_CREATE_TABLE && i < ast->create_table->elements.keys.count; i++)
+        depends |= ast->create_table->elements.keys.items[i]->kind == AST_KEY_FOREIGN;
+    for (uint32_t i = 0; ast->kind == AST_ALTER_TABLE && i < ast->alter_table->actions.count; i++) {
+        const struct ast_alter *action = &ast->alter_table->actions.items[i];
+        depends |= action->kind == AST_ALTER_ADD_KEY && action->key->kind == AST_KEY_FOREIGN;
+    }
+    return depends;
+}
+
 enum status filter_statement(const struct filter *filter, struct session *session,
                              const struct filtered_statement *statement, struct slice *text_out) {
     const struct ast_statement *ast = statement->ast;
@@ -343,22 +408,23 @@ enum status filter_statement(const struct filter *filter, struct session *sessio
     note_statement(&names, ast);
     for (uint32_t i = 0; i < names.count; i++)
         passed_count += passes_name(filter, &names.items[i], names.arena);
-    /* A restored table gets its triggers from the backup, and their names are per database. */
-    if (passed_count == 0 || (has_only_table(filter) && ast->kind == AST_CREATE_TRIGGER))
-        return STATUS_END;
-    bool renames = has_only(filter) || filter->rules[FILTER_REWRITE_DB].count > 0;
-    bool is_drop = ast->kind == AST_DROP_TABLE || ast->kind == AST_DROP_VIEW;
-    if (passed_count < names.count && !is_drop)
-        return diagnostics_unsupported(
-            session->frame->diagnostics,
-            "a statement that names both replicated tables and tables that are filtered out");
     *text_out = statement->text;
-    if (is_drop && (renames || passed_count < names.count))
+    if (ast->kind == AST_DROP_TRIGGER && has_only_table(filter))
+        return is_own_trigger(filter, session, names.items[0].schema, ast->routine->name.object)
+                   ? STATUS_OK
+                   : STATUS_END;
+    if (passed_count == 0) return STATUS_END;
+    const struct ast_name first = local_name(filter, &names.items[0]);
+    if (ast->kind == AST_CREATE_TRIGGER && !filter_keeps_triggers(filter, &first))
+        return STATUS_END;
+    if (filter_is_copy(filter, &first) && depends_on_other_table(ast))
+        return diagnostics_unsupported(session->frame->diagnostics,
+                                       "a statement with LIKE or FOREIGN KEY for a table's copy");
+    bool is_drop = ast->kind == AST_DROP_TABLE || ast->kind == AST_DROP_VIEW;
+    if (passed_count < names.count && !is_drop) return filter_refuse_mixed(session);
+    if (is_drop && (filter_renames(filter) || passed_count < names.count))
         *text_out = drop_text(filter, ast, &names);
-    else if (renames)
+    else if (filter_renames(filter))
         *text_out = renamed_text(filter, session, statement);
-    const bool is_copy =
-        has_only_table(filter) && !passes_name(filter, &filter->renamed, names.arena);
-    return is_copy ? copy_adapt_statement(session, &filter->renamed, ast->kind, text_out)
-                   : STATUS_OK;
+    return STATUS_OK;
 }

@@ -21,7 +21,14 @@ struct filter {
     struct ast_identifiers rules[FILTER_RULE_COUNT]; /* As in struct ast_replica_option. */
     /* The ONLY clause of BINLOG (struct ast_binlog). A filter has either that or rules. */
     struct ast_name only, renamed;
+    struct ast_names tables;
 };
+static inline bool filter_has_only(const struct filter *filter) {
+    return filter->only.schema.size > 0;
+}
+static inline bool filter_renames(const struct filter *filter) {
+    return filter_has_only(filter) || filter->rules[FILTER_REWRITE_DB].count > 0;
+}
 
 /* Returns the rule of that name, or FILTER_RULE_COUNT. */
 enum filter_rule filter_rule_find(struct slice name);
@@ -34,6 +41,19 @@ bool filter_table(const struct filter *filter, struct ast_name *name_io, struct 
 struct slice filter_database(const struct filter *filter, struct slice database);
 /* Returns whether the rules for databases let a statement with this default database pass. */
 bool filter_passes_default(const struct filter *filter, struct slice database);
+
+/* Returns whether a statement about accounts passes, which has this default database. */
+bool filter_passes_accounts(const struct filter *filter, struct slice database,
+                            struct arena *arena);
+
+/* These three take the local name of a table. A copy stands beside its original, so it has no
+ * foreign keys and no named constraints. Under ONLY, a replay owns just the tables that it
+ * fills. */
+bool filter_is_copy(const struct filter *filter, const struct ast_name *local);
+bool filter_keeps_triggers(const struct filter *filter, const struct ast_name *local);
+bool filter_owns(const struct filter *filter, const struct ast_name *local);
+/* Reports a change of both tables that pass and tables that do not (FILTER-1). */
+MUST_USE enum status filter_refuse_mixed(struct session *session);
 
 struct filtered_statement {
     const struct ast_statement *ast; /* Parsed from `text`. */

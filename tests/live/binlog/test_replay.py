@@ -1,8 +1,10 @@
 """A database's binlog is replayed into a copy beside it, as a point-in-time restore does (B3)."""
 import base64
+import random
 import struct
 import zlib
 
+import pymysql
 import pytest
 
 from binlog_dump import HEADER_BYTES, Consumer
@@ -10,7 +12,7 @@ from live import Cluster
 from queries import error_of, run
 from replica import connect, expect_equal, run_all, value
 
-TABLE_MAP, HAS_INVISIBLE_KEY = 19, 4
+QUERY, TABLE_MAP, IGNORABLE, HAS_INVISIBLE_KEY = 2, 19, 28, 4
 THOUSAND = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)"
 
 
@@ -35,13 +37,18 @@ def events_of(root, script):
     return list(Consumer(root.port).from_gtids(before))[1:]
 
 
-def replay(root, events):
+def statements_of(events):
+    """Returns what MySQL sees of the events."""
+    return [event for event in events if event.type != IGNORABLE]
+
+
+def replay(root, events, clauses="ONLY DATABASE live AS copy"):
     """Returns the number of the error, or None."""
     data = b""
     for event in events:
-        encoded = struct.pack("<IBIIIH", 1700000000, event.type, 1, HEADER_BYTES + len(event.body) + 4, 0, 0) + event.body
+        encoded = struct.pack("<IBIIIH", 1700000000, event.type, 1, HEADER_BYTES + len(event.body) + 4, 0, 0x80) + event.body
         data += encoded + struct.pack("<I", zlib.crc32(encoded))
-    return error_of(root, f"BINLOG '{base64.b64encode(data).decode()}' ONLY DATABASE live AS copy")
+    return error_of(root, f"BINLOG '{base64.b64encode(data).decode()}' {clauses}")
 
 
 @pytest.mark.parametrize("definition", ["(a INT, b INT)", "(a INT, b INT, KEY (a))", "(a INT, b INT, KEY (a) GLOBAL)", "(a INT, b INT UNIQUE)",
@@ -74,13 +81,74 @@ def test_replayed_events_are_disabled(root):
     assert run(root, "SELECT status FROM information_schema.events WHERE event_schema = 'copy'") == (("DISABLED",),) * 3
     run(root, "CREATE DATABASE other")
     events = events_of(root, "ALTER EVENT made RENAME TO other.made\nDROP EVENT other.made")
-    assert replay(root, events) == 1235 and not run(root, "SHOW EVENTS FROM other")
+    assert replay(root, events) is None and not run(root, "SHOW EVENTS FROM other") and len(run(root, "SHOW EVENTS FROM copy")) == 2
+
+
+def test_a_table_from_a_dump_follows_and_its_statements_make_the_same_table(root):
+    """The copy has other ids and another row layout. What the replay logs for MySQL is replayed into a third table."""
+    run_all(root, "CREATE TABLE t (gone INT, id INT PRIMARY KEY, a INT, KEY (gone), KEY (a))\nINSERT INTO t VALUES (0, 1, 1), (0, 20, 2)\n"
+                  "DROP INDEX gone ON t\nALTER TABLE t DROP gone\nALTER TABLE t ADD b INT DEFAULT 3 FIRST\nCREATE DATABASE third")
+    create = run(root, "SHOW CREATE TABLE t")[0][1]
+    for database in "copy", "third":
+        run(root, create.replace("`t`", f"{database}.t", 1))
+        run(root, f"INSERT INTO {database}.t SELECT * FROM t")
+    for clauses in ("ADD c INT DEFAULT 4 AFTER b, RENAME KEY a TO k", "CHANGE a b BIGINT, CHANGE b a INT, COMMENT 'x'", "ADD CHECK (c > 0), DROP a",
+                    "PARTITION BY RANGE (id) (PARTITION p VALUES LESS THAN (9), PARTITION q VALUES LESS THAN (99))", "DROP PARTITION p"):
+        events, before = events_of(root, f"ALTER TABLE t {clauses}"), value(root, "SELECT @@gtid_executed")
+        assert replay(root, events) is None and value(root, "SELECT @@gtid_executed") != before
+        assert replay(root, statements_of(Consumer(root.port).from_gtids(before))[1:], "ONLY DATABASE copy AS third") is None
+        for query in "SHOW CREATE TABLE {}.t", "SELECT * FROM {}.t FORCE INDEX (k) ORDER BY id":
+            assert len({run(root, query.format(database)) for database in ("live", "copy", "third")}) == 1
+    run_all(root, "DROP DATABASE third\nALTER TABLE copy.t ADD KEY own (c)")
+    assert replay(root, events_of(root, "ALTER TABLE t ADD z INT")) is None and run(root, "SELECT z FROM copy.t FORCE INDEX (own)")
+
+
+def test_a_forged_transaction_gains_no_privilege(root):
+    def forged(change, statement):
+        return [event for event in change if event.type != QUERY] + [event for event in statement if event.type == QUERY]
+
+    run_all(root, "CREATE USER eve\nGRANT REPLICATION_APPLIER ON *.* TO eve\nGRANT ALL ON copy.* TO eve")
+    grant, own, other, view = (events_of(root, sql) for sql in (
+        "GRANT SUPER ON *.* TO eve", "CREATE TABLE copy.t (a INT)", "CREATE TABLE t (a INT)", "CREATE VIEW copy.v AS SELECT 1"))
+    run_all(root, "REVOKE SUPER ON *.* FROM eve\nDROP TABLE t, copy.t\nDROP VIEW copy.v")
+    before = value(root, "SELECT @@gtid_executed")
+    with pymysql.connect(host="127.0.0.1", port=root.port, user="eve", autocommit=True) as eve:
+        assert replay(eve, forged(own, grant), "") is None
+        assert [replay(eve, forged(change, own), "") for change in (grant, other, view)] == [1050] * 3
+    assert value(root, "SELECT @@gtid_executed") != before and "SUPER" not in str(run(root, "SHOW GRANTS FOR eve"))
+    assert [b"CREATE TABLE" in event.body for event in Consumer(root.port).from_gtids(before) if event.type == QUERY] == [True]
+
+
+@pytest.mark.slow
+def test_no_damaged_change_harms_the_cluster(root):
+    chance = random.Random(1)
+    create = "CREATE TABLE {}.t (id INT PRIMARY KEY, a INT, s VARCHAR(9), v INT AS (a + 1), UNIQUE (a), KEY ((a * 2)), FULLTEXT (s))"
+    for clauses in "ADD b INT DEFAULT 3 FIRST, ADD KEY (b)", "MODIFY a BIGINT", "DROP KEY functional_index":
+        run_all(root, f"DROP TABLE IF EXISTS t\n{create.format('live')}")
+        events, error = events_of(root, f"ALTER TABLE t {clauses}"), None
+        for _ in range(400):
+            if error is None:
+                run_all(root, f"DROP TABLE IF EXISTS copy.t\n{create.format('copy')}\nINSERT INTO copy.t (id, a, s) VALUES (1, 1, 'one')")
+            body = bytearray(next(event.body for event in events if event.type == IGNORABLE))
+            body[chance.randrange(len(body) // 3, len(body))] ^= 1 << chance.randrange(5)
+            error = replay(root, [event._replace(body=bytes(body)) if event.type == IGNORABLE else event for event in events])
+            for sql in ("UPDATE copy.t SET a = 2, s = 'two'", "SELECT * FROM copy.t", "DELETE FROM copy.t") if error is None else ():
+                assert error_of(root, sql) not in (1205, 1213, 2013)
+
+
+def test_a_grant_neither_shows_nor_replaces_a_password(root):
+    run(root, "CREATE USER ann IDENTIFIED BY 'first'")
+    events = events_of(root, "GRANT SELECT ON live.* TO ann")
+    run_all(root, "REVOKE SELECT ON live.* FROM ann\nALTER USER ann IDENTIFIED BY 'second'")
+    created = run(root, "SHOW CREATE USER ann")
+    assert "$A$" in str(created) and not any(b"$A$" in event.body for event in events) and replay(root, events, "") is None
+    assert run(root, "SHOW CREATE USER ann") == created and "SELECT" in str(run(root, "SHOW GRANTS FOR ann"))
 
 
 def test_no_definition_runs_stored_code(root):
     """The table of stop words is the only way from a definition to a function that no other check refuses."""
     create = "CREATE TABLE texts (body TEXT, FULLTEXT (body))"
-    events = events_of(root, create)
+    events = statements_of(events_of(root, create))
     run_all(root, "CREATE FUNCTION f() RETURNS CHAR(3) DETERMINISTIC SQL SECURITY INVOKER RETURN @ran := 'yes'\n"
                   "CREATE SQL SECURITY INVOKER VIEW words AS SELECT f() AS value\n"
                   "SET innodb_ft_user_stopword_table = 'live/words'\nDROP TABLE texts")
