@@ -30,6 +30,8 @@ tool_sources = files(
     'backup/take.c',
     'backup/take_rows.c',
     'backup/until.c',
+    'backup/replay.c',
+    'backup/replay_plan.c',
     'backup/verify.c',
     'compare/backup.c',
     'compare/backup_facts.c',

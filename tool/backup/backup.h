@@ -104,11 +104,20 @@ MUST_USE enum status rehearsal_record_put(struct archive *archive, const char *s
 /* ---- restore.c ---- */
 
 enum { RESTORE_TABLE_BYTES_MAX = 64 };
+/* The tables that a replay needs, besides the chosen database or in place of the chosen table. */
+struct restored_tables {
+    struct restored_table {
+        struct slice database, name, new_database, new_name;
+    } * items;
+    uint32_t count;
+    struct slice setup; /* The statements that create their databases, for job_run_all. */
+};
 struct restore_options {
     const char *id; /* NULL means the newest backup. */
     /* With a database, only that is restored, and with a table of it, only that table. The new
      * names may be NULL. */
     const char *database, *table, *new_database, *new_table;
+    const struct restored_tables *tables; /* NULL unless a replay follows. */
     bool disables_events;
     bool seeds_standby; /* The cluster is to follow the backup's source from that moment on. */
     /* Unless it is NULL, the caller goes on with the binlog, which has the rest of any unfinished
@@ -116,6 +125,8 @@ struct restore_options {
      * name here. While that table exists, a repeated restore returns true and does nothing. */
     char *progress_table_out;
 };
+/* Returns the number by which a later run recognises the same restore. */
+uint64_t restore_hash(const struct restore_options *options, const struct manifest *manifest);
 /* Restores a backup, or continues an interrupted restore with the same options. */
 bool restore_run(const struct backup_access *access, const struct restore_options *options);
 

@@ -241,7 +241,7 @@ static bool restore_choose(char *database, char *table, char *as, struct restore
 }
 
 int tool_restore(int argument_count, char **arguments) {
-    char *id = NULL, *database = NULL, *table = NULL, *as = NULL, *until = NULL;
+    char *id = NULL, *database = NULL, *table = NULL, *as = NULL, *until = NULL, *skip = NULL;
     struct restore_options options = {0};
     struct backup_call call = {
         .name = "tessera restore",
@@ -257,6 +257,8 @@ int tool_restore(int argument_count, char **arguments) {
                                   "Apply the uploaded binlog up to this moment. A time is in UTC."),
                 tool_flag_setting("standby", &options.seeds_standby,
                                   "Make this cluster a read-only copy that can follow the source."),
+                tool_text_setting("skip", &skip, "GTIDS",
+                                  "With --until, leave out the transactions of this GTID set."),
                 tool_flag_setting("disable-events", &options.disables_events,
                                   "Restore scheduled events as disabled. --as implies this.")}};
     if (!backup_call_read(&call, argument_count, arguments)) return call.exit_status;
@@ -266,6 +268,10 @@ int tool_restore(int argument_count, char **arguments) {
         log_error("--standby takes the whole backup, without --database, --table or --until.");
         return 1;
     }
-    if (until != NULL) return restore_until(&call.access, &options, until) ? 0 : 1;
+    if (until != NULL) return restore_until(&call.access, &options, until, skip) ? 0 : 1;
+    if (skip != NULL) {
+        log_error("--skip needs --until, for example `--until latest`.");
+        return 1;
+    }
     return restore_run(&call.access, &options) ? 0 : 1;
 }

@@ -152,3 +152,12 @@ void job_print(const struct backup_access *access, const char *format, ...) {
     va_end(arguments);
     fflush(stdout);
 }
+
+bool job_run_all(struct job *job, struct slice statements) {
+    for (struct reader reader = reader_of(statements); reader_left(&reader) > 0;) {
+        const struct slice text = reader_slice(&reader);
+        const char *action = arena_printf(&job->arena, "run %s", arena_text(&job->arena, text));
+        if (!job_report(job, job_run_statement(job, text), action)) return false;
+    }
+    return true;
+}

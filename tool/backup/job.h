@@ -41,6 +41,8 @@ typedef enum status job_work(struct job *job, void *context);
 MUST_USE enum status job_run(struct job *job, job_work *work, void *context);
 /* Runs one statement as a piece of work. */
 MUST_USE enum status job_run_statement(struct job *job, struct slice statement);
+/* Does so for a list of statements with varint sizes. Returns false after a message. */
+bool job_run_all(struct job *job, struct slice statements);
 /* Connects to the job's SQL daemon unless the link is open. It makes one attempt. */
 MUST_USE enum status job_connect(struct job *job);
 /* Closes the link, so that the next connection goes to the next SQL daemon. */

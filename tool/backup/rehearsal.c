@@ -45,7 +45,7 @@ static bool restore_into(const struct temporary_server *server, const struct bac
              (int)(SQL_ADDRESS_BYTES_MAX - sizeof "/mysql.sock"), server->directory);
     own.servers = &servers;
     return rehearsal->until == NULL ? restore_run(&own, &options)
-                                    : restore_until(&own, &options, rehearsal->until);
+                                    : restore_until(&own, &options, rehearsal->until, NULL);
 }
 
 bool rehearsal_run(const struct backup_access *access, const struct rehearsal *rehearsal) {

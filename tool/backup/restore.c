@@ -56,6 +56,24 @@ static bool variable_stays(const struct restore_options *options, struct slice n
            (options->seeds_standby && text_is(name, "server_id"));
 }
 
+static const struct restored_table *listed_table(const struct restore *restore,
+                                                 const struct backup_item *item) {
+    const struct restored_tables *tables = restore->options->tables;
+    if (tables == NULL || (!item_is_table(item) && item->kind != ITEM_TRIGGERS)) return NULL;
+    for (uint32_t i = 0; i < tables->count; i++)
+        if (slice_equal(tables->items[i].name, item->name) &&
+            slice_equal(tables->items[i].database, item->database))
+            return &tables->items[i];
+    return NULL;
+}
+
+bool restore_copies(const struct restore *restore, const struct backup_item *item) {
+    const struct restored_table *listed = listed_table(restore, item);
+    return restore->options->table != NULL &&
+           (restore_renames(restore) ||
+            (listed != NULL && !text_is(listed->new_database, restore->options->database)));
+}
+
 bool restore_wants(const struct restore *restore, const struct backup_item *item) {
     const struct restore_options *options = restore->options;
     if (item->kind < ITEM_TABLESPACES) return false;
@@ -65,12 +83,15 @@ bool restore_wants(const struct restore *restore, const struct backup_item *item
     if (item->kind == ITEM_VARIABLE && variable_stays(options, item->name)) return false;
     /* Tablespaces belong to no database, and any table may need them. */
     if (options->database == NULL || item->kind == ITEM_TABLESPACES) return true;
+    const bool is_listed = listed_table(restore, item) != NULL;
+    if (is_listed && item_is_table(item)) return true;
     if (item->kind >= ITEM_ACCOUNT || !text_is(item->database, options->database)) return false;
     if (options->table == NULL || item->kind == ITEM_DATABASE) return true;
     /* The names of triggers are unique in a database, and a copy must not act on other tables. */
     bool is_of_table =
-        item_is_table(item) || (item->kind == ITEM_TRIGGERS && !restore_renames(restore));
-    return is_of_table && text_is(item->name, options->table);
+        item_is_table(item) || (item->kind == ITEM_TRIGGERS && !restore_copies(restore, item));
+    return is_of_table &&
+           (options->tables != NULL ? is_listed : text_is(item->name, options->table));
 }
 
 struct slice restore_database_of(const struct restore *restore, struct slice database) {
@@ -81,6 +102,8 @@ struct slice restore_database_of(const struct restore *restore, struct slice dat
 
 struct target restore_target_of(const struct restore *restore, const struct backup_item *item) {
     const char *new_table = restore->options->new_table;
+    const struct restored_table *listed = listed_table(restore, item);
+    if (listed != NULL) return (struct target){listed->new_database, listed->new_name};
     if (item->kind >= ITEM_ACCOUNT || item->kind == ITEM_TABLESPACES)
         return (struct target){SLICE_EMPTY, item->name};
     return (struct target){restore_database_of(restore, item->database),
@@ -130,9 +153,7 @@ static bool restore_check_choice(const struct restore *restore) {
 
 /* ---- the table of progress ---- */
 
-static void progress_name(struct restore *restore) {
-    const struct restore_options *options = restore->options;
-    const struct manifest *manifest = &restore->backup.manifest;
+uint64_t restore_hash(const struct restore_options *options, const struct manifest *manifest) {
     const char *const names[] = {options->database, options->table, options->new_database,
                                  options->new_table};
     uint64_t hash = hash_pair(manifest->cluster_id, manifest->snapshot);
@@ -140,6 +161,11 @@ static void progress_name(struct restore *restore) {
     hash = hash_pair(hash, options->seeds_standby);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         hash = hash_pair(hash, names[i] == NULL ? 0 : hash_bytes(slice_of_text(names[i])));
+    return hash;
+}
+
+static void progress_name(struct restore *restore) {
+    const uint64_t hash = restore_hash(restore->options, &restore->backup.manifest);
     snprintf(restore->progress_table, sizeof restore->progress_table,
              "mysql." RESTORE_TABLE_PREFIX "%016" PRIx64, hash);
 }
@@ -280,7 +306,8 @@ void restore_put_choice(struct buffer *out, const struct restore_options *option
                  slice_of_text(options->new_table != NULL ? options->new_table : options->table));
 }
 
-enum status restore_find_choice(struct job *job, const struct restore_options *options) {
+/* Returns OK if the chosen name exists, NOT_FOUND, or INVALID after a message. */
+static enum status restore_find_choice(struct job *job, const struct restore_options *options) {
     struct buffer probe = buffer_of(&job->arena);
     buffer_printf(&probe, "SHOW CREATE %s ", options->table == NULL ? "DATABASE" : "TABLE");
     restore_put_choice(&probe, options);

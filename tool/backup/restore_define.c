@@ -56,7 +56,8 @@ static enum status installation_work(struct job *job, void *context) {
 
 enum status restore_install(struct restore *restore, uint32_t item, uint32_t flags) {
     const struct restore_options *options = restore->options;
-    if (options->table != NULL && restore_renames(restore)) flags |= RESTORE_COPIES_TABLE;
+    if (restore_copies(restore, &restore->backup.definitions.items[item]))
+        flags |= RESTORE_COPIES_TABLE;
     if (options->disables_events || restore_renames(restore)) flags |= RESTORE_DISABLES_EVENTS;
     if (options->seeds_standby) flags |= RESTORE_SEEDS_STANDBY;
     struct installation installation = {
@@ -128,7 +129,9 @@ static bool kind_create_in_order(struct restore *restore, enum backup_item_kind 
 }
 
 bool restore_create_tables(struct restore *restore) {
+    const struct restored_tables *tables = restore->options->tables;
     return kind_create(restore, ITEM_TABLESPACES, 0) && kind_create(restore, ITEM_DATABASE, 0) &&
+           (tables == NULL || job_run_all(&restore->main, tables->setup)) &&
            kind_create_in_order(restore, ITEM_TABLE);
 }
 

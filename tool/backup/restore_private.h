@@ -15,10 +15,11 @@
 #include "tool/backup/job.h"
 
 #define ITEM_DONE (UINT32_MAX - 1)
-/* These two rows of until.c have a hash of the target, and a random number that names the
- * replay. */
+/* These rows of replay.c have a hash of the target, a random number that names the replay, and the
+ * transaction at which a conflict has stopped it. */
 #define ITEM_TARGET (UINT32_MAX - 2)
 #define ITEM_REPLAY (UINT32_MAX - 3)
+#define ITEM_STOP   (UINT32_MAX - 4)
 
 enum item_state {
     ITEM_IS_WAITING,
@@ -55,13 +56,13 @@ void restore_open_job(const struct restore *restore, struct job *job, uint32_t i
 bool restore_wants(const struct restore *restore, const struct backup_item *item);
 /* Returns whether the restore makes a copy beside the original. */
 bool restore_renames(const struct restore *restore);
+/* Returns whether --table gives the item's table another name than the chosen one. */
+bool restore_copies(const struct restore *restore, const struct backup_item *item);
 struct slice restore_database_of(const struct restore *restore, struct slice database);
 struct target restore_target_of(const struct restore *restore, const struct backup_item *item);
 void target_put(struct buffer *out, struct target target);
 /* Appends the name that the chosen database or table gets. */
 void restore_put_choice(struct buffer *out, const struct restore_options *options);
-/* Returns OK if that name exists, NOT_FOUND, or INVALID after a message. */
-MUST_USE enum status restore_find_choice(struct job *job, const struct restore_options *options);
 /* Returns a phrase such as "create the table shop.orders", for job_report. */
 const char *target_action(struct job *job, const char *verb, struct target target);
 /* Returns the statement that records the step (item, file). */

@@ -1,12 +1,9 @@
 /* until.c: `tessera restore --until`, which is a restore followed by the applier (B3).
  *
- * The tool reads the segments, because only it has the store's credentials. It cuts them at the
- * backup and at the target, and sends the events between in BINLOG statements.
+ * This file chooses the backup and the segments, which replay.c then applies.
  *
  *   (UNTIL-1) Before it changes the cluster, the command checks that the store has every
  *       transaction from the backup to the target. It never stops short of the target in silence.
- *   (UNTIL-2) The applier commits the GTIDs with their rows, under the name of the restore. A
- *       segment can therefore be sent again after any failure, and a later run continues.
  */
 #include "tool/backup/until.h"
 
@@ -16,14 +13,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/codec/base64.h"
-#include "base/hash.h"
-#include "io/entropy.h"
-#include "tool/backup/restore_private.h"
-#include "tool/backup/schedule.h"
+#include "io/log.h"
+#include "tool/backup/replay.h"
 
-#define STATEMENT_BYTES (700 * KIB) /* In base64, this fits a max_allowed_packet of 1 MiB. */
-#define PRINT_US        5000000
 /* A target of just now is still on its way to the store, so the command waits for it. */
 #define UPLOAD_WAIT_US 30000000
 enum { APPLY_TIMEOUT_S = 24 * 3600, LOOK_US = 250000 }; /* One statement may be a long ALTER. */
@@ -31,7 +23,7 @@ enum { APPLY_TIMEOUT_S = 24 * 3600, LOOK_US = 250000 }; /* One statement may be 
 struct until {
     const struct restore_options *options;
     struct job job;
-    struct arena until_arena, statement_arena;
+    struct arena until_arena;
     /* The last transaction to apply is the one before the first that exceeds either limit. */
     uint64_t wall_us_max, number_max;
     /* The target, unless its number is 0. number_max becomes its place in the backup's stream. */
@@ -39,12 +31,7 @@ struct until {
     uint64_t searched_count; /* The stream does not have it up to this place. */
     struct known_backup backup;
     struct segment_list segments;
-    uint32_t segment_index;
-    char progress_table[RESTORE_TABLE_BYTES_MAX];
-    const char *progress; /* The name under which the applier records its GTIDs. */
-    bool is_reached;
-    struct gtid last; /* The last transaction that was sent, and its time. */
-    uint64_t last_us;
+    struct gtid_set skipped;
 };
 
 /* ---- the target ---- */
@@ -75,7 +62,16 @@ static bool target_parse(struct until *until, const char *text) {
     return false;
 }
 
-/* ---- the plan (UNTIL-1) ---- */
+static bool skipped_parse(struct until *until, const char *text) {
+    if (text == NULL) return true;
+    if (gtid_set_parse(slice_of_text(text), &until->until_arena, &until->skipped) == STATUS_OK &&
+        until->skipped.count > 0)
+        return true;
+    log_error("--skip takes a GTID set such as 3e11fa47-71ca-11e1-9e33-c80aa9429562:7:10-12.");
+    return false;
+}
+
+/* ---- the backup and the segments (UNTIL-1) ---- */
 
 enum gtid_relation { BEFORE_GTID, ENDS_WITH_GTID, AFTER_GTID };
 
@@ -86,12 +82,13 @@ static enum gtid_relation backup_relation(struct until *until, const struct know
     struct stored_backup stored;
     struct gtid_set set;
     enum gtid_relation relation = AFTER_GTID;
-    if (until->gtid.number == 0) return BEFORE_GTID;
+    if (until->gtid.number == 0 && until->skipped.count == 0) return BEFORE_GTID;
     if (backup_read_manifest(until->job.archive, backup->name, MANIFEST_FINISHED, arena, &stored) ==
             STATUS_OK &&
         gtid_set_parse(stored.manifest.gtid_set, arena, &set) == STATUS_OK) {
         if (set.count == 1 && set.ranges[0].last == until->gtid.number) relation = ENDS_WITH_GTID;
         if (!gtid_set_contains(&set, &until->gtid)) relation = BEFORE_GTID;
+        if (gtid_set_intersects(&set, &until->skipped)) relation = AFTER_GTID;
     }
     arena_release(arena, &mark);
     return relation;
@@ -137,10 +134,10 @@ static bool backup_choose(struct until *until) {
     if (best != NULL && backup_relation(until, best) == ENDS_WITH_GTID)
         until->number_max = best->count;
     if (best == NULL)
-        log_error(
-            "the store has no backup%s from before that moment that was taken with the binlog "
-            "on. `tessera backup list` shows what it has.",
-            until->options->id == NULL ? "" : " of this name");
+        log_error("the store has no backup%s from before %s that was taken with the binlog "
+                  "on. `tessera backup list` shows what it has.",
+                  until->options->id == NULL ? "" : " of this name",
+                  until->skipped.count == 0 ? "that moment" : "the skipped transactions");
     return best != NULL;
 }
 
@@ -241,178 +238,20 @@ static bool segments_choose(struct until *until) {
     return false;
 }
 
-/* ---- the replay ---- */
-
-static enum status events_send(struct until *until, struct buffer *events) {
-    const struct restore_options *options = until->options;
-    if (events->size == 0) return STATUS_OK;
-    arena_reset(&until->statement_arena);
-    struct buffer out = buffer_of(&until->statement_arena);
-    buffer_reserve(&out, events->size / 3 * 4 + 4 * KIB);
-    buffer_printf(&out, "BINLOG '");
-    base64_append(buffer_slice(events), &out);
-    buffer_printf(&out, "' PROGRESS '%s'", until->progress);
-    if (options->database != NULL) {
-        buffer_printf(&out, " ONLY %s ", options->table == NULL ? "DATABASE" : "TABLE");
-        restore_put_choice(&out, &(struct restore_options){.database = options->database,
-                                                           .table = options->table});
-        buffer_printf(&out, " AS ");
-        restore_put_choice(&out, options);
-    }
-    events->size = 0;
-    return sql_link_run(&until->job.link, buffer_slice(&out));
-}
-
-/* An event may be larger than any statement, so it is cut wherever a statement is full. */
-static enum status events_add(struct until *until, struct buffer *events, struct slice bytes) {
-    enum status status = STATUS_OK;
-    while (bytes.size > 0 && status == STATUS_OK) {
-        const struct slice piece = slice_part(bytes, 0, STATEMENT_BYTES - events->size);
-        buffer_append(events, piece);
-        bytes = slice_part(bytes, piece.size, bytes.size);
-        if (events->size == STATEMENT_BYTES) status = events_send(until, events);
-    }
-    return status;
-}
-
-/* Returns END at the segment's end or at the target. */
-static enum status events_forward(struct until *until, struct segment_reader *reader,
-                                  struct buffer *events) {
-    const struct segment *segment = &until->segments.items[until->segment_index];
-    uint64_t done_count = until->segment_index == 0 ? until->backup.count : segment[-1].last;
-    for (bool is_wanted = true;;) {
-        struct slice bytes;
-        struct binlog_event event;
-        enum status status = segment_read(reader, &bytes, &event);
-        if (status != STATUS_OK)
-            return status == STATUS_END ? status : job_report_store(&until->job);
-        if (binlog_is_gtid(event.header.type)) {
-            is_wanted = event.gtid.sequence_number > done_count;
-            until->is_reached = is_wanted && (event.gtid.sequence_number > until->number_max ||
-                                              event.gtid.commit_us > until->wall_us_max);
-            if (until->is_reached) return STATUS_END;
-            if (is_wanted) until->last = event.gtid.gtid;
-            if (is_wanted) until->last_us = event.gtid.commit_us;
-        }
-        if (!is_wanted) continue;
-        status = events_add(until, events, bytes);
-        if (status != STATUS_OK) return status;
-    }
-}
-
-/* UNTIL-2 */
-static enum status segment_apply(struct job *job, void *context) {
-    struct until *until = context;
-    struct segment_reader *reader;
-    struct buffer events = buffer_of(&job->arena);
-    if (segment_reader_open(job->archive, &until->segments.items[until->segment_index], &reader) !=
-        STATUS_OK)
-        return job_report_store(job);
-    enum status status = events_forward(until, reader, &events);
-    segment_reader_close(reader);
-    return status == STATUS_END ? events_send(until, &events) : status;
-}
-
-struct note {
-    const char *table;
-    uint32_t item;
-    uint64_t value;
-};
-
-/* Records note->value, or else reads the one that an earlier run has recorded. */
-static enum status note_work(struct job *job, void *context) {
-    struct note *note = context;
-    uint64_t recorded;
-    const char *query = arena_printf(&job->arena, "SELECT MAX(file) FROM %s WHERE item = %" PRIu32,
-                                     note->table, note->item);
-    enum status status = job_query_number(job, slice_of_text(query), &recorded);
-    if (status != STATUS_OK) return status;
-    if (recorded != 0) {
-        note->value = recorded;
-        return STATUS_OK;
-    }
-    query = arena_printf(&job->arena, "INSERT INTO %s VALUES (%" PRIu32 ", %" PRIu64 ")",
-                         note->table, note->item, note->value);
-    return sql_link_run(&job->link, slice_of_text(query));
-}
-
-/* The random name keeps the replay from taking an abandoned one's GTIDs for its own. */
-static bool replay_begin(struct until *until) {
-    struct job *job = &until->job;
-    const uint32_t hash = (uint32_t)hash_pair(until->wall_us_max, until->number_max) | 1;
-    struct note target = {until->progress_table, ITEM_TARGET, hash};
-    struct note name = {until->progress_table, ITEM_REPLAY, (uint32_t)entropy_u64() | 1};
-    if (!job_report(job, job_run(job, note_work, &target), "record the progress") ||
-        !job_report(job, job_run(job, note_work, &name), "record the progress"))
-        return false;
-    until->progress = arena_printf(&until->until_arena, "%s_%08" PRIx64,
-                                   strchr(until->progress_table, '.') + 1, name.value);
-    if (target.value != hash) log_error("an earlier run of this restore has had another --until.");
-    return target.value == hash;
-}
-
-static bool replay(struct until *until) {
-    uint64_t print_us = clock_monotonic_us() + PRINT_US;
-    for (; until->segment_index < until->segments.count && !until->is_reached;
-         until->segment_index++) {
-        if (!job_report(&until->job, job_run(&until->job, segment_apply, until),
-                        "apply the binlog"))
-            return false;
-        if (clock_monotonic_us() < print_us) continue;
-        print_us = clock_monotonic_us() + PRINT_US;
-        job_print(until->job.access, "  the binlog is applied up to %s\n",
-                  moment_text(until->last_us, &until->until_arena));
-    }
-    return true;
-}
-
-/* The chosen table or database may be younger than the backup, so its name is checked last. */
-static bool until_finish(struct until *until) {
-    const struct restore_options *options = until->options;
-    struct job *job = &until->job;
-    struct arena *arena = &until->until_arena;
-    const char *drop = arena_printf(arena, "DROP TABLE IF EXISTS %s", until->progress_table);
-    const char *reset = arena_printf(arena, "RESET BINLOG PROGRESS '%s'", until->progress);
-    if (!job_report(job, job_run_statement(job, slice_of_text(drop)), "end the restore") ||
-        !job_report(job, job_run_statement(job, slice_of_text(reset)), "end the restore"))
-        return false;
-    const enum status status =
-        options->database == NULL ? STATUS_OK : restore_find_choice(job, options);
-    if (status == STATUS_NOT_FOUND)
-        log_error("the %s did not exist at that moment, so nothing was restored.",
-                  options->table == NULL ? "database" : "table");
-    if (status != STATUS_OK) return false;
-    struct buffer last = buffer_of(arena);
-    gtid_print(&until->last, &last);
-    if (until->last.number == 0)
-        job_print(until->job.access, "No transaction lies between the backup and that moment.\n");
-    else
-        job_print(until->job.access, "The binlog is applied up to %s, which committed at %s.\n",
-                  arena_text(arena, buffer_slice(&last)), moment_text(until->last_us, arena));
-    return true;
-}
-
 bool restore_until(const struct backup_access *access, const struct restore_options *options,
-                   const char *target) {
+                   const char *target, const char *skipped) {
     struct until until = {.options = options};
     backup_job_open(&until.job, access, 0, APPLY_TIMEOUT_S);
-    until.job.setup = SLICE_LITERAL("SET autocommit = 1");
+    until.job.setup =
+        SLICE_LITERAL("SET autocommit = 1, foreign_key_checks = 0, "
+                      "restrict_fk_on_non_standard_key = 0, sql_require_primary_key = 0");
     arena_open(&until.until_arena, &until.job.heap.source, 0);
-    arena_open(&until.statement_arena, &until.job.heap.source, 0);
-    bool is_done = target_parse(&until, target) && job_open_existing_store(&until.job) &&
-                   backup_choose(&until) && segments_choose(&until);
-    struct restore_options first = *options;
-    first.id = until.backup.name;
-    first.disables_events = true;
-    first.progress_table_out = until.progress_table;
-    const bool is_loaded = is_done && restore_run(access, &first);
-    is_done = is_loaded && replay_begin(&until) && replay(&until);
-    if (is_loaded && !is_done)
-        log_error("the restore is unfinished. Run the command with --backup %s to continue it, or "
-                  "drop the table %s to give it up.",
-                  first.id, until.progress_table);
-    is_done = is_done && until_finish(&until);
-    arena_close(&until.statement_arena);
+    const bool is_done =
+        target_parse(&until, target) && skipped_parse(&until, skipped) &&
+        job_open_existing_store(&until.job) && backup_choose(&until) && segments_choose(&until) &&
+        replay_run(&until.job, options,
+                   &(struct replay_range){until.backup, until.segments, until.wall_us_max,
+                                          until.number_max, until.skipped});
     arena_close(&until.until_arena);
     job_close(&until.job);
     return is_done;

@@ -106,6 +106,37 @@ def test_a_copy_gets_past_changes_of_constraints_and_is_not_tied_to_live_tables(
         assert cluster.mysql("DELETE FROM s.n; DELETE FROM s.p; SELECT a FROM s.c_then ORDER BY a", "-N") == "1\n5\n6\n"
 
 
+def test_skipped_transactions_are_left_out_and_each_conflict_is_named():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        store, connection = scheduled(cluster)
+
+        def gtid_of(sql):
+            run(connection, sql)
+            return run(connection, "SELECT @@gtid_executed")[0][0].replace(":1-", ":")
+
+        def skip(*gtids):
+            return restore(cluster, store, "latest", "--skip", ",".join(gtids), "--database", "d", "--as", "e")
+
+        good = gtid_of("INSERT INTO d.t VALUES (2, 2), (3, 3)")
+        wrong = [gtid_of(sql) for sql in ("DELETE FROM d.t WHERE id < 3", "UPDATE d.t SET v = 0",
+                                          "CREATE TRIGGER d.wrong BEFORE DELETE ON d.t FOR EACH ROW DO 1")]
+        cluster.tool("backup", store)
+        _, duplicate, stale, _, _, drop = map(gtid_of, (
+            "INSERT INTO d.t VALUES (4, 4)", "INSERT INTO d.t VALUES (1, 9)", "UPDATE d.t SET v = v + 1 WHERE id = 3",
+            "CREATE TRIGGER d.good BEFORE DELETE ON d.t FOR EACH ROW DO 2", "UPDATE d.t SET v = 5 WHERE id = 4", "DROP TABLE d.t"))
+        await_span(cluster)
+        assert "is not between" in skip(drop + "00")
+        assert f"transaction {duplicate} conflicts" in skip(*wrong, drop)
+        assert "has skipped other" in skip(good, *wrong, drop)
+        run(connection, "DELETE FROM e.t WHERE id = 1")
+        assert f"transaction {stale} conflicts" in skip(*wrong, drop)
+        assert "The binlog is applied" in skip(*wrong, stale, drop)
+        assert run(connection, "SELECT * FROM e.t ORDER BY id") == ((1, 9), (2, 2), (3, 3), (4, 5))
+        assert [row[0] for row in run(connection, "SHOW TRIGGERS FROM e")] == ["good"]
+        assert f"{drop} dropped it" in restore(cluster, store, "latest", "--table", "d.t")
+        assert run(connection, "SELECT * FROM d.t ORDER BY id") == ((1, 9), (3, 1), (4, 5))
+
+
 def test_a_vanished_store_and_a_damaged_or_absent_binlog_are_reported():
     with Cluster(*EMBEDDED, "--binlog") as cluster:
         cluster.tool("backup", f"{cluster.directory}/manual")

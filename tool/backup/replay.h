@@ -1,0 +1,20 @@
+/* replay.h: restores a backup, and applies the transactions that until.c has chosen (B3, B4). */
+#ifndef TOOL_BACKUP_REPLAY_H
+#define TOOL_BACKUP_REPLAY_H
+
+#include "tool/backup/job.h"
+#include "tool/backup/schedule.h"
+
+struct replay_range {
+    struct known_backup backup;
+    struct segment_list segments; /* They follow the backup without a gap. */
+    /* The last transaction to apply is the one before the first that exceeds either limit. */
+    uint64_t wall_us_max, number_max;
+    struct gtid_set skipped;
+};
+
+/* The job must have its store open. Returns false after a message. */
+bool replay_run(struct job *job, const struct restore_options *options,
+                const struct replay_range *range);
+
+#endif
