@@ -6,7 +6,8 @@
  *
  *     after --the source's id--> before --position or name--> the local table
  *
- *   (ALTER-REPLAY-1) No constraint is validated, because the source has done or waived that.
+ *   (ALTER-REPLAY-1) No constraint is validated, because the source has done or waived that. Only
+ *       a rebuild repeats the tests that the same rows have passed under the same settings.
  *   (ALTER-REPLAY-2) If the source has rebuilt the table, the replay does so by the same method.
  *       The methods differ in the generated values that they compute again.
  *   (ALTER-REPLAY-3) Stored rows and index entries are kept only if they suit the new definition,
@@ -37,12 +38,13 @@ struct slice alter_details_encode(const struct ddl_alter *alter, const struct dd
     struct buffer out = buffer_of(alter->table.arena);
     const bool rebuilds = change->kind == DDL_REBUILD_TABLE;
     const bool blocks = rebuilds && change->definition->shadow == NULL;
-    buffer_append_byte(&out,
-                       (uint8_t)((rebuilds ? ALTER_DETAIL_REBUILDS : 0) |
-                                 (blocks ? ALTER_DETAIL_BLOCKS_WRITERS : 0) |
-                                 (alter->lowers_counter ? ALTER_DETAIL_LOWERS_COUNTER : 0) |
-                                 (alter->recomputes ? ALTER_DETAIL_RECOMPUTES : 0) |
-                                 (alter->only_drops_keys ? ALTER_DETAIL_ONLY_DROPS_KEYS : 0)));
+    buffer_append_byte(
+        &out, (uint8_t)((rebuilds ? ALTER_DETAIL_REBUILDS : 0) |
+                        (blocks ? ALTER_DETAIL_BLOCKS_WRITERS : 0) |
+                        (alter->lowers_counter ? ALTER_DETAIL_LOWERS_COUNTER : 0) |
+                        (alter->recomputes ? ALTER_DETAIL_RECOMPUTES : 0) |
+                        (rebuilds && !alter_trusts_rows(alter) ? ALTER_DETAIL_TESTS_ROWS : 0) |
+                        (alter->only_drops_keys ? ALTER_DETAIL_ONLY_DROPS_KEYS : 0)));
     buffer_append_byte(&out, ARRAY_COUNT(converting_variables));
     for (size_t i = 0; i < ARRAY_COUNT(converting_variables); i++) {
         const struct value value =
@@ -265,6 +267,7 @@ enum status alter_replay_run(struct session *session, const struct alter_replay 
     alter.needs_copy = (flags & ALTER_DETAIL_REBUILDS) != 0; /* ALTER-REPLAY-2 */
     alter.lowers_counter = (flags & ALTER_DETAIL_LOWERS_COUNTER) != 0;
     alter.recomputes = (flags & ALTER_DETAIL_RECOMPUTES) != 0;
+    alter.is_in_place_in_mysql = (flags & ALTER_DETAIL_TESTS_ROWS) == 0;
     alter.only_drops_keys = (flags & ALTER_DETAIL_ONLY_DROPS_KEYS) != 0;
     struct table_definition wanted = wanted_of(&alter, replay);
     status = alter_inherit_slots(&alter, &clauses, &wanted);

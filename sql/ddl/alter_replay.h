@@ -11,6 +11,7 @@ enum alter_detail_flag {
     ALTER_DETAIL_LOWERS_COUNTER = 4,
     ALTER_DETAIL_ONLY_DROPS_KEYS = 8,
     ALTER_DETAIL_RECOMPUTES = 16,
+    ALTER_DETAIL_TESTS_ROWS = 32, /* The opposite of alter_trusts_rows, which affects NULLs too. */
 };
 
 /* What the two definitions do not say about an ALTER. The Query event has its time and its zone.

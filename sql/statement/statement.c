@@ -619,7 +619,8 @@ void statement_leave_ddl(struct session *session, const struct ast_statement *dd
     session_stage_end(session);
     table_lock_follow(session, ddl);
     session->table_uses.is_defining = 0;
-    audit_log_statement(session, ddl, audit_class_of(ddl), status);
+    audit_log_statement(session, ddl, statement_is_ddl(ddl) ? audit_class_of(ddl) : AUDIT_DDL,
+                        status);
 }
 
 enum status statement_dispatch(struct session *session, const struct ast_statement *statement) {

@@ -132,6 +132,13 @@ enum status change_choose_text(struct replayed_change *change) {
     const bool is_same = change->is_trusted && !change->is_partial && !filter_renames(filter);
     const bool moves_event = change->is_partial && routine_key_is_of(first->entry.name, AST_EVENT);
     if (!is_same && (change_is_of_table(first->kind) || moves_event)) return choose_printed(change);
-    if (!parse(change, text, change->session->settings->parse_mode)) return STATUS_UNSUPPORTED;
-    return is_same ? STATUS_OK : choose_renamed(change, text);
+    if (parse(change, text, change->session->settings->parse_mode))
+        return is_same ? STATUS_OK : choose_renamed(change, text);
+    /* A change that means nothing to MySQL, such as that of a tablespace, comes with a FLUSH. */
+    change->statement = (struct ast_statement){
+        .kind = AST_BINLOG,
+        .source = text,
+        .binlog = arena_new(change->session->frame->arena, struct ast_binlog)};
+    return is_same || slice_has_prefix(text, SLICE_LITERAL("FLUSH ")) ? STATUS_OK
+                                                                      : STATUS_UNSUPPORTED;
 }
