@@ -247,10 +247,11 @@ static enum status without_rebuild(struct ddl_alter *alter, const struct alter_c
     return refuse(alter->table.diagnostics, "LOCK=NONE/SHARED", NULL, "LOCK=EXCLUSIVE");
 }
 
-/* Only a copy replaces NULL by another value. The binlog has no ALGORITHM=COPY otherwise. */
+/* The binlog has ALGORITHM=COPY only to number rows in order, or to replace NULL. */
 static bool is_copied_by_mysql(const struct ddl_alter *alter, uint32_t changes,
                                const struct table_definition *definition) {
     const struct session *session = alter->table.session;
+    if ((changes & ALTER_ADDS_COUNTER) != 0 && !session->frame->repeats_mysql) return true;
     const bool replaces_null = forbids_null(alter, definition);
     if (replaces_null && (session->settings->eval_mode & EVAL_STRICT) == 0) return true;
     if (!replaces_null && !session->frame->repeats_mysql) changes &= ~(uint32_t)ALTER_DEMANDS_COPY;

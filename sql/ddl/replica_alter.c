@@ -17,7 +17,6 @@
 #include "row/text/mysql_hash.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/foreign_key.h"
-#include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/alter.h"
 #include "sql/ddl/replica.h"
@@ -346,9 +345,7 @@ enum status alter_compare_with_mysql(struct ddl_alter *alter,
     if (renames_foreign_key_column(alter) && (alter->is_copied_by_mysql || moves_columns(alter)))
         ddl_note_obstacle(session, "rename a column of a foreign key in a statement that moves "
                                    "columns or copies the table. Use two statements");
-    const bool reinserts = alter_numbers_rows(alter) && primary_key_presented(alter->old) == NULL &&
-                           !ddl_is_replicated(session);
-    if (!alter->is_copied_by_mysql) return reinserts ? compare_generated(alter, wanted) : STATUS_OK;
+    if (!alter->is_copied_by_mysql) return STATUS_OK;
     session->frame->needs_lax_mode =
         (session->settings->eval_mode & EVAL_STRICT) != 0 && may_have_lax_values(&alter->table);
     if (converts_members(alter))

@@ -261,6 +261,16 @@ static void put_merged_comment(struct copier *copier) {
     buffer_append_byte(&copier->out, '\'');
 }
 
+static bool adds_counter(const struct ast_alters *actions) {
+    for (uint32_t i = 0; i < actions->count; i++) {
+        const struct ast_column *column = actions->items[i].column;
+        if (actions->items[i].kind == AST_ALTER_ADD_COLUMN &&
+            (column->is_auto_increment || column->type->kind == AST_TYPE_SERIAL))
+            return true;
+    }
+    return false;
+}
+
 static void copy_table_statement(struct copier *copier) {
     if (copier->statement->kind == AST_ALTER_TABLE) {
         for (uint32_t i = 0; i < 3; i++) copy_token(copier);
@@ -268,6 +278,10 @@ static void copy_table_statement(struct copier *copier) {
             copy_token(copier);
             copy_token(copier);
         }
+        /* In place, InnoDB may number the pages of a table out of order (S5b). */
+        if (adds_counter(&copier->statement->alter_table->actions) &&
+            !copier->session->frame->repeats_mysql)
+            buffer_printf(&copier->out, " ALGORITHM=COPY,");
         copier->is_at_first_action = true;
     }
     bool is_past_options = false;

@@ -35,7 +35,7 @@ STATEMENTS = (
     ("ALTER TABLE r SHARD_RUN_LENGTH=2, ALGORITHM=COPY", "ALTER TABLE r /*T![shard_run_length] SHARD_RUN_LENGTH = 2 */"),
     # Values that a replica would compute differently are refused, unless no row gets one.
     ("ALTER TABLE t ADD y CHAR(36) DEFAULT (UUID())", 1598),
-    "ALTER TABLE t ADD y INT AUTO_INCREMENT UNIQUE",
+    ("ALTER TABLE t ADD y INT AUTO_INCREMENT UNIQUE", "ALTER TABLE t ALGORITHM=COPY, ADD y INT AUTO_INCREMENT UNIQUE"),
     "ALTER TABLE t MODIFY y INT",
     "ALTER TABLE t MODIFY id INT AUTO_INCREMENT",
     ("CREATE TABLE copied AS SELECT id, u FROM t", "CREATE TABLE `copied` (\n  `id` int…"),
