@@ -164,7 +164,13 @@ class DatabaseInTime(PartInTime):
     def restore_beside(self, target, moment, database):
         copy = f"then_{database}"[:64]
         if self.is_restored(target, moment, database, "--as", copy):
+            # Grants name the live database, so a tenant's views and routines need one more to work in the copy.
+            tenants = target.run(f"SELECT user FROM mysql.user WHERE user = '{self.source.owner_of(database).tenant}'")
+            for user, in tenants:
+                target.run(f"GRANT ALL ON {quoted(copy)}.* TO {user}")
             self.compare_database(target, moment, database, copy)
+            for user, in tenants:
+                target.run(f"REVOKE ALL ON {quoted(copy)}.* FROM {user}")
         target.run("SET foreign_key_checks = 0", f"DROP DATABASE IF EXISTS {quoted(copy)}")
 
     def restore_dropped(self, target, moment, database):

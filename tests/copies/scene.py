@@ -28,6 +28,10 @@ class Scene:
     only: str = None  # "tessera" or "mysql", if the other cannot be the source
     is_slow: bool = False
 
+    @property
+    def tenant(self):
+        return f"own_{self.database}"[:32]
+
     def steps(self):
         return [step for act in self.acts for step in act]
 
@@ -38,7 +42,7 @@ class Scene:
 
     def give_to_tenant(self, connections):
         """Lets the connections log in with an account that has all privileges on the scene's database, and no others."""
-        user, pattern = f"own_{self.database}"[:32], self.database.replace("_", r"\_")
+        user, pattern = self.tenant, self.database.replace("_", r"\_")
         self.logins.update(dict.fromkeys(connections, (user, "")))
         self.acts[0][:0] = [Step(sql, ADMINISTRATOR) for sql in (f"CREATE USER IF NOT EXISTS {user}", f"GRANT ALL ON `{pattern}`.* TO {user}")]
 
