@@ -41,7 +41,8 @@ CATALOGS = {
     "key columns": Catalog("key_column_usage", "table_schema, table_name, constraint_name, column_name, referenced_table_schema, "
                            "referenced_table_name, referenced_column_name"),
     "foreign keys": Catalog("referential_constraints", "constraint_schema, table_name, constraint_name, update_rule, delete_rule"),
-    "partitions": Catalog("partitions", "table_schema, table_name, partition_name, subpartition_name, partition_ordinal_position, partition_method"),
+    "partitions": Catalog("partitions", "table_schema, table_name, partition_name, subpartition_name, partition_ordinal_position, "
+                          "IF(partition_name IS NULL, NULL, partition_method)"),  # For ENGINE NDB, the method only chooses shards.
     "view": Catalog("views", "table_schema, table_name, definer, security_type, check_option", "view_definition, character_set_client, collation_connection"),
     "triggers": Catalog("triggers", "trigger_schema, event_object_table, trigger_name, event_manipulation, action_timing, action_order, "
                         f"action_statement, {CONTEXT}", "action_statement, database_collation, created"),
@@ -49,8 +50,9 @@ CATALOGS = {
                        f"routine_comment, is_deterministic, sql_data_access, {CONTEXT}", "routine_definition, database_collation, created, last_altered"),
     "parameters": Catalog("parameters", "specific_schema, specific_name, ordinal_position, parameter_mode, parameter_name, data_type, collation_name",
                           "dtd_identifier"),
-    "event": Catalog("events", "event_schema, event_name, event_definition, time_zone, execute_at, interval_value, interval_field, "
-                     f"starts, ends, on_completion, event_comment, {CONTEXT}", "event_definition, database_collation, created"),
+    # Tessera's zone SYSTEM is UTC, and its binlog says so.
+    "event": Catalog("events", "event_schema, event_name, event_definition, REPLACE(time_zone, 'SYSTEM', '+00:00'), execute_at, interval_value, interval_field, "
+                     f"starts, ends, on_completion, event_comment, {CONTEXT}", "event_definition, time_zone, database_collation, created"),
     "event status": Catalog("events", "event_schema, event_name, status"),
 }
 SYSTEM_DATABASES = "'mysql', 'sys', 'information_schema', 'performance_schema', 'tessera', 'tessera_import'"
