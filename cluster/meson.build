@@ -58,6 +58,7 @@ cluster_sources = files(
     'scan/scan_divide.c',
     'scan/scan.c',
     'scan/scan_merge.c',
+    'scan/scan_unique.c',
     'txn/sequence.c',
     'txn/snapshot.c',
     'scan/split.c',

@@ -219,6 +219,11 @@ static inline void scan_part_drained(struct scan_part *part) {
  * suspends the fiber until all have answered. */
 MUST_USE enum status scan_await_parts(struct scan *scan);
 
+/* Makes `status` the error of the scan and of its transaction, and returns it. */
+enum status scan_fail(struct scan *scan, enum status status);
+/* Returns the unique key that the scan must lock if no row has it (cluster/txn/absent.h). */
+struct absent_key scan_absent_key(const struct scan_spec *spec);
+
 struct scan_split;
 /* Takes an idle part for `split` from the pool. The caller must enter it into scan->parts. */
 struct scan_part *scan_take_part(struct scan *scan, const struct scan_split *split);
@@ -281,6 +286,12 @@ uint32_t scan_merge_drop_repeated(struct scan *scan, uint32_t count);
  * current replies, without consuming them. Returns false if there are fewer rows, or if the scan is
  * unordered. */
 bool scan_merge_find_row(struct scan *scan, uint32_t row_count, struct scan_cursor *cursor_out);
+
+/* ---- scan_unique.c ---- */
+
+/* Locks the row with one unique key. Before each wait for a row, it releases all locks that it has
+ * taken for the key (SCAN-12). */
+MUST_USE enum status scan_lock_unique_key(struct scan *scan);
 
 /* ---- lock_scan.c ---- */
 

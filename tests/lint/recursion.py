@@ -49,7 +49,7 @@ OTHERS = {
     "side work calls a library and runs no SQL": "base/wait.c:waiter_run_on_helper",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
-    "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan.c:unique_key_try",
+    "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan_unique.c:unique_key_try",
     "a search has MATCH_DEPTH_MAX levels":
         "sql/expr/match.c:cover_node sql/expr/match.c:node_count sql/expr/match.c:parse_list "
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",
