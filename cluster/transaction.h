@@ -20,7 +20,6 @@ struct txn *txn_open(struct cluster *cluster, struct waiter *waiter,
 bool txn_is_autocommit(const struct txn *txn);
 /* These set the parts of the transaction's annotation (wire/annotation.h), and copy the bytes. In
  * an autocommit transaction they must be called before the last write. */
-#define TXN_ORIGIN_UNLOGGED UINT32_MAX
 void txn_set_unlogged(struct txn *txn);
 void txn_set_session_state(struct txn *txn, struct slice state);
 void txn_set_journal(struct txn *txn, struct slice journal);

@@ -265,8 +265,7 @@ enum status binlog_check_parse_mode(struct session *session, enum ast_kind kind,
                                     uint32_t parse_mode) {
     const bool is_ddl =
         (kind >= AST_CREATE_TABLE && kind <= AST_REVOKE) || kind == AST_SET_DEFAULT_ROLE;
-    if (!is_ddl || parse_mode == session->settings->parse_mode ||
-        session->origin_server_id == TXN_ORIGIN_UNLOGGED ||
+    if (!is_ddl || parse_mode == session->settings->parse_mode || session->is_unlogged ||
         cluster_binlog(session_cluster(session)) == NULL)
         return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_BINLOG_LOGGING_IMPOSSIBLE,

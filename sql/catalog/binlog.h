@@ -53,7 +53,7 @@ MUST_USE enum status binlog_end_following(struct session *session);
 /* Calls that if necessary. It relies on read_only_check to have read the newest dictionary. */
 MUST_USE static inline enum status binlog_admit_write(struct session *session) {
     const bool ends = session->server->only_follows && !session->is_applier &&
-                      session->gtid_next == NULL && session->origin_server_id == 0;
+                      session->gtid_next == NULL && !session->is_unlogged;
     return ends ? binlog_end_following(session) : STATUS_OK;
 }
 

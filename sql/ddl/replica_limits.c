@@ -34,8 +34,7 @@
 #define POINTER_BYTES 20
 
 bool ddl_is_logged(struct session *session) {
-    return cluster_binlog(session_cluster(session)) != NULL &&
-           session->origin_server_id != TXN_ORIGIN_UNLOGGED;
+    return cluster_binlog(session_cluster(session)) != NULL && !session->is_unlogged;
 }
 
 bool ddl_is_replicated(const struct session *session) {

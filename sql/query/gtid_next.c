@@ -149,7 +149,7 @@ static enum status add(const struct replica_state *state, struct slice branch) {
 static enum status add_alone(struct session *session, struct slice branch) {
     if (session->gtid_next->state != GTID_NEXT_OWNED) return STATUS_OK;
     const struct replica_state state = replica_state_begin(session, session->frame->arena);
-    if (session->origin_server_id == TXN_ORIGIN_UNLOGGED) txn_set_unlogged(state.txn);
+    if (session->is_unlogged) txn_set_unlogged(state.txn);
     const enum status status = replica_state_end(&state, add(&state, branch));
     return status == STATUS_END ? STATUS_OK : report(session, status);
 }

@@ -40,10 +40,10 @@ enum status purge_run_batch(struct session *session, const struct ast_name *tabl
                                 .is_own = 1,
                                 .purge = batch};
     /* Replicas have these rows, so their deletion is logged even under sql_log_bin = 0. */
-    const uint32_t origin = session->origin_server_id;
-    session->origin_server_id = 0;
+    const bool was_unlogged = session->is_unlogged;
+    session->is_unlogged = false;
     enum status status = query_run(session, &query);
-    session->origin_server_id = origin;
+    session->is_unlogged = was_unlogged;
     if (status == STATUS_OK)
         status = transaction_commit_implicitly(session);
     else

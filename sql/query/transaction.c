@@ -126,7 +126,7 @@ static void transaction_open(struct session *session, enum txn_kind kind, enum a
     };
     transaction->fault.kind = CLUSTER_FAULT_NONE;
     transaction->txn = txn_open(session_cluster(session), session->waiter, &options);
-    if (session->origin_server_id == TXN_ORIGIN_UNLOGGED) txn_set_unlogged(transaction->txn);
+    if (session->is_unlogged) txn_set_unlogged(transaction->txn);
     transaction->isolation = (uint8_t)options.isolation;
     transaction->is_read_only = is_read_only;
     transaction->is_autocommit = transaction->is_single = kind == TXN_AUTOCOMMIT;

@@ -71,7 +71,7 @@ static struct slice queue_name(const struct redis_group *group) {
     const struct slice roles = value_slice(&session->client.roles.value);
     const uint64_t numbers[] = {session->client.account_id,
                                 session->accounts_version,
-                                session->origin_server_id,
+                                session->is_unlogged,
                                 session_packet_bytes_max(session),
                                 group->client->database,
                                 group->client->protocol,

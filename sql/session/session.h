@@ -148,8 +148,7 @@ struct session {
     bool has_job;
     /* The transaction state that the client last received (sql/query/track.c). */
     struct tracking *tracking;
-    /* TXN_ORIGIN_UNLOGGED under sql_log_bin = 0 (settings.c), and otherwise 0. */
-    uint32_t origin_server_id;
+    bool is_unlogged; /* The session has sql_log_bin = 0 (settings.c). */
     /* The origin of the DDL statement that the session is applying, or NULL (A2). */
     const struct binlog_origin *origin;
     /* The client as a consumer of the binlog, or NULL (sql/catalog/consumer.c). */

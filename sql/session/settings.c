@@ -171,9 +171,9 @@ static void load_sharding(struct session *session) {
 
 static void load_origin(struct session *session) {
     if (number_of(session, VARIABLE_sql_log_bin) == 0)
-        session->origin_server_id = TXN_ORIGIN_UNLOGGED;
-    else if (session->origin_server_id == TXN_ORIGIN_UNLOGGED)
-        session->origin_server_id = 0;
+        session->is_unlogged = true;
+    else
+        session->is_unlogged = false;
 }
 
 static void load_logging(struct session *session) {

@@ -223,7 +223,7 @@ static void event_append(const struct binlog_query *query, const struct binlog_o
 enum status logged_attach(struct session *session, struct ddl_change *change) {
     const struct ast_statement *statement = session->frame->statement;
     struct binlog_query query = {0};
-    if (is_logged(statement->kind, change) && session->origin_server_id != TXN_ORIGIN_UNLOGGED) {
+    if (is_logged(statement->kind, change) && !session->is_unlogged) {
         query = query_of(session, change);
         put_text(session, change, &query);
     }

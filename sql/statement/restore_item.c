@@ -41,7 +41,7 @@ static enum status log_change(struct session *session, struct ddl_change *change
     const struct installation *installation = CONTAINER_OF(
         (struct ast_statement *)session->frame->statement, struct installation, statement);
     const struct binlog_query none = {0};
-    const bool is_unlogged = session->origin_server_id == TXN_ORIGIN_UNLOGGED;
+    const bool is_unlogged = session->is_unlogged;
     return logged_attach_query(session, change, is_unlogged ? &none : &installation->query);
 }
 

@@ -17,8 +17,7 @@
 #include "sql/statement/show.h"
 
 bool restore_is_logged(const struct session *session) {
-    return cluster_binlog(session_cluster(session)) != NULL &&
-           session->origin_server_id != TXN_ORIGIN_UNLOGGED;
+    return cluster_binlog(session_cluster(session)) != NULL && !session->is_unlogged;
 }
 
 static void warn(struct session *session, const char *object, struct slice name) {
