@@ -225,7 +225,7 @@ class Hosts:
         Cluster.running.append(self)
         try:
             self.router = Namespaces("echo 1 > /proc/sys/net/ipv4/ip_forward")
-            self.router.ip("rule add iif lo ipproto icmp blackhole")  # The router never reports a drop.
+            self.router.ip("rule add iif lo ipproto 1 blackhole")  # The router never reports a drop by ICMP.
             secret = os.urandom(32).hex()
             for number in range(1, self.count + 1):
                 self.all.append(Host(self, number))
