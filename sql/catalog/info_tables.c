@@ -59,6 +59,9 @@ static bool may_see(struct info_row *row, struct slice database, struct slice na
 }
 
 static enum status each_virtual(struct info_row *row, struct slice database, info_on_table *visit) {
+    /* SHOW TABLES leaves out those of `mysql`. A dump of all databases would otherwise replace the
+     * grant tables of the MySQL server that loads it with empty ones. */
+    if (slice_equal(row->database, SYSTEM_DATABASE) && row->table.size == 0) return STATUS_OK;
     const struct virtual_table *table;
     enum status status = STATUS_OK;
     for (uint32_t i = 0;

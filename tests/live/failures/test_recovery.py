@@ -169,6 +169,7 @@ def test_a_dump_of_all_databases_can_be_restored(embedded):
     """The first event creates the system tables, which the dump must leave out."""
     run_sql(embedded, "CREATE EVENT d.often ON SCHEDULE EVERY 1 SECOND DO DO 1")
     dump = output_of(["mysqldump", *CLIENT_OPTIONS, "-h127.0.0.1", f"-P{embedded.port}", "-uroot", "--all-databases", "--events"])
+    assert "`user`" not in dump, "the dump would replace the accounts of a MySQL server"
     run_sql(embedded, "DROP DATABASE d")
     embedded.mysql(dump)
     assert run_sql(embedded, status_of("often")) == (("ENABLED",),), "the event is not back"
