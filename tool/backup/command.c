@@ -208,6 +208,12 @@ int tool_backup(int argument_count, char **arguments) {
     if (strcmp(word, "list") == 0) return run_list(argument_count - 1, arguments + 1);
     if (strcmp(word, "verify") == 0) return run_verify(argument_count - 1, arguments + 1);
     if (strcmp(word, "schedule") == 0) return schedule_command(argument_count - 1, arguments + 1);
+    /* `tessera binlog` has this word, so it is more likely a guess than the name of a store. */
+    if (strcmp(word, "status") == 0) {
+        log_error("`tessera backup schedule` shows the status. To back up into a directory of "
+                  "that name, write ./status.");
+        return 1;
+    }
     return run_take(argument_count, arguments);
 }
 

@@ -122,7 +122,8 @@ static bool plan_check(struct replay *replay) {
     struct buffer text = buffer_of(arena);
     gtid_set_print(&missing, &text);
     if (missing.count > 0)
-        log_error("--skip names %s, which is not between backup %s and that moment.",
+        log_error("--skip names %s, which is not between backup %s and that moment. A transaction "
+                  "of just now may not be uploaded yet.",
                   arena_text(arena, buffer_slice(&text)), replay->range.backup.name);
     else if (!replay_plan_finish(replay->plan, &replay->outline))
         log_error("the %s did not exist at that moment, so nothing was restored.",

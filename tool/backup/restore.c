@@ -281,7 +281,8 @@ static bool name_check(struct restore *restore, uint32_t place) {
     if (!job_report(job, status, target_action(job, "look for", target))) return false;
     if (restore->has_progress_table) return true;
     log_error("%s exists already, and a restore replaces nothing. Drop or rename it, or restore "
-              "under another name with --as.",
+              "under another name with --as. If `tessera status` shows an unfinished restore, "
+              "continue that one with --backup.",
               target_action(job, "the table or view", target));
     return false;
 }
@@ -385,9 +386,10 @@ static void restore_report(const struct restore *restore) {
         table_count += restore_wants(restore, definitions_table(&backup->definitions, i));
     for (uint32_t i = 0; i < backup->manifest.file_count; i++)
         if (restore->is_loaded[i]) row_count += backup->manifest.files[i].rows.count;
-    job_print(restore->access,
-              "Backup %s is restored: %" PRIu32 " tables, %" PRIu64 " rows. All checksums match.\n",
-              backup->id, table_count, row_count);
+    job_print(
+        restore->access,
+        "Backup %s is restored: %" PRIu32 " table%s, %" PRIu64 " row%s. All checksums match.\n",
+        backup->id, table_count, table_count == 1 ? "" : "s", row_count, row_count == 1 ? "" : "s");
 }
 
 bool restore_run(const struct backup_access *access, const struct restore_options *options) {

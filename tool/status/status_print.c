@@ -315,8 +315,8 @@ static const struct json *restores_of(const struct status_report *report) {
 static void restores_print(struct status_report *report) {
     const struct json *restores = restores_of(report);
     for (uint32_t i = 0; i < json_array_length(restores); i++)
-        printf("\nThe restore of %s is unfinished. If its command has ended, run it again, or\n"
-               "drop the table mysql.%s to give it up.\n",
+        printf("\nThe restore of %s is unfinished. If its command has ended, run it again\n"
+               "with that --backup, or drop the table mysql.%s to give it up.\n",
                report_text(report, json_get(&restores->items[i], "subject")),
                report_text(report, json_get(&restores->items[i], "table")));
 }

@@ -164,6 +164,7 @@ def test_both_commands_are_resumed_and_the_snapshot_outlives_its_tables(cluster,
     before = Server(cluster.port).contents("live")
     with stalled(cluster.port, "backup", tmp_path, "--file-size", "64K"):
         assert wait_until(lambda: has_progress(tmp_path))
+    assert "./status" in fail("backup", "status", "--data", cluster.data)
     assert "no finished backup" in fail("restore", tmp_path, "--data", cluster.data)
     cluster.mysql("USE live;" + ";".join(change.format(name) for name, change in changes.items()) + "; DELETE FROM rebuilt")
     assert "continues after" in succeed("backup", tmp_path, "--data", cluster.data)
