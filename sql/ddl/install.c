@@ -37,7 +37,8 @@ static bool name_is_legal(struct slice name) {
 
 /* The server's own databases and tables have names that end with a space. */
 static bool table_name_is_legal(struct slice name) {
-    return name.size > 0 && name.data[name.size - 1] != ' ' && name_is_legal(name);
+    return name.size > 0 && name.data[name.size - 1] != ' ' &&
+           memchr(name.data, 0, name.size) == NULL && name_is_legal(name);
 }
 
 static struct slice name_or(struct slice name, struct slice otherwise) {

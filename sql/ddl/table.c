@@ -431,6 +431,10 @@ static enum status table_exists(struct session *session, const struct ast_create
 }
 
 enum status ddl_name_fits(struct session *session, struct slice name) {
+    /* MySQL cannot parse such a name, and the dictionary's keys use the byte as a separator. */
+    if (name.size > 0 && memchr(name.data, 0, name.size) != NULL)
+        return diagnostics_error_text(session->frame->diagnostics, ER_PARSE_ERROR,
+                                      "A name cannot contain a zero byte");
     if (charset_length(CHARSET_UTF8MB4, name) <= IDENTIFIER_CHARS_MAX) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_TOO_LONG_IDENT,
                              arena_text(session->frame->arena, name));
