@@ -390,6 +390,22 @@ static struct value created_of(struct session *session, const struct stored_rout
     return value_of_temporal(VALUE_DATETIME, packed, 2);
 }
 
+struct slice define_shown_text(struct session *session, const struct stored_routine *stored,
+                               struct slice text) {
+    const struct charset *client = charset_find_name(stored->client_charset);
+    const struct collation *connection = collation_find_name(stored->connection_collation);
+    struct arena *arena = session->frame->arena;
+    if (session->settings->results_charset != CHARSET_BINARY || client == NULL ||
+        charset_is_part_of_utf8mb4(client->id))
+        return text;
+    /* These steps reverse statement_in_utf8. A character that the set lacks becomes '?'. */
+    const bool is_recoded = charset_is_recoded(client->id);
+    if (!is_recoded || collation_charset(connection->id) != client)
+        (void)!charset_convert(CHARSET_UTF8MB4, client->id, text, arena, &text);
+    if (is_recoded) (void)!charset_convert(client->id, CHARSET_BINARY, text, arena, &text);
+    return text;
+}
+
 /* Sends the result of SHOW CREATE. A trigger has the extra column Created, which mysqldump
  * requires. */
 static enum status show_stored(struct session *session, const struct stored_routine *stored,
@@ -419,7 +435,9 @@ static enum status show_stored(struct session *session, const struct stored_rout
         put_column(session, &columns[i], names[i]);
         row[i] = value_of_system_text(texts[i]);
     }
-    row[2] = text;
+    row[2] = value_is_null(&text)
+                 ? text
+                 : value_of_system_text(define_shown_text(session, stored, value_slice(&text)));
     columns[6].type =
         (struct column_type){.kind = COLUMN_TIMESTAMP, .scale = 2, .collation = COLLATION_BINARY};
     row[6] = created_of(session, stored);

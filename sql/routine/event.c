@@ -365,10 +365,12 @@ enum status event_show(struct session *session, const struct ast_show *show) {
     if (settings_zone(session->server, stored.schedule.zone, arena, &zone) != STATUS_OK)
         zone = NULL;
     derive_status(session, &stored.schedule);
+    const struct slice text =
+        define_shown_text(session, &stored, event_show_create(&stored, zone, arena));
     const struct slice texts[ARRAY_COUNT(names)] = {stored.name,
                                                     stored.sql_mode,
                                                     stored.schedule.zone,
-                                                    event_show_create(&stored, zone, arena),
+                                                    text,
                                                     stored.client_charset,
                                                     stored.connection_collation,
                                                     stored.database_collation};

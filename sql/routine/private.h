@@ -64,6 +64,10 @@ struct account_name define_definer(const struct session *session, const struct a
 struct stored_routine define_stored(struct session *session, const struct ast_routine *ast,
                                     uint16_t collation);
 MUST_USE enum status define_check_body(struct session *session, const struct ast_routine *ast);
+/* Returns the program's `text` for SHOW CREATE. A client that asks for no conversion gets it in the
+ * character set in which it was written, because mysqldump declares that set in front of it. */
+struct slice define_shown_text(struct session *session, const struct stored_routine *stored,
+                               struct slice text);
 /* Adds the change that stores or drops a program to the list. */
 void define_list(struct dictionary_list *list, enum ddl_kind kind, struct slice database,
                  const struct stored_routine *stored);
