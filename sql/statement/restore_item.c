@@ -18,6 +18,7 @@
 #include "sql/catalog/tablespace.h"
 #include "sql/ddl/install.h"
 #include "sql/ddl/user.h"
+#include "sql/query/backup_lock.h"
 #include "sql/query/read_only.h"
 #include "sql/query/transaction.h"
 #include "sql/session/log/query_log.h"
@@ -97,7 +98,7 @@ static enum status tablespace_grow(struct installation *installation,
         return STATUS_OK;
     }
     installation->query =
-        restore_logged_text(SLICE_EMPTY, tablespace_statement(wanted, file, arena));
+        restore_logged_tablespace(installation->session, tablespace_statement(wanted, file, arena));
     const enum status status = install_authorize(installation->session, &installation->entry);
     return status == STATUS_OK ? tablespaces_write(installation->session, &all) : status;
 }
@@ -332,7 +333,7 @@ static enum status installation_admit(struct session *session) {
     enum status status = transaction_commit_implicitly(session);
     if (status == STATUS_OK)
         status =
-            table_lock_pass_ddl(session, &(struct ast_statement){.kind = AST_CREATE_TABLESPACE});
+            backup_lock_pass_ddl(session, &(struct ast_statement){.kind = AST_CREATE_TABLESPACE});
     if (status == STATUS_OK) status = read_only_check(session);
     return status == STATUS_OK ? binlog_admit_write(session) : status;
 }
@@ -380,6 +381,7 @@ enum status restore_item(struct session *session, const struct restore_request *
                      session_text(session, installation.target.database),
                      session_text(session, installation.target.table)));
     status = installation_run(&installation);
+    session->table_uses.is_defining = 0;
     audit_log_statement(session, &installation.statement,
                         item->kind == ITEM_ACCOUNT    ? AUDIT_PRIVILEGE
                         : item->kind == ITEM_VARIABLE ? AUDIT_SETTING

@@ -21,6 +21,7 @@ MUST_USE enum status restore_item(struct session *session, const struct restore_
 /* These return the statement from which a MySQL replica creates an object. They warn if it cannot
  * create the object as it is. */
 struct binlog_query restore_logged_text(struct slice database, struct slice text);
+struct binlog_query restore_logged_tablespace(struct session *session, struct slice statement);
 struct binlog_query restore_logged_database(struct session *session,
                                             const struct pack_change *change);
 struct binlog_query restore_logged_table(struct session *session,

@@ -48,7 +48,14 @@ struct binlog_query restore_logged_text(struct slice database, struct slice text
                                  .require_primary_key = BINLOG_OFF};
 }
 
-/* ---- databases and tables ---- */
+/* ---- tablespaces, databases and tables ---- */
+
+struct binlog_query restore_logged_tablespace(struct session *session, struct slice statement) {
+    /* The statements about tablespaces and logfile groups are all hidden from MySQL alike. */
+    const struct ast_statement hidden = {.kind = AST_CREATE_TABLESPACE, .source = statement};
+    return restore_logged_text(SLICE_EMPTY,
+                               logged_text_copy(session, &hidden, &(struct ddl_change){0}));
+}
 
 struct binlog_query restore_logged_database(struct session *session,
                                             const struct pack_change *change) {

@@ -283,6 +283,32 @@ def test_a_forged_definition_gains_no_privilege(cluster, tmp_path, monkeypatch):
         cluster.mysql("DROP USER eve; DROP DATABASE forged; DROP TABLE mysql.tessera_restore_1")
 
 
+def test_a_restore_waits_for_the_backup_lock(cluster, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    root = item_of(cluster, b"mysql", b"account/root@localhost")
+    with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root") as dump:
+        dump.query("LOCK INSTANCE FOR BACKUP")
+        with pytest.raises(pymysql.MySQLError, match="Lock wait timeout"):
+            install(cluster, root, init_command="SET lock_wait_timeout = 1")
+
+
+def test_a_name_cannot_have_the_separator_of_the_dictionary(cluster):
+    with pytest.raises(pymysql.MySQLError, match="zero byte"):
+        query(cluster.port, "CREATE DATABASE `shop\0view/v`")
+
+
+@pytest.mark.parametrize("charset, text", [("latin1", b"\xe9"), ("sjis", b"\x95\\")])
+def test_a_dump_gets_a_program_in_the_character_set_of_its_author(cluster, charset, text):
+    with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", charset=charset, use_unicode=False) as dump:
+        cursor = dump.cursor()
+        cursor.execute("SET character_set_results = binary")
+        for kind, head, column in (b"PROCEDURE", b"()", 2), (b"EVENT", b"ON SCHEDULE EVERY 1 DAY DISABLE DO", 3):
+            cursor.execute(b"CREATE %s mysql.p %s DO '%s'" % (kind, head, text))
+            cursor.execute(b"SHOW CREATE %s mysql.p" % kind)
+            assert cursor.fetchone()[column].endswith(b"'%s'" % text)
+            cursor.execute(b"DROP %s mysql.p" % kind)
+
+
 @pytest.mark.slow
 def test_an_unfinished_restore_holds_back_only_the_purge_of_its_tables(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
