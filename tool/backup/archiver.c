@@ -13,7 +13,7 @@
  *   (ARCHIVER-3) If the cluster has purged transactions that were not uploaded, or has a new
  *       stream, the upload begins again at the binlog's end, and a backup follows at once.
  *   (ARCHIVER-4) A backup and a rehearsal each run in a child process, so the upload goes on
- *       meanwhile. Nothing expires during a rehearsal, which reads the store.
+ *       meanwhile. The backup that is being rehearsed does not expire, nor does its binlog.
  *   (ARCHIVER-5) The archiver does not create a store's directory that has vanished. It would
  *       otherwise fill the local disk below a mount point, and report no problem.
  */
@@ -65,6 +65,7 @@ struct archiver {
     struct known_backups backups;
     uint64_t list_at_us; /* When to list them again, by the monotonic clock. */
     int backup_pid, rehearsal_pid;
+    uint64_t rehearsed_us; /* The time of the backup that rehearsal_pid restores. */
     struct rehearsal_record rehearsals;
     /* The pause after a backup doubles until one has succeeded and joins the uploaded binlog. */
     uint64_t retry_at_us, retry_s;
@@ -281,11 +282,13 @@ static bool expire(struct archiver *archiver) {
     for (uint32_t i = 0; i < backups->count && status == STATUS_OK; i++) {
         struct known_backup *backup = &backups->items[i];
         if (!retention_has_expired(backup, horizon_us, archiver->seen_us)) continue;
+        if (archiver->rehearsal_pid != 0 && backup->wall_us == archiver->rehearsed_us) continue;
         log_info("removes the %s backup %s", backup->is_complete ? "expired" : "unfinished",
                  backup->name);
         backup->is_complete = false;
         status = backup_remove(archiver->archive, backup->name) ? STATUS_OK : STATUS_UNAVAILABLE;
     }
+    if (archiver->rehearsal_pid != 0) horizon_us = MIN(horizon_us, archiver->rehearsed_us);
     if (status == STATUS_OK)
         status = archive_list(archiver->archive, SEGMENTS_FOLDER, &archiver->round_arena, &streams);
     for (uint32_t i = 0; i < streams.count && status == STATUS_OK; i++)
@@ -366,7 +369,8 @@ static void backup_review(struct archiver *archiver) {
     archiver->retry_at_us = clock_monotonic_us() + archiver->retry_s * SECOND_US;
 }
 
-static void rehearsal_begin(struct archiver *archiver, const char *id) {
+static void rehearsal_begin(struct archiver *archiver, const struct restorable_span *span) {
+    const char *id = span->scheduled_name;
     const uint64_t memory_bytes = archiver->schedule.rehearsal_memory_bytes;
     struct command_line line = command_line_of(archiver, "verify");
     word_add(&line, "", "--restore");
@@ -374,6 +378,7 @@ static void rehearsal_begin(struct archiver *archiver, const char *id) {
     if (memory_bytes != 0)
         word_add(&line, "--memory=", arena_printf(line.arena, "%" PRIu64, memory_bytes));
     log_info("rehearses the restore of backup %s", id);
+    archiver->rehearsed_us = span->scheduled_us;
     archiver->rehearsal_pid = child_start(&line);
 }
 
@@ -407,7 +412,7 @@ static bool backups_follow(struct archiver *archiver) {
     if (now_us >= archiver->list_at_us) {
         if (!backups_list(archiver)) return false;
         /* A store that refuses removals must not keep new backups from being taken. */
-        if (is_active && archiver->rehearsal_pid == 0) has_expired = expire(archiver);
+        if (is_active) has_expired = expire(archiver);
         archiver->list_at_us = now_us + MIN((uint64_t)LIST_EVERY_S, schedule->every_s) * SECOND_US;
         if (!is_active && span_of(archiver).earliest_us == 0) archiver->list_at_us = 0;
     }
@@ -419,7 +424,7 @@ static bool backups_follow(struct archiver *archiver) {
     if (is_active && is_due && archiver->backup_pid == 0 && now_us >= archiver->retry_at_us)
         backup_begin(archiver);
     if (is_active && archiver->rehearsal_pid == 0 && rehearsal_is_due(archiver, &span))
-        rehearsal_begin(archiver, span.scheduled_name);
+        rehearsal_begin(archiver, &span);
     if (is_active && archiver->has_backup_failed)
         return archiver_fail(archiver,
                              "the last backup has failed. `tessera logs archiver` shows why.");
