@@ -124,6 +124,9 @@ struct restore_options {
      * table. The restore then leaves its table of progress for the caller to drop, and writes the
      * name here. While that table exists, a repeated restore returns true and does nothing. */
     char *progress_table_out;
+    /* Unless it is 0, this is recorded before the first change. It is the first transaction that
+     * the replay leaves out, counted from the backup (UNTIL-4). */
+    uint32_t replay_end;
 };
 /* Returns the number by which a later run recognises the same restore. */
 uint64_t restore_hash(const struct restore_options *options, const struct manifest *manifest);

@@ -9,6 +9,11 @@
  *       segment can therefore be sent again after any failure, and a later run continues.
  *   (UNTIL-3) With --skip, a transaction that does not find what it found on the source stops the
  *       replay, with all earlier ones applied. A later run may change --skip from there on.
+ *   (UNTIL-4) A table or database that comes back under its own name may enter the very binlog that
+ *       is being replayed. A later run therefore takes `latest` to mean what it meant at first.
+ *   (UNTIL-5) The session of a killed run may still be applying its last statement. It holds a
+ *       named lock, for which the next session waits, because both could otherwise make the same
+ *       DDL.
  */
 #include "tool/backup/replay.h"
 
@@ -17,12 +22,14 @@
 #include "base/codec/base64.h"
 #include "base/hash.h"
 #include "io/entropy.h"
+#include "row/mysql_error.h"
 #include "tool/backup/replay_plan.h"
 #include "tool/backup/restore_private.h"
 
-#define STATEMENT_BYTES (700 * KIB) /* In base64, this fits a max_allowed_packet of 1 MiB. */
-#define PRINT_US        5000000
-#define NO_STOP         UINT32_MAX
+#define STATEMENT_EVENT_BYTES_MIN 64
+#define STATEMENT_EVENT_BYTES_MAX (700 * KIB)
+#define PRINT_US                  5000000
+#define NO_STOP                   UINT32_MAX
 
 struct replay {
     struct job *job;
@@ -42,6 +49,7 @@ struct replay {
     uint64_t commit_us;
 
     struct buffer events, tables; /* Of the next BINLOG statement. */
+    uint64_t packet_bytes_max;    /* The max_allowed_packet of the session. */
     bool sends_singly;            /* Each transaction has statements of its own. */
     struct planned_txn sent;      /* The last transaction in `events`. */
 };
@@ -50,6 +58,14 @@ static const char *gtid_text(const struct gtid *gtid, struct arena *arena) {
     struct buffer text = buffer_of(arena);
     gtid_print(gtid, &text);
     return arena_text(arena, buffer_slice(&text));
+}
+
+/* Reads a value from the table of progress, or 0 if it has none. */
+static enum status note_read(struct job *job, const char *table, uint32_t item,
+                             uint64_t *value_out) {
+    const char *query =
+        arena_printf(&job->arena, "SELECT MAX(file) FROM %s WHERE item = %" PRIu32, table, item);
+    return job_query_number(job, slice_of_text(query), value_out);
 }
 
 /* ---- reading ---- */
@@ -137,11 +153,39 @@ static bool plan_check(struct replay *replay) {
     return false;
 }
 
-static bool plan_make(struct replay *replay) {
+static enum status end_read(struct job *job, void *context) {
+    struct restore_options *options = context;
+    uint64_t recorded;
+    const enum status status = note_read(job, options->progress_table_out, ITEM_END, &recorded);
+    if (recorded != 0) options->replay_end = (uint32_t)recorded;
+    return status == STATUS_ABORTED && job->link.error_number == ER_NO_SUCH_TABLE ? STATUS_OK
+                                                                                  : status;
+}
+
+/* UNTIL-4 */
+static bool end_choose(struct replay *replay, const struct manifest *manifest,
+                       struct restore_options *first_io) {
+    struct replay_range *range = &replay->range;
+    const struct segment_list *segments = &range->segments;
+    const uint64_t count =
+        segments->count == 0 ? 0 : segments->items[segments->count - 1].last - range->backup.count;
+    const bool is_latest = range->wall_us_max == UINT64_MAX && range->number_max == UINT64_MAX;
+    if (!is_latest || first_io->database == NULL || restore_renames(first_io) ||
+        count >= UINT32_MAX)
+        return true;
+    first_io->replay_end = (uint32_t)count + 1;
+    restore_name_progress(first_io, manifest, first_io->progress_table_out);
+    const enum status status = job_run(replay->job, end_read, first_io);
+    range->number_max = range->backup.count + first_io->replay_end - 1;
+    return job_report(replay->job, status, "begin the restore");
+}
+
+static bool plan_make(struct replay *replay, struct restore_options *first_io) {
     struct arena *arena = &replay->replay_arena;
     struct stored_backup *backup = arena_new(arena, struct stored_backup);
     if (replay->options->database == NULL && replay->range.skipped.count == 0) return true;
     if (!backup_read(replay->job->archive, replay->range.backup.name, arena, backup)) return false;
+    if (!end_choose(replay, &backup->manifest, first_io)) return false;
     replay->plan = replay_plan_open(replay->options, backup, arena);
     for (; has_segment(replay); replay->segment_index++)
         if (segment_visit(replay, event_plan) != STATUS_OK) return false;
@@ -175,17 +219,28 @@ static enum status events_send(struct replay *replay) {
     }
     if (replay->range.skipped.count > 0) buffer_printf(&out, " EXACT");
     replay->events.size = 0;
-    return sql_link_run(&replay->job->link, buffer_slice(&out));
+    const enum status status = sql_link_run(&replay->job->link, buffer_slice(&out));
+    return status == STATUS_OK ? restore_print_warnings(replay->job, "the replay") : status;
+}
+
+/* In base64, the events take two thirds of what TABLES leaves of a packet. The rest is for the
+ * other clauses. */
+static size_t events_capacity(const struct replay *replay) {
+    const uint64_t room =
+        replay->packet_bytes_max - MIN(replay->packet_bytes_max, replay->tables.size);
+    return MIN(MAX(room / 2, (uint64_t)STATEMENT_EVENT_BYTES_MIN),
+               (uint64_t)STATEMENT_EVENT_BYTES_MAX);
 }
 
 /* An event may be larger than any statement, so it is cut wherever a statement is full. */
 static enum status events_add(struct replay *replay, struct slice bytes) {
+    const size_t capacity = events_capacity(replay);
     enum status status = STATUS_OK;
     while (bytes.size > 0 && status == STATUS_OK) {
-        const struct slice piece = slice_part(bytes, 0, STATEMENT_BYTES - replay->events.size);
+        const struct slice piece = slice_part(bytes, 0, capacity - replay->events.size);
         buffer_append(&replay->events, piece);
         bytes = slice_part(bytes, piece.size, bytes.size);
-        if (replay->events.size == STATEMENT_BYTES) status = events_send(replay);
+        if (replay->events.size == capacity) status = events_send(replay);
     }
     return status;
 }
@@ -223,13 +278,45 @@ static enum status event_forward(struct replay *replay, const struct binlog_even
     return status == STATUS_OK ? events_add(replay, bytes) : status;
 }
 
+/* UNTIL-5 */
+static enum status lock_take(struct job *job, const char *name) {
+    uint64_t holder, is_taken;
+    const char *query = arena_printf(&job->arena, "SELECT IS_USED_LOCK('%s')", name);
+    enum status status = job_query_number(job, slice_of_text(query), &holder);
+    if (status != STATUS_OK) return status;
+    if (holder != 0)
+        log_warning("waiting for connection %" PRIu64
+                    " of an earlier attempt. KILL it if it does not end by itself.",
+                    holder);
+    query = arena_printf(&job->arena, "SELECT GET_LOCK('%s', -1)", name);
+    status = job_query_number(job, slice_of_text(query), &is_taken);
+    return status == STATUS_OK && is_taken == 0 ? STATUS_UNAVAILABLE : status;
+}
+
+/* Prepares a session that is new to the replay. */
+static enum status session_prepare(struct replay *replay) {
+    struct job *job = replay->job;
+    uint64_t has_lock, name;
+    const char *query =
+        arena_printf(&job->arena, "SELECT IS_USED_LOCK('%s') = CONNECTION_ID()", replay->progress);
+    enum status status = job_query_number(job, slice_of_text(query), &has_lock);
+    if (status != STATUS_OK || has_lock != 0) return status;
+    status = job_query_number(job, SLICE_LITERAL("SELECT @@max_allowed_packet"),
+                              &replay->packet_bytes_max);
+    if (status == STATUS_OK) status = lock_take(job, replay->progress);
+    /* This fails if another run has finished meanwhile, and has reset the applied GTIDs. */
+    return status == STATUS_OK ? note_read(job, replay->progress_table, ITEM_REPLAY, &name)
+                               : status;
+}
+
 /* UNTIL-2 */
 static enum status segment_apply(struct job *job, void *context) {
     struct replay *replay = context;
     (void)job;
     replay->events.size = 0;
     replay->sent = (struct planned_txn){0};
-    const enum status status = segment_visit(replay, event_forward);
+    enum status status = session_prepare(replay);
+    if (status == STATUS_OK) status = segment_visit(replay, event_forward);
     return status == STATUS_OK ? events_send(replay) : status;
 }
 
@@ -245,16 +332,15 @@ struct note {
 static enum status note_work(struct job *job, void *context) {
     struct note *note = context;
     uint64_t recorded;
-    const char *query = arena_printf(&job->arena, "SELECT MAX(file) FROM %s WHERE item = %" PRIu32,
-                                     note->table, note->item);
-    enum status status = job_query_number(job, slice_of_text(query), &recorded);
+    const enum status status = note_read(job, note->table, note->item, &recorded);
     if (status != STATUS_OK) return status;
     if (recorded != 0) {
         note->value = recorded;
         return STATUS_OK;
     }
-    query = arena_printf(&job->arena, "INSERT INTO %s VALUES (%" PRIu32 ", %" PRIu64 ")",
-                         note->table, note->item, note->value);
+    const char *query =
+        arena_printf(&job->arena, "INSERT INTO %s VALUES (%" PRIu32 ", %" PRIu64 ")", note->table,
+                     note->item, note->value);
     return sql_link_run(&job->link, slice_of_text(query));
 }
 
@@ -344,6 +430,9 @@ static void replay_report(struct replay *replay) {
     else
         job_print(access, "The binlog is applied up to %s, which committed at %s.\n",
                   gtid_text(&replay->txn.gtid, arena), moment_text(replay->commit_us, arena));
+    if (replay->range.skipped.count > 0 && outline->skips_nothing)
+        log_warning("--skip had no effect, because its transactions change only other tables. A "
+                    "table that was replaced by a copy counts as another one.");
     if (outline->last_name.name.size > 0)
         job_print(access, "The table had been renamed to %s.%s by then.\n",
                   arena_text(arena, outline->last_name.database),
@@ -368,7 +457,11 @@ static bool replay_steps(struct replay *replay) {
     first.disables_events = true;
     first.progress_table_out = replay->progress_table;
     first.tables = &replay->outline.loaded;
-    if (!plan_make(replay) || !restore_run(replay->job->access, &first)) return false;
+    if (!plan_make(replay, &first)) return false;
+    /* The session begins before the backup's persisted variables can limit it. If that fails, its
+     * first use tries again. */
+    (void)!job_connect(replay->job);
+    if (!restore_run(replay->job->access, &first)) return false;
     if (progress_begin(replay) && segments_replay(replay) &&
         job_run_all(replay->job, replay->outline.cleanup))
         return progress_end(replay);

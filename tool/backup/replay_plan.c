@@ -29,6 +29,7 @@ struct lineage {
     struct span *span;      /* The latest one. */
     struct lineage *parent; /* Union-find over exchanges. A root has NULL, and has `is_needed`. */
     bool is_needed;
+    bool has_skipped_rows;
     uint32_t ordinal;
     struct planned_txn drop, conflict;
     /* A table with foreign keys has its definition, in which they follow their parents. */
@@ -64,6 +65,7 @@ struct replay_plan {
     struct lineage *chosen, *children;
     uint32_t lineage_count;
     bool has_database;
+    bool has_skipped;     /* A skipped transaction is DDL, or has rows of a needed lineage. */
     struct buffer clause; /* It holds for the transactions from clause_first to clause_last. */
     uint64_t clause_first, clause_last;
 };
@@ -401,10 +403,14 @@ enum status replay_plan_note(struct replay_plan *plan, const struct planned_txn 
     struct binlog_change change;
     struct change_name name;
     arena_reset(&plan->event_arena);
-    if (event->header.type == BINLOG_TABLE_MAP && !txn->is_skipped && plan->unmade.count > 0 &&
-        binlog_table_names(event->body, &name.database, &name.name) == STATUS_OK)
-        (void)lineage_use(plan, &name, txn);
+    if (event->header.type == BINLOG_TABLE_MAP && (txn->is_skipped || plan->unmade.count > 0) &&
+        binlog_table_names(event->body, &name.database, &name.name) == STATUS_OK) {
+        struct lineage *table =
+            txn->is_skipped ? find(plan, &plan->tables, &name) : lineage_use(plan, &name, txn);
+        if (table != NULL) table->has_skipped_rows |= txn->is_skipped;
+    }
     if (!binlog_is_change(event)) return STATUS_OK;
+    plan->has_skipped |= txn->is_skipped;
     if (binlog_change_decode(event->body, &plan->event_arena, &change) != STATUS_OK)
         return STATUS_CORRUPT;
     if (txn->is_skipped)
@@ -432,6 +438,7 @@ static void spans_choose(struct replay_plan *plan, struct planned_txn *conflict_
         struct span *span = *link;
         const struct planned_txn *conflict = &span->lineage->conflict;
         const bool is_needed = root_of(span->lineage)->is_needed;
+        plan->has_skipped |= is_needed && span->lineage->has_skipped_rows;
         if (is_needed && conflict->number != 0 &&
             (conflict_out->number == 0 || conflict->number < conflict_out->number))
             *conflict_out = *conflict;
@@ -474,6 +481,7 @@ bool replay_plan_finish(struct replay_plan *plan, struct replay_outline *outline
     if (plan->options->database == NULL) return true;
     spans_choose(plan, &outline_out->conflict);
     outline_tables(plan, outline_out);
+    outline_out->skips_nothing = !plan->has_skipped;
     if (chosen == NULL) return plan->has_database;
     outline_out->drop = chosen->drop;
     if (!is_chosen_name(plan, &chosen->span->name)) outline_out->last_name = chosen->span->name;

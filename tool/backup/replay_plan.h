@@ -32,6 +32,7 @@ struct replay_outline {
     struct change_name last_name; /* Of the chosen table, if a rename has taken its name. */
     /* A transaction that needs a rename which is skipped. Its number is 0 if there is none. */
     struct planned_txn conflict;
+    bool skips_nothing; /* The skipped transactions have only rows of tables that are not needed. */
     struct slice cleanup; /* The statements to run after the replay, for job_run_all. */
     uint64_t hash;        /* A restore can continue only with a plan that has the same. */
 };

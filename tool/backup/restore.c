@@ -22,17 +22,12 @@
 /* The checksum of a table is one statement, which sends nothing until it has read all rows. */
 enum { RESTORE_TIMEOUT_S = 3600 };
 
-#define SETUP                                                                                      \
-    "SET sql_mode = '', time_zone = '+00:00', NAMES utf8mb4, autocommit = 1, "                     \
-    "completion_type = NO_CHAIN, transaction_read_only = 0, foreign_key_checks = 0, "              \
-    "max_execution_time = 0, sql_safe_updates = 0, sql_big_selects = 1, "                          \
-    "sql_select_limit = 18446744073709551615"
-
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index) {
     backup_job_open(job, restore->access, index, RESTORE_TIMEOUT_S);
     job->has_connected = job != &restore->main;
     /* A standby must have no transactions of its own, which its source would lack. */
-    job->setup = slice_of_text(restore->options->seeds_standby ? SETUP ", sql_log_bin = 0" : SETUP);
+    job->setup = slice_of_text(restore->options->seeds_standby ? RESTORE_SETUP ", sql_log_bin = 0"
+                                                               : RESTORE_SETUP);
 }
 
 /* ---- the objects and their names ---- */
@@ -41,8 +36,7 @@ static bool text_is(struct slice text, const char *other) {
     return slice_equal(text, slice_of_text(other));
 }
 
-bool restore_renames(const struct restore *restore) {
-    const struct restore_options *options = restore->options;
+bool restore_renames(const struct restore_options *options) {
     return (options->new_database != NULL &&
             strcmp(options->new_database, options->database) != 0) ||
            (options->new_table != NULL && strcmp(options->new_table, options->table) != 0);
@@ -70,7 +64,7 @@ static const struct restored_table *listed_table(const struct restore *restore,
 bool restore_copies(const struct restore *restore, const struct backup_item *item) {
     const struct restored_table *listed = listed_table(restore, item);
     return restore->options->table != NULL &&
-           (restore_renames(restore) ||
+           (restore_renames(restore->options) ||
             (listed != NULL && !text_is(listed->new_database, restore->options->database)));
 }
 
@@ -164,10 +158,10 @@ uint64_t restore_hash(const struct restore_options *options, const struct manife
     return hash;
 }
 
-static void progress_name(struct restore *restore) {
-    const uint64_t hash = restore_hash(restore->options, &restore->backup.manifest);
-    snprintf(restore->progress_table, sizeof restore->progress_table,
-             "mysql." RESTORE_TABLE_PREFIX "%016" PRIx64, hash);
+void restore_name_progress(const struct restore_options *options, const struct manifest *manifest,
+                           char name_out[RESTORE_TABLE_BYTES_MAX]) {
+    snprintf(name_out, RESTORE_TABLE_BYTES_MAX, "mysql." RESTORE_TABLE_PREFIX "%016" PRIx64,
+             restore_hash(options, manifest));
 }
 
 struct slice restore_step_statement(const struct restore *restore, uint32_t item, uint32_t file,
@@ -192,7 +186,9 @@ static bool progress_forget(struct restore *restore, uint32_t item) {
 static void progress_note(struct restore *restore, uint64_t item, uint64_t file) {
     if (item == ITEM_DONE)
         restore->is_done = true;
-    else if (file == 0 && item < restore->backup.definitions.item_count)
+    else if (item >= restore->backup.definitions.item_count)
+        return; /* The row belongs to replay.c. */
+    else if (file == 0)
         restore->states[item] = ITEM_IS_COMPLETE;
     else if (file > 0 && file <= restore->backup.manifest.file_count)
         restore->is_loaded[file - 1] = true;
@@ -240,7 +236,11 @@ static bool progress_create(struct restore *restore) {
                      restore->progress_table, progress_comment(restore, &job->arena));
     restore->has_progress_table =
         job_report(job, job_run_statement(job, slice_of_text(statement)), "record the progress");
-    return restore->has_progress_table;
+    if (!restore->has_progress_table || restore->options->replay_end == 0)
+        return restore->has_progress_table;
+    statement = arena_printf(&job->arena, "INSERT IGNORE INTO %s VALUES (%" PRIu32 ", %" PRIu32 ")",
+                             restore->progress_table, ITEM_END, restore->options->replay_end);
+    return job_report(job, job_run_statement(job, slice_of_text(statement)), "record the progress");
 }
 
 static bool progress_drop(struct restore *restore) {
@@ -345,7 +345,7 @@ static bool restore_begin(struct restore *restore) {
         return false;
     restore->states = arena_array(&restore->arena, enum item_state, backup->definitions.item_count);
     restore->is_loaded = arena_array(&restore->arena, bool, backup->manifest.file_count);
-    progress_name(restore);
+    restore_name_progress(restore->options, &backup->manifest, restore->progress_table);
     if (!job_report(job, job_run(job, progress_read, restore), "begin the restore")) return false;
     if (restore->is_done) return true;
     if (restore->options->seeds_standby && !standby_begin(restore)) return false;

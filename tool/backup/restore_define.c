@@ -26,8 +26,9 @@ static enum status installation_read(void *context, struct slice *bytes_out) {
     return bytes_out->size > 0 ? STATUS_OK : STATUS_END;
 }
 
-static enum status warnings_print(struct job *job, const char *object) {
+enum status restore_print_warnings(struct job *job, const char *object) {
     struct slice fields[3];
+    if (sql_link_warning_count(&job->link) == 0) return STATUS_OK;
     enum status status = sql_link_query(&job->link, SLICE_LITERAL("SHOW WARNINGS"));
     while (status == STATUS_OK && (status = sql_link_next(&job->link, fields, 3)) == STATUS_OK)
         if (slice_equal(fields[0], SLICE_LITERAL("Warning")))
@@ -50,15 +51,15 @@ static enum status installation_work(struct job *job, void *context) {
     installation->unsent = backup_item_encode(item, &job->arena);
     const enum status status = sql_link_send(&job->link, buffer_slice(&call),
                                              &(struct sql_source){installation_read, installation});
-    if (status != STATUS_OK || sql_link_warning_count(&job->link) == 0) return status;
-    return warnings_print(job, target_action(job, backup_item_noun(item->kind), target));
+    if (status != STATUS_OK) return status;
+    return restore_print_warnings(job, target_action(job, backup_item_noun(item->kind), target));
 }
 
 enum status restore_install(struct restore *restore, uint32_t item, uint32_t flags) {
     const struct restore_options *options = restore->options;
     if (restore_copies(restore, &restore->backup.definitions.items[item]))
         flags |= RESTORE_COPIES_TABLE;
-    if (options->disables_events || restore_renames(restore)) flags |= RESTORE_DISABLES_EVENTS;
+    if (options->disables_events || restore_renames(options)) flags |= RESTORE_DISABLES_EVENTS;
     if (options->seeds_standby) flags |= RESTORE_SEEDS_STANDBY;
     struct installation installation = {
         .restore = restore, .item = &restore->backup.definitions.items[item], .flags = flags};

@@ -20,6 +20,14 @@
 #define ITEM_TARGET (UINT32_MAX - 2)
 #define ITEM_REPLAY (UINT32_MAX - 3)
 #define ITEM_STOP   (UINT32_MAX - 4)
+#define ITEM_END    (UINT32_MAX - 5) /* This row has restore_options.replay_end. */
+
+/* The sessions of a restore must not depend on the cluster's global settings. */
+#define RESTORE_SETUP                                                                              \
+    "SET sql_mode = '', time_zone = '+00:00', NAMES utf8mb4, autocommit = 1, "                     \
+    "completion_type = NO_CHAIN, transaction_read_only = 0, foreign_key_checks = 0, "              \
+    "max_execution_time = 0, sql_safe_updates = 0, sql_big_selects = 1, "                          \
+    "sql_select_limit = 18446744073709551615"
 
 enum item_state {
     ITEM_IS_WAITING,
@@ -51,11 +59,12 @@ struct target {
 
 /* ---- restore.c ---- */
 
-/* Opens a job whose sessions do not depend on the cluster's global settings. */
 void restore_open_job(const struct restore *restore, struct job *job, uint32_t index);
 bool restore_wants(const struct restore *restore, const struct backup_item *item);
 /* Returns whether the restore makes a copy beside the original. */
-bool restore_renames(const struct restore *restore);
+bool restore_renames(const struct restore_options *options);
+void restore_name_progress(const struct restore_options *options, const struct manifest *manifest,
+                           char name_out[RESTORE_TABLE_BYTES_MAX]);
 /* Returns whether --table gives the item's table another name than the chosen one. */
 bool restore_copies(const struct restore *restore, const struct backup_item *item);
 struct slice restore_database_of(const struct restore *restore, struct slice database);
@@ -86,6 +95,8 @@ bool restore_create_tables(struct restore *restore);
 bool restore_create_rest(struct restore *restore);
 /* Installs one item, with these flags of enum restore_flag beside those of the options. */
 MUST_USE enum status restore_install(struct restore *restore, uint32_t item, uint32_t flags);
+/* Prints the warnings of the job's last statement, each after the name of its object. */
+MUST_USE enum status restore_print_warnings(struct job *job, const char *object);
 
 /* ---- restore_load.c ---- */
 

@@ -15,6 +15,7 @@
 
 #include "io/log.h"
 #include "tool/backup/replay.h"
+#include "tool/backup/restore_private.h"
 
 /* A target of just now is still on its way to the store, so the command waits for it. */
 #define UPLOAD_WAIT_US 30000000
@@ -242,9 +243,8 @@ bool restore_until(const struct backup_access *access, const struct restore_opti
                    const char *target, const char *skipped) {
     struct until until = {.options = options};
     backup_job_open(&until.job, access, 0, APPLY_TIMEOUT_S);
-    until.job.setup =
-        SLICE_LITERAL("SET autocommit = 1, foreign_key_checks = 0, "
-                      "restrict_fk_on_non_standard_key = 0, sql_require_primary_key = 0");
+    until.job.setup = SLICE_LITERAL(
+        RESTORE_SETUP ", restrict_fk_on_non_standard_key = 0, sql_require_primary_key = 0");
     arena_open(&until.until_arena, &until.job.heap.source, 0);
     const bool is_done =
         target_parse(&until, target) && skipped_parse(&until, skipped) &&

@@ -1,4 +1,5 @@
 /* change_filter.c: selects the items of an evaluated change, and gives them their local names. */
+#include "sql/catalog/account.h"
 #include "sql/ddl/install.h"
 #include "sql/statement/replica/change.h"
 
@@ -98,6 +99,21 @@ static bool map_object(const struct replayed_change *change, const struct change
     return kind != ITEM_TRIGGERS || (!is_outside && filter_keeps_triggers(filter, &local));
 }
 
+/* A point-in-time restore leaves its own account alone, as its first half has done (RESTORE-1).
+ * Otherwise a new password or a DROP USER of the source would lock it out halfway. */
+static bool spares_account(const struct replayed_change *change, struct slice key) {
+    struct session *session = change->session;
+    if (change->options->job.size == 0) return false;
+    const struct account_name own = session_principal(session)->account;
+    if (!slice_equal(key, account_object_name(own.user, own.host, session->frame->arena)))
+        return false;
+    diagnostics_warn_text(
+        session->frame->diagnostics, ER_USER_ALREADY_EXISTS,
+        "A change of the account '%s'@'%s' is left out, because that account runs the restore",
+        session_text(session, own.user), session_text(session, own.host));
+    return true;
+}
+
 static enum status take_object(struct replayed_change *change, struct change_item item) {
     struct session *session = change->session;
     /* An event runs only on the source, because the binlog has its rows. */
@@ -110,6 +126,7 @@ static enum status take_object(struct replayed_change *change, struct change_ite
         (item.kind == CHANGE_PUT_GRANTS && kind != ITEM_ACCOUNT))
         return refuse_corrupt(change);
     if (!map_object(change, &item, kind, &target)) return STATUS_OK;
+    if (kind == ITEM_ACCOUNT && spares_account(change, part.name)) return STATUS_OK;
     const enum status status = install_object(session, &target, &part);
     item.entry = (struct change_name){part.database, part.name};
     item.after = part.object;

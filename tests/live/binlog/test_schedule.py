@@ -202,6 +202,80 @@ def test_an_interrupted_replay_continues():
         assert run(connect(target), "SELECT * FROM d.u") == ((1, 2), (2, 2))
 
 
+def start_restore(cluster, store, *options):
+    return subprocess.Popen([os.path.join(BUILD, "bin", "tessera"), "restore", store, "--data", cluster.data, "--until", "latest", *options],
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def await_waiters(connection, count):
+    query = "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE '%lock'"
+    assert wait_until(lambda: run(connection, query) == ((count,),))
+
+
+@pytest.mark.slow
+def test_a_replay_is_not_locked_out_by_what_it_restores():
+    with Cluster(*EMBEDDED, "--binlog") as cluster, Cluster(*EMBEDDED) as target:
+        connection = connect(cluster)
+        cluster.mysql("CREATE USER ann@localhost; GRANT ALL ON *.* TO ann@localhost WITH GRANT OPTION; SET PERSIST max_allowed_packet = 1024")
+        store, _ = scheduled(cluster, "--user", "ann")
+        for sql in ("ALTER USER root@localhost IDENTIFIED BY 'new'", "CREATE DATABASE taken", "CREATE TABLE d.u SELECT REPEAT('a', 50000) a",
+                    "RENAME USER root@localhost TO boss@localhost"):
+            run(connection, sql)
+        ann = pymysql.connect(host="127.0.0.1", port=cluster.port, user="ann")
+        run(ann, "CREATE USER root@localhost")
+        await_span(cluster)
+        target.mysql("CREATE DATABASE taken")
+        assert "unfinished" in restore(target, store, "latest")
+        target.mysql("DROP DATABASE taken")
+        output = restore(target, store, "latest")
+        assert "The binlog is applied" in output and "'root'@'localhost' is left out" in output
+        assert run(connect(target), "SELECT LENGTH(a) FROM d.u, mysql.user WHERE user = 'boss'") == ((50000,),)
+
+
+@pytest.mark.slow
+def test_a_continued_replay_does_not_meet_its_own_changes():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        store, connection = scheduled(cluster)
+        cluster.mysql("USE d; ALTER TABLE t ADD CONSTRAINT c CHECK (v > 0); INSERT INTO t VALUES (2, 2); DROP TABLE t;"
+                      "CREATE TABLE obstacle (v INT, CONSTRAINT c CHECK (v > 0))")
+        await_span(cluster)
+        assert "unfinished" in restore(cluster, store, "latest", "--table", "d.t")
+        run(connection, "DROP TABLE d.obstacle")
+        await_span(cluster)
+        assert "The binlog is applied" in restore(cluster, store, "latest", "--table", "d.t")
+        assert run(connection, "SELECT * FROM d.t") == ((1, 1), (2, 2))
+
+
+@pytest.mark.slow
+def test_a_skip_without_effect_is_reported():
+    with Cluster(*EMBEDDED, "--binlog") as cluster:
+        store, connection = scheduled(cluster)
+        run(connection, "DELETE FROM d.t")
+        gtid = run(connection, "SELECT @@gtid_executed")[0][0].replace(":1-", ":")
+        cluster.mysql("USE d; CREATE TABLE new SELECT * FROM t; RENAME TABLE t TO old, new TO t")
+        await_span(cluster)
+        assert "no effect" in restore(cluster, store, "latest", "--skip", gtid, "--table", "d.t", "--as", "a")
+        assert "no effect" not in restore(cluster, store, "latest", "--skip", gtid, "--table", "d.old", "--as", "b")
+        assert run(connection, "SELECT * FROM d.b") == ((1, 1),)
+
+
+@pytest.mark.slow
+def test_two_runs_of_a_replay_make_its_ddl_once():
+    with Cluster(*EMBEDDED, "--binlog") as cluster, Cluster(*EMBEDDED) as target:
+        store, _ = scheduled(cluster)
+        cluster.mysql("USE d; CREATE TABLE u LIKE t; RENAME TABLE t TO x, u TO t, x TO u")
+        await_span(cluster)
+        target.mysql("CREATE DATABASE d; CREATE TABLE d.x (a INT)")
+        assert "unfinished" in restore(target, store, "latest")
+        target.mysql("DROP TABLE d.x")
+        run(dump := connect(target), "LOCK INSTANCE FOR BACKUP")
+        commands = [start_restore(target, store) for _ in range(2)]
+        await_waiters(dump, 2)
+        run(dump, "UNLOCK INSTANCE")
+        outputs = [command.communicate()[0] for command in commands]
+        assert run(dump, "SELECT * FROM d.u") == ((1, 1),), outputs
+
+
 @pytest.mark.slow
 def test_the_schedule_outlives_restarts_and_a_new_stream_and_expires_only_its_own():
     with Cluster("--binlog") as cluster:
