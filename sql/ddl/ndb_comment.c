@@ -9,6 +9,8 @@
  *   (NDB-COMMENT-2) The comment of a table names each option that is in force, so a dump restores
  *       it. As in NDB, a new comment that does not mention such an option leaves it in force, and
  *       the option is then added to that comment.
+ *   (NDB-COMMENT-3) On MySQL, only NDB reads the options. A copy of a table of another engine takes
+ *       its comments as plain text too, because a TTL would delete rows that the source keeps.
  */
 #include "sql/ddl/ndb_comment.h"
 
@@ -20,6 +22,8 @@
 #define TABLE_PREFIX     "NDB_TABLE="
 #define COLUMN_PREFIX    "NDB_COLUMN="
 #define OPTION_COUNT_MAX 8
+/* original_server_version has this value while it is not set. */
+#define SERVER_VERSION_UNSET 999999
 
 struct option_rule {
     const char *name;
@@ -255,9 +259,20 @@ static bool resembles_list(struct slice comment) {
             offset_of_any(comment, 0, SLICE_LITERAL("@")) < comment.size);
 }
 
+/* NDB-COMMENT-3. An import sets original_server_version if its source is MySQL. */
+static bool is_plain_text(const struct ddl_table *table) {
+    struct session *session = table->session;
+    if (table->definition.is_ndb || table->expiry_column.size > 0) return false;
+    return session->frame->repeats_mysql ||
+           (ddl_keeps_stale(session) &&
+            settings_read(session, AST_SCOPE_SESSION, VARIABLE_original_server_version).u !=
+                SERVER_VERSION_UNSET);
+}
+
 static enum status apply_list(struct ddl_table *table, const struct option_list *list,
                               struct slice comment) {
     struct ndb_option options[OPTION_COUNT_MAX];
+    if (is_plain_text(table)) return STATUS_OK;
     if (list_offset(comment, slice_of_text(list->prefix)) == 0 && resembles_list(comment))
         diagnostics_warn_text(
             table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,

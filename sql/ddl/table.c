@@ -381,7 +381,12 @@ static enum status create_definition(struct ddl_table *table,
     enum status status = STATUS_OK;
     table->definition.collation = database_collation(table->session, table->definition.database);
     for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
-        status = ddl_table_option(table, &create->options.items[i]);
+        if (create->options.items[i].kind != AST_OPTION_COMMENT)
+            status = ddl_table_option(table, &create->options.items[i]);
+    /* The meaning of the comment may depend on the engine (NDB-COMMENT-3). */
+    for (uint32_t i = 0; i < create->options.count && status == STATUS_OK; i++)
+        if (create->options.items[i].kind == AST_OPTION_COMMENT)
+            status = ddl_table_option(table, &create->options.items[i]);
     if (status == STATUS_OK) status = ddl_engine_defaults(table, &create->options);
     if (status == STATUS_OK) status = ddl_invisible_key_add(table, create);
     if (status == STATUS_OK) status = add_elements(table, create);

@@ -86,6 +86,8 @@ bool definitions_prepare_target(struct importer *import) {
     base64_append(buffer_slice(&event), &text);
     return query_execute(&import->target, "BINLOG '%s'",
                          arena_text(import->arena, buffer_slice(&text))) &&
+           (import->source.is_tessera || /* NDB-COMMENT-3 */
+            query_execute(&import->target, "SET original_server_version = 80000")) &&
            query_execute(&import->target,
                          "SET foreign_key_checks = 0, restrict_fk_on_non_standard_key = 0, "
                          "sql_generate_invisible_primary_key = 0, sql_require_primary_key = 0");
