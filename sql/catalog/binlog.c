@@ -22,8 +22,9 @@
 #include "row/table/dictionary_table.h"
 #include "sql/catalog/replica_state.h"
 
-#define POLL_US_MIN 1000
-#define POLL_US_MAX 50000
+#define POLL_US_MIN         1000
+#define POLL_US_MAX         50000
+#define RUNNING_DDL_WAIT_US 1000000
 
 enum status binlog_refused(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
@@ -74,11 +75,12 @@ enum status binlog_find_end(struct binlog_client *client, struct arena *arena,
 }
 
 /* An applied DDL statement is in the binlog before it has ended, and before its GTID is recorded. A
- * snapshot with its effect must count it. A client that waits for the GTID must not see it yet. */
-enum running_ddl { RUNNING_DDL_COUNTS, RUNNING_DDL_IS_LEFT_OUT };
+ * snapshot with its effect must count it. A client that waits for the GTID must not see it yet.
+ * Other clients may have either purpose, so they first give the statement some time to end. */
+enum running_ddl { RUNNING_DDL_COUNTS, RUNNING_DDL_IS_AWAITED, RUNNING_DDL_IS_LEFT_OUT };
 
 /* `client` is NULL without a binlog. If its stream has ended, this returns OLD_TERM and leaves the
- * report to the caller. */
+ * report to the caller. It returns BUSY in the same way while an awaited statement is running. */
 static enum status position_find(struct session *session, struct txn *txn,
                                  struct binlog_client *client, enum running_ddl running,
                                  struct binlog_status *status_out) {
@@ -97,6 +99,8 @@ static enum status position_find(struct session *session, struct txn *txn,
     const struct gtid_source own = gtid_source_of(client->uuid);
     const struct gtid_set unlogged = gtid_set_subtract(&applied, &logged, arena);
     gtid_set_add_range(&applied, &(struct gtid_range){own, 1, gtid_set_last(&logged, &own)});
+    if (running == RUNNING_DDL_IS_AWAITED && !gtid_set_is_subset(&logged, &applied))
+        return STATUS_BUSY;
     *status_out = (struct binlog_status){
         .file = binlog_client_name(client, boundary.at.file, arena),
         .position = boundary.at.offset,
@@ -118,7 +122,8 @@ enum status binlog_position_at(struct session *session, struct txn *txn,
 }
 
 /* Starts over if the stream ends meanwhile, because the caller has asked for no particular one. */
-enum status binlog_position_now(struct session *session, struct binlog_status *status_out) {
+static enum status position_now(struct session *session, enum running_ddl running,
+                                struct binlog_status *status_out) {
     struct cluster *cluster = session_cluster(session);
     struct waiter *waiter = session->waiter;
     const uint64_t began_us = waiter->now_us;
@@ -128,19 +133,25 @@ enum status binlog_position_now(struct session *session, struct binlog_status *s
         if (status != STATUS_OK) return binlog_refused(session, status);
         struct txn *txn = snapshot_open(cluster, waiter);
         status = txn_take_snapshot(txn);
-        status = status == STATUS_OK
-                     ? position_find(session, txn, &client, RUNNING_DDL_IS_LEFT_OUT, status_out)
-                     : diagnostics_status(session->frame->diagnostics, status);
+        status = status == STATUS_OK ? position_find(session, txn, &client, running, status_out)
+                                     : diagnostics_status(session->frame->diagnostics, status);
         snapshot_close(txn);
-        if (status != STATUS_OLD_TERM) return status;
+        const bool is_running = status == STATUS_BUSY && running == RUNNING_DDL_IS_AWAITED;
+        if (status != STATUS_OLD_TERM && !is_running) return status;
+        if (is_running && waiter->now_us - began_us >= RUNNING_DDL_WAIT_US)
+            running = RUNNING_DDL_COUNTS;
         /* A stream node may learn of the end before this daemon does. */
         status =
-            waiter->now_us - began_us >= (uint64_t)client.patience_ms * 1000
+            !is_running && waiter->now_us - began_us >= (uint64_t)client.patience_ms * 1000
                 ? STATUS_UNAVAILABLE
                 : cluster_wait_change(cluster, waiter, WAIT_BINLOG, waiter->now_us + POLL_US_MAX);
         if (status != STATUS_OK) return binlog_refused(session, status);
     }
-    return position_find(session, NULL, NULL, RUNNING_DDL_IS_LEFT_OUT, status_out);
+    return position_find(session, NULL, NULL, running, status_out);
+}
+
+enum status binlog_position_now(struct session *session, struct binlog_status *status_out) {
+    return position_now(session, RUNNING_DDL_IS_LEFT_OUT, status_out);
 }
 
 enum status binlog_position(struct session *session, struct binlog_status *status_out) {
@@ -148,7 +159,7 @@ enum status binlog_position(struct session *session, struct binlog_status *statu
     const bool has_position = txn != NULL && !txn_is_over(txn) && txn_numbers_of(txn).snapshot != 0;
     session->has_binlog_position |= has_position;
     return has_position ? binlog_position_at(session, txn, status_out)
-                        : binlog_position_now(session, status_out);
+                        : position_now(session, RUNNING_DDL_IS_AWAITED, status_out);
 }
 
 /* ---- a cluster that only follows ---- */
