@@ -14,7 +14,8 @@
 #include "binlog/format/change.h"
 #include "row/table/dictionary_table.h"
 
-#define TABLE_KEY_PREFIX SLICE_LITERAL("table/")
+#define DATABASE_KEY_PREFIX SLICE_LITERAL("database/")
+#define TABLE_KEY_PREFIX    SLICE_LITERAL("table/")
 /* In the value of such a key, the definition follows a version and an index id
  * (meta/state/state.h). */
 #define TABLE_VALUE_HEAD_BYTES 8
@@ -35,6 +36,7 @@ struct stream_schema {
     struct arena schema_arena, change_arena;
     uint64_t stream_id;
     bool is_complete;
+    bool had_database; /* There has been a database other than `mysql`. */
     bool only_follows; /* The dictionary has DICTIONARY_KEY_ONLY_FOLLOWS. */
     uint32_t added_id; /* The last table that the current change has defined, or 0. */
     const struct row_layout *pair_layout;
@@ -74,7 +76,8 @@ void stream_schema_close(struct stream_schema *schema) {
 bool stream_schema_is_complete(const struct stream_schema *schema) { return schema->is_complete; }
 
 bool stream_schema_has_history(const struct stream_schema *schema) {
-    return !schema->only_follows && (schema->by_id.count > 0 || schema->stream_id > 1);
+    return !schema->only_follows &&
+           (schema->had_database || schema->by_id.count > 0 || schema->stream_id > 1);
 }
 
 /* ---- tables ---- */
@@ -121,7 +124,9 @@ static enum status tables_put(struct stream_schema *schema, struct reader *table
     while (reader_left(tables) > 0) {
         uint32_t id = reader_u32(tables);
         struct slice bytes = reader_slice(tables);
-        if (tables->failed || table_put(schema, id, bytes) != STATUS_OK) return STATUS_CORRUPT;
+        schema->had_database |= id == 0; /* META-STREAM-2 */
+        if (tables->failed || (id != 0 && table_put(schema, id, bytes) != STATUS_OK))
+            return STATUS_CORRUPT;
     }
     return tables->failed ? STATUS_CORRUPT : STATUS_OK;
 }
@@ -195,6 +200,8 @@ static enum status apply_pair(struct stream_schema *schema, struct slice key, st
         return apply_table(schema, slice_part(key, TABLE_KEY_PREFIX.size, key.size), value);
     if (slice_equal(key, DICTIONARY_KEY_ONLY_FOLLOWS)) schema->only_follows = value.size > 0;
     if (value.size == 0) return STATUS_OK;
+    schema->had_database |= slice_has_prefix(key, DATABASE_KEY_PREFIX) &&
+                            !slice_equal(key, SLICE_LITERAL("database/mysql"));
     if (slice_equal(key, DICTIONARY_KEY_STREAM_TABLES)) return apply_repetition(schema, value);
     if (slice_equal(key, DICTIONARY_KEY_STREAM_STATEMENT))
         return apply_statement(schema, value, statement_out);

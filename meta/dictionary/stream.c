@@ -4,6 +4,8 @@
  *       the dictionary key stream/tables, in the order of their ids. It begins only when the system
  *       shard keeps its log for that binlog, so every change in between is in the log too. Its
  *       value records the progress, and a new controller goes on from there.
+ *   (META-STREAM-2) A batch has an entry with the id 0 and no definition if there is a database
+ *       other than `mysql`. A consumer would lack it, with its views and routines (S10).
  */
 #include <stdlib.h>
 
@@ -80,6 +82,13 @@ static void only_follows_repeat(const struct meta_dictionary *dictionary,
     decision_put(decision, DICTIONARY_KEY_ONLY_FOLLOWS, buffer_slice(&value));
 }
 
+static bool has_user_database(const struct meta_dictionary *dictionary) {
+    uint32_t cursor = 0;
+    for (struct slice name; slice_map_next(&dictionary->databases, &cursor, &name) != NULL;)
+        if (!slice_equal(name, SLICE_LITERAL("mysql"))) return true;
+    return false;
+}
+
 bool stream_decide(struct controller *controller, struct decision *decision) {
     const struct meta_dictionary *dictionary = &controller->state.dictionary;
     uint32_t generation = controller->state.placement.binlog.generation;
@@ -92,6 +101,10 @@ bool stream_decide(struct controller *controller, struct decision *decision) {
     pack_u32(&value, generation);
     pack_u32(&value, definitions_append(dictionary, after, &definitions));
     buffer_append(&value, buffer_slice(&definitions));
+    if (has_user_database(dictionary)) { /* META-STREAM-2 */
+        pack_u32(&value, 0);
+        buffer_append_sized(&value, SLICE_EMPTY);
+    }
     decision_put(decision, DICTIONARY_KEY_STREAM_TABLES, buffer_slice(&value));
     only_follows_repeat(dictionary, decision);
     decision->is_dictionary_changed = true;

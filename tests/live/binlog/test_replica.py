@@ -239,6 +239,14 @@ def test_a_consumer_is_refused_if_it_lacks_what_the_binlog_never_had():
         expect_purged(f"{OTHER}:1-2,{value(client, 'SELECT @@tessera_binlog_uuid')}:1")
 
 
+@pytest.mark.parametrize("statement, is_history", [("CREATE DATABASE d", True), ("CREATE USER follower", False)])
+def test_a_database_without_tables_is_an_earlier_write(statement, is_history):
+    with Cluster("--embedded") as cluster, connect(cluster.port) as client:
+        run(client, statement)
+        cluster.tool("binlog", "on")
+        assert value(client, "SELECT @@gtid_purged <> ''") == is_history
+
+
 def send_binlog(connection, clauses):
     """Sends the recorded file in pieces of a few events, so that transactions span statements."""
     with lzma.open(os.path.join(os.path.dirname(__file__), "mysql.binlog.xz")) as file:
