@@ -309,9 +309,9 @@ enum met_range {
 #define COMMIT_FIELDS(F)                                                                           \
     F(u32, incarnation) F(u64, txn_number) F(u32, request_count) F(bytes, annotation)
 
-/* PREPARE: the first phase of a commit across shards (X3). Only the message to first_shard fills
- * `participants`, which lists all shards of the transaction as ascending little-endian u16. The
- * other participants record first_shard, so that they know where to find the list.
+/* PREPARE: the first phase of a commit across shards (X3). `participants` lists all shards of the
+ * transaction as ascending little-endian u16. Only first_shard records it, and the others record
+ * first_shard. They get the list only while there is a binlog, to count it (S4c).
  *
  * For an XA branch, `branch` holds the XID, and the transaction then waits for its transaction
  * manager (X13). branch_owner is the account that prepared the branch, which the shard only stores

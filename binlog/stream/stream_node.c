@@ -22,6 +22,7 @@
 #include "binlog/stream/fetcher.h"
 #include "binlog/stream/relay.h"
 #include "row/json/json_build.h"
+#include "wire/binlog_budget.h"
 #include "wire/pack.h"
 
 #define WINDOW_BYTES_DEFAULT  (64 * MIB)
@@ -34,6 +35,8 @@
  * number. */
 #define STEP_BYTES_MAX  (256 * KIB)
 #define STAGE_BYTES_MIN ((size_t)256)
+
+static_assert(BINLOG_BUDGET_BYTES_MAX + WINDOW_BYTES_DEFAULT < STREAM_MEMORY_BYTES_DEFAULT, "S4c");
 
 enum txn_stage { TXN_IDLE, TXN_COLLECTING, TXN_RENDERING };
 static const struct machine_state txn_stages[] = {

@@ -453,6 +453,7 @@ enum status txn_change(struct txn *txn, const struct change_spec *spec, struct a
     if (status == STATUS_OK) status = change_check(spec, arena);
     if (status == STATUS_OK) status = change_check_expiry(txn, spec, arena);
     if (status != STATUS_OK) return status;
+    txn_note_expressions(txn, spec->table);
     const struct split_spec search = change_split_spec(spec);
     if (row_cache_has_keys(txn, &search, LOCK_EXCLUSIVE, arena) &&
         deferred_change_try(txn, spec, arena, result_out))

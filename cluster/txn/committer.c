@@ -19,6 +19,7 @@
 #include "cluster/txn/committer.h"
 
 #include "base/backoff.h"
+#include "cluster/binlog/client.h"
 #include "cluster/cluster_private.h"
 #include "cluster/transaction.h"
 
@@ -181,13 +182,14 @@ static void shard_send_prepare(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     struct message *message =
         rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_PREPARE, shard->shard);
-    bool is_first = shard->shard == committer->first_shard;
+    const bool needs_list =
+        shard->shard == committer->first_shard || cluster_binlog(committer->cluster) != NULL;
     message->prepare = (struct prepare){
         .incarnation = committer->incarnation,
         .txn_number = committer->watermark_entry.number,
         .request_count = shard->request_count,
         .first_shard = committer->first_shard,
-        .participants = is_first ? committer_participants(committer) : SLICE_EMPTY,
+        .participants = needs_list ? committer_participants(committer) : SLICE_EMPTY,
         .branch = arena_copy(committer->cluster->out->arena, committer->branch),
         .annotation = shard_annotation(shard),
     };

@@ -13,6 +13,7 @@
 
 #include "base/grow.h"
 #include "base/planted.h"
+#include "cluster/binlog/client.h"
 #include "cluster/cluster_private.h"
 #include "cluster/fault.h"
 #include "cluster/rpc/interrupted.h"
@@ -21,6 +22,7 @@
 #include "cluster/txn/committer.h"
 #include "cluster/txn/reroute.h"
 #include "cluster/xa.h"
+#include "row/table/dictionary_table.h"
 
 #define REPEAT_US 20000
 /* The client's connection is closed when a commit has been in doubt for this long (X7). */
@@ -759,6 +761,12 @@ static void txn_end_branch_reads(struct txn *txn) {
     if (status != STATUS_OK) txn_abandon(txn);
 }
 
+void txn_note_expressions(struct txn *txn, const struct table *table) {
+    if (txn->predates_binlog || cluster_binlog(txn->cluster) != NULL) return;
+    txn->predates_binlog =
+        table_has_expressions(table->definition) && table_is_published(table->definition);
+}
+
 enum txn_finish { FINISH_COMMIT, FINISH_PREPARE };
 static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *session_floor_out) {
     enum status status = STATUS_OK;
@@ -766,6 +774,9 @@ static enum status txn_finish(struct txn *txn, enum txn_finish how, uint64_t *se
     /* If the daemon was declared dead since the transaction began, its statements may have used an
      * outdated schema, so it must abort (V5). */
     if (is_outdated && txn->shard_count + txn->read_count > 0) txn_abandon(txn);
+    if (txn->predates_binlog && txn->phase == TXN_PHASE_OPEN &&
+        cluster_binlog(txn->cluster) != NULL)
+        txn_abandon(txn); /* S3a */
     expiry_validate(txn);
     if (how == FINISH_PREPARE) txn_end_branch_reads(txn);
     if (txn->phase == TXN_PHASE_GONE) status = STATUS_ABORTED;

@@ -87,6 +87,7 @@ struct txn {
     uint32_t incarnation;
     struct annotation annotation;           /* Only COMMIT and PREPARE messages can carry it. */
     struct watermark_entry watermark_entry; /* Holds the transaction's number (TXN-2). */
+    bool predates_binlog; /* It has written a table with expressions without a binlog (S3a). */
     uint64_t snapshot, fence;
     /* The newest dictionary version at the time when the snapshot was requested. */
     uint32_t snapshot_schema;
@@ -226,6 +227,8 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 /* Finishes an autocommit transaction after its write request, which also carried the commit, has
  * succeeded. The write began at `since_us`. */
 void txn_committed_with_write(struct txn *txn, uint64_t since_us);
+/* Notes a write that would lack values or settings if a binlog began before its commit (S3a). */
+void txn_note_expressions(struct txn *txn, const struct table *table);
 /* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither
  * locked nor written, and the statement must wait for the new table. */
 MUST_USE static inline enum status txn_check_writable(const struct txn *txn,

@@ -593,6 +593,8 @@ static enum status batch_fail(struct write_batch *batch, const struct write_grou
     struct txn_error error = {
         .status = status, .table = spec->table, .index = origin.index, .op = origin.write};
     if (status == STATUS_LOCK_NOWAIT) error.met_range = group->rpc.answer.written.met_range;
+    if (status == STATUS_TOO_LARGE && group->rpc.answer.header.kind == MESSAGE_WRITTEN)
+        error.column = group->rpc.answer.written.error_detail;
     if (status == STATUS_DUPLICATE) error.row = spec->writes[origin.write].row;
     txn_set_error(batch->txn, &error);
     /* Undo everything that this batch has written, but not the statement's earlier batches
@@ -891,6 +893,7 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
     enum status status = txn_check_writable(txn, spec->table);
+    txn_note_expressions(txn, spec->table);
     const uint32_t statement_first = txn_coming_batch(txn);
     if (status == STATUS_OK && spec->restater != NULL) {
         status = restate_old_rows(txn, spec, arena);

@@ -8,6 +8,7 @@
  *       value in the error.
  */
 #include "binlog/format/rows.h"
+#include "cluster/binlog/budget.h"
 #include "cluster/monitor/tables.h"
 #include "row/table/partition.h"
 #include "row/type/convert.h"
@@ -62,7 +63,7 @@ static bool is_value_error(enum status status) {
  * that names only the column. */
 static enum status value_refused(struct execution *execution, enum status status) {
     struct txn *txn = execution->context->txn;
-    if (!txn_is_over(txn)) return STATUS_UNSUPPORTED;
+    if (!txn_is_over(txn) && !budget_has_refused(txn)) return STATUS_UNSUPPORTED;
     const struct table_definition *table =
         execution->context->plan->modify->bound->targets[0].table->base->definition;
     uint32_t column = txn_error(txn)->column;

@@ -10,6 +10,8 @@
 #include "sql/exec/spill.h"
 #include "sql/sql.h"
 
+#include "cluster/binlog/budget.h"
+#include "sql/common/binlog_budget.h"
 #include "sql/common/spill.h"
 #include "sql/exec/match.h"
 #include "sql/exec/measure.h"
@@ -121,6 +123,9 @@ enum status exec_report_failure(struct execution *execution, enum status status)
     if (is_budget) return report_over_budget(execution);
     if (status == STATUS_OUT_OF_RANGE && execution->context != NULL)
         exec_report_pushed_overflow(execution);
+    const struct txn *txn = execution->context != NULL ? execution->context->txn : NULL;
+    if (status == STATUS_TOO_LARGE && txn != NULL && budget_has_refused(txn))
+        return binlog_budget_report(execution->eval->diagnostics);
     return diagnostics_status(execution->eval->diagnostics, status);
 }
 

@@ -29,6 +29,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
+#include "sql/common/binlog_budget.h"
 #include "sql/exec/exec.h"
 #include "sql/query/gtid_next.h"
 #include "sql/query/read_group.h"
@@ -197,6 +198,8 @@ static enum status transaction_commit(struct session *session) {
     /* The commit may have happened, but an error would tell the client that it did not. So the
      * connection is closed instead (TRANSACTION-2). */
     if (status == STATUS_UNKNOWN_OUTCOME) session_doubt(session);
+    if (status == STATUS_TOO_LARGE && cluster_binlog(session_cluster(session)) != NULL)
+        return binlog_budget_report(session->frame->diagnostics);
     if (status == STATUS_TOO_LARGE)
         return diagnostics_error(session->frame->diagnostics, ER_TRANS_CACHE_FULL);
     return status == STATUS_OK ? STATUS_OK

@@ -122,6 +122,9 @@ struct shard_txn {
     /* The log position of its first PART record, or 0. Only a transaction that is too long for one
      * record has such records. */
     uint64_t chain_first;
+    /* The bytes of its PART records, times the number of its participants (S4c). */
+    uint64_t binlog_charge;
+    uint16_t other_shard_count; /* its other participants; known only while there is a binlog */
     uint16_t first_shard;
     struct slice participant_list; /* all participants as packed u16; only the first shard has it */
     bool is_for_prepare;           /* whether the request was PREPARE and not COMMIT */

@@ -37,12 +37,15 @@
 #include "storage/txn/dictionary.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
+#include "wire/binlog_budget.h"
 
 /* the most locks that are examined while one log record is built */
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX)
 /* A transaction that needs several log records pauses when the shard's log in memory exceeds this
  * size. Normally 8 MiB of that are records that are already applied. */
 #define AHEAD_BYTES_MAX (16 * MIB)
+/* A transaction within this fraction of the binlog's budget commits whatever the others use. */
+#define BUDGET_FREE_DIVISOR 64
 
 /* ---- building and appending the record ---- */
 
@@ -330,6 +333,19 @@ static enum status txn_check_disks(struct shard *shard, const struct shard_txn *
     return status == STATUS_OK ? collected : status;
 }
 
+/* Charges a part to the binlog's budget, and returns whether that is exceeded (S4c). */
+static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn, size_t bytes) {
+    const uint64_t budget = binlog_budget_bytes(&shard->store->configuration->binlog.limits);
+    txn->binlog_charge += (uint64_t)bytes * (txn->other_shard_count + 1u);
+    if (txn->binlog_charge <= budget / BUDGET_FREE_DIVISOR) return false;
+    uint64_t charged = 0;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *each = CONTAINER_OF(link, struct shard_txn, link);
+        if (each->machine.state != TXN_STAMPING) charged += each->binlog_charge;
+    }
+    return charged > budget;
+}
+
 /* Appends the next record of a commit whose lower bound for the timestamp (txn->floor) is known, or
  * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
@@ -346,6 +362,11 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     enum status status = txn_ops(shard, txn, &ops);
     if (shard->store->disks.is_any_full && txn->dictionary == NULL && status != STATUS_TOO_LARGE)
         status = txn_check_disks(shard, txn, &ops, status, out);
+    if (status == STATUS_END && shard_has_binlog(shard) && txn->dictionary == NULL &&
+        txn_exceeds_budget(shard, txn, ops.ops.size)) {
+        txn->reply_written.error_detail = BINLOG_BUDGET_DETAIL;
+        status = STATUS_TOO_LARGE;
+    }
     if (status == STATUS_OK && txn->dictionary != NULL)
         status = txn_add_history(shard, txn, &ops, out);
     if (status != STATUS_OK && status != STATUS_END) {
@@ -553,7 +574,10 @@ struct run_end participant_on_prepare(struct run *run) {
     if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     txn->first_shard = prepare->first_shard;
     txn_keep_annotation(txn, prepare->annotation);
-    txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
+    if (prepare->participants.size > 0)
+        txn->other_shard_count = (uint16_t)(prepare->participants.size / sizeof(uint16_t) - 1);
+    if (prepare->first_shard == run->shard->id)
+        txn->participant_list = arena_copy(&txn->transaction_arena, prepare->participants);
     txn->branch = arena_copy(&txn->transaction_arena, prepare->branch);
     if (transaction_is_branch(txn))
         txn->branch_owner = arena_copy(&txn->transaction_arena, prepare->branch_owner);

@@ -4,7 +4,7 @@ import pytest
 from binlog_dump import Consumer
 from expiring import FUTURE, PAST, TTL, hold_purge, is_purged, release_purge
 from live import Cluster
-from queries import run
+from queries import error_of, run
 from replica import connect, run_all, value
 
 UPDATE_ROWS, DELETE_ROWS = 31, 32
@@ -56,3 +56,31 @@ def test_a_row_that_no_event_can_carry_can_be_deleted(cluster):
         run(client, "UPDATE t SET n = 1 WHERE id = 1")
         run(client, "DELETE FROM t")
         assert 0 < len(old_rows_after(cluster, start)) < 100
+
+
+def test_a_transaction_above_the_budget_is_refused(cluster):
+    """S4c. The old values count, whether the commit has one request, one shard or two."""
+    cluster.tool("binlog", "on", "--redo-size", "16M")
+    with connect(cluster.port) as client:
+        run_all(client, "CREATE DATABASE big\nUSE big\nCREATE TABLE t (k INT, id INT, b LONGBLOB, PRIMARY KEY (k, id)) ENGINE NDB PARTITION BY KEY (k)")
+        for id in range(3):
+            run(client, f"INSERT INTO t VALUES (0, {id}, REPEAT('x', 6000000))")
+            start = value(client, "SELECT @@gtid_executed")
+        assert error_of(client, "DELETE FROM t WHERE k = 0") == 1598
+        run_all(client, "BEGIN\nDELETE FROM t WHERE k = 0")
+        assert error_of(client, "COMMIT") == 1598
+        run_all(client, "BEGIN\nDELETE FROM t WHERE id < 2\nINSERT INTO t (k, id) VALUES " + ", ".join(f"({k}, 0)" for k in range(1, 30)))
+        assert error_of(client, "COMMIT") == 1598
+        assert value(client, "SELECT COUNT(*) FROM t") == 3
+        run(client, "INSERT INTO t VALUES (1, 1, '')")
+        assert len(Consumer(cluster.port).from_gtids(start).numbers()) == 1
+
+
+def test_a_transaction_that_has_restated_nothing_does_not_enter_a_new_binlog(cluster):
+    cluster.tool("binlog", "off")
+    with connect(cluster.port) as early, connect(cluster.port) as plain:
+        run_all(early, "CREATE DATABASE o\nUSE o\nCREATE TABLE t (n INT)\nCREATE TABLE u (n INT)\nINSERT INTO t VALUES (1)\n"
+                       "ALTER TABLE t ADD v INT AS (n + 1)\nBEGIN\nDELETE FROM t")
+        run_all(plain, "BEGIN\nINSERT INTO o.u VALUES (1)")
+        cluster.tool("binlog", "on")
+        assert [error_of(each, "COMMIT") for each in (early, plain)] == [1213, None]
