@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "cluster/cluster.h"
+#include "cluster/dictionary.h"
 #include "cluster/fault.h"
 #include "cluster/kept/kept.h"
 #include "tests/server/fake_sql.h"
@@ -51,4 +52,22 @@ uint32_t kept_count_below(const struct cluster *cluster, uint64_t timestamp) {
     (void)cluster;
     (void)timestamp;
     return 0;
+}
+
+/* The fake has no dictionary, so the two functions after this one are never called. */
+const struct schema *schema_current(const struct cluster *cluster) {
+    (void)cluster;
+    return NULL;
+}
+
+const struct table *schema_table(const struct schema *schema, struct slice database,
+                                 struct slice name) {
+    (void)schema, (void)database, (void)name;
+    UNREACHABLE();
+}
+
+bool schema_next_table(const struct schema *schema, struct slice database,
+                       struct schema_cursor *cursor, struct slice *name_out) {
+    (void)schema, (void)database, (void)cursor, (void)name_out;
+    UNREACHABLE();
 }
