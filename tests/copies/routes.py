@@ -227,9 +227,12 @@ class Follower(Route):
 
         with self.target.session() as session:
             while True:
+                before = first_missing()
                 live.wait_until(lambda: not first_missing() or error(), PATIENCE_SECONDS)
                 if not (first := first_missing()):
                     return
+                if first != before:  # A channel that advances does not hang, however long its backlog is.
+                    continue
                 last, scene = self.source.turn_of(first)
                 live.expect(error(), f"the channel hangs in {scene.name}")
                 self.fail(scene, f"the channel stops: {error()}")
