@@ -3,10 +3,17 @@
 
 /* ---- Accounts ---- */
 
+/* As in MySQL, white space around a user name or a host is not part of it. */
+static struct slice trimmed(struct slice name) {
+    while (name.size > 0 && ascii_is_space(name.data[name.size - 1])) name.size--;
+    while (name.size > 0 && ascii_is_space(name.data[0])) name = slice_part(name, 1, name.size);
+    return name;
+}
+
 struct ast_account *build_account(struct parser *p, struct slice user, const struct token *host) {
     struct ast_account *account = build_new(p, struct ast_account);
-    account->user = user;
-    if (host != NULL) account->host = build_at_name(p, host);
+    account->user = trimmed(user);
+    if (host != NULL) account->host = trimmed(build_at_name(p, host));
     return account;
 }
 
@@ -138,7 +145,7 @@ static void make_roles(struct parser *p, struct ast_grant *grant) {
         if (privilege->is_role) continue;
         if (privilege->columns.count > 0) build_syntax_error(p, &(struct token){.data = p->end});
         privilege->is_role = true;
-        privilege->role = (struct ast_account){.user = privilege->written};
+        privilege->role = (struct ast_account){.user = trimmed(privilege->written)};
     }
 }
 
