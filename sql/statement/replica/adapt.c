@@ -214,7 +214,9 @@ static enum status adapt_alter(struct session *session, struct ast_alter_table *
     const struct table *table =
         schema_table(session->schema, database_of(session, &alter->table), alter->table.object);
     const bool drops_keys = table != NULL && lacks_foreign_keys(table, &alter->actions);
-    alter->algorithm = alter->lock = SLICE_EMPTY;
+    /* A copy can give other rows than a change in place, for example where it replaces NULL. */
+    if (!slice_is_word(alter->algorithm, "COPY")) alter->algorithm = SLICE_EMPTY;
+    alter->lock = SLICE_EMPTY;
     for (uint32_t i = 0; i < alter->actions.count && status == STATUS_OK; i++) {
         const struct ast_alter *action = &alter->actions.items[i];
         if (action->partitioning != NULL) adapt_partitions(&action->partitioning->partitions);
