@@ -137,10 +137,13 @@ static const uint8_t *new_keys(const struct ddl_alter *alter, enum parent_kind k
 }
 
 /* A consumer of the binlog runs the ALTER itself, and would compute other values for a default such
- * as UUID(). MySQL refuses that too. The table has no writers now, so an empty one is allowed. */
+ * as UUID(). MySQL refuses that too. The table has no writers now, so an empty one is allowed.
+ * MySQL accepts DATABASE() and CONNECTION_ID(), whose values an applier takes from the event. */
 static enum status check_repeatable(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
-    if (!ddl_is_logged(table->session) || ddl_is_temporary(alter->old)) return STATUS_OK;
+    if (!ddl_is_logged(table->session) || session_follows_binlog(table->session) ||
+        ddl_is_temporary(alter->old))
+        return STATUS_OK;
     bool is_repeatable = true;
     for (uint32_t i = 0; i < table->column_count && is_repeatable; i++)
         is_repeatable =

@@ -37,7 +37,10 @@ static const struct session_facts *facts_of(struct session *session, struct aren
         .role = role_current(session),
         .database = session->frame->selected,
         .version = SLICE_LITERAL(SQL_VERSION),
-        .connection_id = session->id,
+        .connection_id =
+            session_follows_binlog(session)
+                ? settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_thread_id).u
+                : session->id,
         .last_insert_id = recall->last_insert_id,
         .found_rows = recall->found_rows,
         .row_count = recall->row_count,

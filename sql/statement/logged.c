@@ -78,6 +78,8 @@ static struct binlog_query query_of(struct session *session, const struct ddl_ch
     const struct settings *settings = session->settings;
     struct binlog_query query = {
         .database = session->frame->database,
+        .thread_id =
+            (uint32_t)settings_read(session, AST_SCOPE_SESSION, VARIABLE_pseudo_thread_id).u,
         .options = options_of(session),
         .sql_mode = mode_of(session, change->definition),
         .client_collation = COLLATION_DEFAULT,

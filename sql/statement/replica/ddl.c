@@ -23,7 +23,7 @@
 #include "sql/statement/replica/change.h"
 #include "sql/statement/statement.h"
 
-#define SETTING_COUNT_MAX (16 + ALTER_SETTING_COUNT_MAX)
+#define SETTING_COUNT_MAX (17 + ALTER_SETTING_COUNT_MAX)
 
 /* A statement on its way, in a frame of its own. */
 struct replicated {
@@ -74,6 +74,7 @@ static enum status put_variables(struct replicated *replicated) {
          * stored. */
         {VARIABLE_sql_mode, true,
          value_of_uint(query->sql_mode & ~(uint64_t)SQL_MODE_PAD_CHAR_TO_FULL_LENGTH)},
+        {VARIABLE_pseudo_thread_id, true, value_of_uint(query->thread_id)},
         {VARIABLE_timestamp, true, value_of_double(time_s)},
         {VARIABLE_auto_increment_increment, true,
          value_of_int(MAX(query->auto_increment_increment, 1))},
