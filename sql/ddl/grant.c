@@ -11,6 +11,7 @@
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 #include "sql/ddl/user.h"
 
 struct grant {
@@ -467,12 +468,26 @@ enum status grant_check_grantor(struct session *session, const struct ast_statem
     return status == STATUS_OK ? check_column_grantor(&grant) : status;
 }
 
+/* MySQL grants only what can be done with its performance schema, where most tables are read-only.
+ */
+static const char *grant_obstacle(const struct grant *grant) {
+    uint64_t allowed = PRIVILEGE(SELECT) | PRIVILEGE(GRANT);
+    if (!slice_equal(grant->database, SLICE_LITERAL("performance_schema"))) return NULL;
+    if (grant->level == PRIVILEGE_DATABASE)
+        allowed |= PRIVILEGE(INSERT) | PRIVILEGE(UPDATE) | PRIVILEGE(DELETE) | PRIVILEGE(DROP) |
+                   PRIVILEGE(LOCK_TABLES);
+    if (slice_has_prefix(grant->table, SLICE_LITERAL("setup_"))) allowed |= PRIVILEGE(UPDATE);
+    return (grant->privileges & ~allowed) == 0 ? NULL
+                                               : "have these privileges on performance_schema";
+}
+
 static enum status collect_grants(struct user_changes *changes,
                                   const struct ast_statement *statement) {
     struct session *session = changes->session;
     const struct ast_accounts *accounts = &statement->grant->accounts;
     struct grant grant;
     enum status status = grant_of(session, statement, &grant);
+    if (status == STATUS_OK) ddl_note_obstacle(session, grant_obstacle(&grant));
     /* A source may have objects that are filtered out here, or that only MySQL has. */
     if (status == STATUS_OK && !session_follows_binlog(session)) status = check_names(&grant);
     for (uint32_t i = 0; i < accounts->count && status == STATUS_OK; i++) {

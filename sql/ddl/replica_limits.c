@@ -227,6 +227,25 @@ static const char *partition_obstacle(const struct table_definition *table) {
     return NULL;
 }
 
+/* A name that ends with an underscore stands for all that begin with it. */
+static const char *system_name_obstacle(const struct table_definition *table) {
+    static const char names[] =
+        "catalogs character_sets check_constraints collations column_ columns columns_priv "
+        "component db dd_properties default_roles engine_cost events foreign_key_ foreign_keys "
+        "func general_log global_grants gtid_executed help_ index_ indexes innodb_ "
+        "ndb_binlog_index parameter_ parameters password_history plugin procs_priv proxies_priv "
+        "replication_ resource_groups role_edges routines schemata server_cost servers slave_ "
+        "slow_log st_ table_ tables tables_priv tablespace_ tablespaces time_zone time_zone_ "
+        "triggers user view_ ";
+    if (!slice_equal(table->database, SLICE_LITERAL("mysql"))) return NULL;
+    for (const char *at = names, *end; (end = strchr(at, ' ')) != NULL; at = end + 1) {
+        const struct slice name = slice_of(at, (size_t)(end - at));
+        if (end[-1] == '_' ? slice_has_prefix(table->name, name) : slice_equal(table->name, name))
+            return "give a table the name of one of its system tables";
+    }
+    return NULL;
+}
+
 const char *ddl_new_index_obstacle(const struct table_definition *table) {
     for (uint32_t i = 1; i < table->index_count; i++) {
         const struct index_definition *index = &table->indexes[i];
@@ -249,6 +268,7 @@ const char *ddl_table_obstacle(const struct table_definition *table) {
     const char *obstacle = row_obstacle(table);
     if (obstacle == NULL) obstacle = key_obstacle(table);
     if (obstacle == NULL) obstacle = option_obstacle(table);
+    if (obstacle == NULL) obstacle = system_name_obstacle(table);
     if (obstacle == NULL) obstacle = file_obstacle(table);
     if (obstacle == NULL) obstacle = partition_obstacle(table);
     for (uint32_t i = 0; obstacle == NULL && i < table->column_count; i++)

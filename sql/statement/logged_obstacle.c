@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/json/json.h"
 #include "row/table/dictionary_table.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/routine.h"
@@ -77,6 +78,8 @@ struct window {
     struct token tokens[3];
     /* One bit for each open parenthesis, which is set if it follows IN, ANY, SOME or ALL. */
     uint64_t comparisons;
+    const struct lexer *lexer;
+    struct arena *arena;
 };
 
 static struct slice name_of(const struct token *token) {
@@ -156,17 +159,38 @@ static const char *name_obstacle(const struct window *window) {
                : NULL;
 }
 
-static const char *text_obstacle(const struct ast_statement *statement,
+/* MySQL's parser checks these literals, also in the body of a stored program. */
+static const char *literal_obstacle(const struct window *window) {
+    const struct token *tokens = window->tokens;
+    double number;
+    if (tokens[0].kind == TOKEN_FLOAT_NUMBER &&
+        text_parse_double(name_of(&tokens[0]), &number) == STATUS_OUT_OF_RANGE)
+        return "parse a number beyond the range of DOUBLE";
+    if (tokens[0].kind != TOKEN_TEXT_STRING ||
+        tokens[tokens[1].kind == TOKEN_EQ ? 2 : 1].kind != TOKEN_SECONDARY_ENGINE_ATTRIBUTE)
+        return NULL;
+    const struct slice text = token_text(window->arena, &tokens[0], window->lexer);
+    struct json document;
+    struct json_fault fault;
+    if (text.size == 0 || json_parse(text, window->arena, &document, &fault) == STATUS_OK)
+        return NULL;
+    return "parse a SECONDARY_ENGINE_ATTRIBUTE that is not JSON";
+}
+
+static const char *text_obstacle(struct session *session,
                                  const char *(*obstacle_of)(const struct window *window)) {
+    const struct ast_statement *statement = session->frame->statement;
     struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode);
-    struct window window = {0};
+    struct window window = {.lexer = &lexer, .arena = session->frame->arena};
     const char *obstacle = NULL;
     lexer.in_executable = statement->begins_in_comment;
     while (obstacle == NULL) {
         const uint16_t before = window.tokens[0].kind, earlier = window.tokens[1].kind;
         const struct token token = lexer_next(&lexer);
         if (token.kind == TOKEN_END_OF_INPUT || token.size == 0) break;
-        window = (struct window){{token, window.tokens[0], window.tokens[1]}, window.comparisons};
+        window.tokens[2] = window.tokens[1];
+        window.tokens[1] = window.tokens[0];
+        window.tokens[0] = token;
         const bool is_set_operation =
             earlier == TOKEN_UNION || earlier == TOKEN_EXCEPT || earlier == TOKEN_INTERSECT;
         const bool compares =
@@ -190,6 +214,17 @@ static bool is_untrusted_function(struct session *session) {
     return ast->access != AST_DATA_ACCESS_UNSET &&
            routine_find(session, AST_FUNCTION, &ast->name, &stored, NULL) &&
            !stored.is_deterministic;
+}
+
+/* MySQL reports ER_VIEW_SELECT_VARIABLE (1351) when it parses the program, not when it runs it. */
+static const char *steps_obstacle(const struct ast_steps *steps) {
+    for (uint32_t i = 0; i < steps->count; i++) {
+        const struct ast_fragment *fragment = &steps->items[i].fragment;
+        if (fragment->statement != NULL && fragment->statement->kind == AST_CREATE_VIEW &&
+            fragment->variables.count > 0)
+            return "parse a stored program that creates a view on one of its variables";
+    }
+    return NULL;
 }
 
 /* ---- statements ---- */
@@ -237,7 +272,7 @@ static void find_in_table(struct session *session, const struct table_definition
     const struct ast_statement *statement = session->frame->statement;
     ddl_note_obstacle(session, ddl_table_obstacle(table));
     ddl_note_obstacle(session, ddl_new_index_obstacle(table));
-    ddl_note_obstacle(session, text_obstacle(statement, table_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, table_obstacle));
     if (statement->kind == AST_CREATE_TABLE)
         ddl_note_obstacle(session, elements_obstacle(&statement->create_table->elements, table));
     if (statement->kind == AST_ALTER_TABLE)
@@ -252,13 +287,16 @@ void logged_find_obstacle(struct session *session, const struct ddl_change *chan
     if (!ddl_is_logged(session)) return;
     if (change->definition != NULL && kind != AST_TRUNCATE)
         find_in_table(session, change->definition);
-    ddl_note_obstacle(session, text_obstacle(statement, name_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, name_obstacle));
+    ddl_note_obstacle(session, text_obstacle(session, literal_obstacle));
     if (kind == AST_CREATE_USER || kind == AST_ALTER_USER)
-        ddl_note_obstacle(session, text_obstacle(statement, account_obstacle));
+        ddl_note_obstacle(session, text_obstacle(session, account_obstacle));
     if (kind == AST_CREATE_VIEW || kind == AST_ALTER_VIEW)
-        ddl_note_obstacle(session, text_obstacle(statement, view_obstacle));
+        ddl_note_obstacle(session, text_obstacle(session, view_obstacle));
     if (kind >= AST_CREATE_PROCEDURE && kind <= AST_ALTER_EVENT)
-        ddl_note_obstacle(session, text_obstacle(statement, program_obstacle));
+        ddl_note_obstacle(session, text_obstacle(session, program_obstacle));
+    if (kind == AST_CREATE_PROCEDURE || kind == AST_CREATE_EVENT || kind == AST_ALTER_EVENT)
+        ddl_note_obstacle(session, steps_obstacle(&statement->routine->steps));
     if (is_untrusted_function(session))
         ddl_note_obstacle(session, "have a function without DETERMINISTIC, NO SQL or READS SQL "
                                    "DATA, unless it sets log_bin_trust_function_creators");
