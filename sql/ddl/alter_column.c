@@ -11,7 +11,6 @@
 #include "row/type/temporal.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
-#include "sql/ddl/replica.h"
 
 static enum status no_column(struct ddl_alter *alter, struct slice name) {
     return diagnostics_error(alter->table.diagnostics, ER_BAD_FIELD_ERROR,
@@ -83,22 +82,67 @@ static void forbid_null(struct column_definition *column) {
         column->default_kind = DEFAULT_NONE;
 }
 
+/* Returns whether the statement adds a column with the name of a keyed one that it drops. MySQL
+ * matches key parts by name, so the new column takes the place of the old one in its keys. */
+static bool passes_keys_on(const struct ddl_table *table, uint32_t place) {
+    const struct ast_statement *statement = table->session->frame->statement;
+    if (statement == NULL || statement->kind != AST_ALTER_TABLE) return false;
+    bool is_keyed = index_has_column(&table->primary, place);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        is_keyed = is_keyed || index_has_column(&table->indexes[i], place);
+    const struct ast_alters *actions = &statement->alter_table->actions;
+    for (uint32_t i = 0; is_keyed && i < actions->count; i++)
+        if (actions->items[i].kind == AST_ALTER_ADD_COLUMN &&
+            slice_equal_nocase(actions->items[i].column->name, table->columns[place].name))
+            return true;
+    return false;
+}
+
+static uint32_t whole_part_length(const struct column_type *type) {
+    return column_kind_is_string(type->kind) ? type->length : column_type_mysql_bytes(type);
+}
+
+/* As in MySQL, an inherited key part keeps its length, so it indexes a prefix of a longer string.
+ * Returns whether the new type of the column at `place` allows that length. */
+static bool keep_part_length(struct ddl_table *table, struct index_definition *index,
+                             uint32_t place, const struct column_type *type) {
+    if (index->kind == INDEX_INVERTED || index->kind == INDEX_SPATIAL) return true;
+    struct index_part *parts = arena_array(table->arena, struct index_part, index->part_count);
+    const uint32_t whole = column_kind_is_blob(type->kind) ? UINT32_MAX : whole_part_length(type);
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        parts[i] = index->parts[i];
+        if (parts[i].column != place) continue;
+        const uint32_t length = parts[i].prefix_chars > 0
+                                    ? parts[i].prefix_chars
+                                    : whole_part_length(&table->columns[place].type);
+        if (length > whole || (length < whole && !column_kind_is_string(type->kind))) return false;
+        parts[i].prefix_chars = length < whole ? (uint16_t)length : 0;
+    }
+    index->parts = parts;
+    return true;
+}
+
 /* Moves the keys of a dropped column that has waited for it to the new column at `place`. */
-static void inherit_keys(struct ddl_alter *alter, uint32_t place) {
+static enum status inherit_keys(struct ddl_alter *alter, uint32_t place) {
     struct ddl_table *table = &alter->table;
     struct column_definition *column = &table->columns[place];
     for (uint32_t i = 0; i < table->column_count; i++) {
         if (table->columns[i].name.size > 0 ||
             !slice_equal_nocase(alter->old->columns[alter->sources[i]].name, column->name))
             continue;
+        bool fits = keep_part_length(table, &table->primary, i, &column->type);
+        for (uint32_t k = 0; k < table->index_count && fits; k++)
+            fits = keep_part_length(table, &table->indexes[k], i, &column->type);
+        if (!fits) return diagnostics_error(table->diagnostics, ER_WRONG_SUB_KEY);
         if (index_has_column(&table->primary, i)) forbid_null(column);
         table->columns[i] = *column;
         alter->sources[i] = -1;
         alter->needs_copy = true;
         ddl_place_drop(alter, place);
         ddl_place_move(alter, i - (i > place), place - (place > i));
-        return;
+        break;
     }
+    return STATUS_OK;
 }
 
 static enum status add_column(struct ddl_alter *alter, const struct ast_alter *action) {
@@ -118,8 +162,7 @@ static enum status add_column(struct ddl_alter *alter, const struct ast_alter *a
     else
         alter->needs_copy = true;
     ddl_place_move(alter, place, to);
-    if (table->session->frame->repeats_mysql) inherit_keys(alter, to);
-    return STATUS_OK;
+    return inherit_keys(alter, to);
 }
 
 static bool is_defined_by(const struct ast_alters *actions, struct slice name) {
@@ -191,15 +234,10 @@ static enum status drop_column(struct ddl_alter *alter, const struct ast_alter *
     enum status status = ddl_foreign_key_check_drop(alter, (uint32_t)place);
     if (status == STATUS_OK) status = ddl_partitions_check_column(alter, (uint32_t)place);
     if (status != STATUS_OK) return status;
-    const bool keeps_keys = alter_mysql_keeps_keys(alter, (uint32_t)place);
-    if (keeps_keys && table->session->frame->repeats_mysql) {
+    if (passes_keys_on(table, (uint32_t)place))
         table->columns[place].name = SLICE_EMPTY; /* inherit_keys drops it. */
-        return STATUS_OK;
-    }
-    if (keeps_keys)
-        ddl_note_obstacle(table->session, "get the same keys, because it passes those of a dropped "
-                                          "column to a new one of that name");
-    ddl_place_drop(alter, (uint32_t)place);
+    else
+        ddl_place_drop(alter, (uint32_t)place);
     return STATUS_OK;
 }
 

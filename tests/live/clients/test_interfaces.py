@@ -230,7 +230,7 @@ def test_a_redis_key_is_a_row_for_the_other_interfaces(connect):
 def test_open_connections_follow_a_schema_change(cluster, connect, read_everywhere):
     connect(Sql).write("t", 1, ROW)
     assert read_everywhere(1) == ROW
-    cluster.mysql("ALTER TABLE d.t DROP name, ADD name VARCHAR(9) DEFAULT 'new' FIRST")
+    cluster.mysql("ALTER TABLE d.t DROP KEY name, DROP name, ADD name VARCHAR(9) DEFAULT 'new' FIRST")
     assert read_everywhere(1) == {**ROW, "name": "new"}
 
 
