@@ -22,12 +22,18 @@
 #include "cluster/transaction.h"
 #include "cluster/write.h"
 #include "sql/common/primary_key.h"
+#include "sql/common/quote.h"
 #include "sql/ddl/replica.h"
 #include "sql/dml/dml.h"
 #include "sql/query/transaction.h"
 
 #define MOVED_ROWS_MAX  2048u
 #define MOVED_BYTES_MAX MIB
+/* Rows of these total sizes fit into one page of InnoDB, and into the sort buffer that all indexes
+ * of a table share at the default innodb_ddl_buffer_size. */
+#define INNODB_PAGE_BYTES         15000u
+#define INNODB_SORT_BYTES         (256u * 1024)
+#define INNODB_ROW_OVERHEAD_BYTES 25u
 
 bool alter_numbers_rows(const struct ddl_alter *alter) {
     for (uint32_t i = 0; i < alter->table.column_count; i++)
@@ -198,12 +204,64 @@ static const char *order_obstacle(const struct ddl_alter *alter) {
     return NULL;
 }
 
+/* Returns whether the table keeps its declared primary key, whose order InnoDB then relies on. */
+static bool keeps_primary_key(const struct ddl_alter *alter) {
+    const struct index_definition *was = table_primary(alter->old), *key = &alter->table.primary;
+    if (key->part_count != was->part_count) return false;
+    for (uint32_t i = 0; i < key->part_count; i++)
+        if (alter->sources[key->parts[i].column] != was->parts[i].column ||
+            key->parts[i].flags != was->parts[i].flags ||
+            key->parts[i].prefix_chars != was->parts[i].prefix_chars)
+            return false;
+    return true;
+}
+
+/* Returns the condition that the rows may take more than `bytes_max` in InnoDB. */
+static struct slice size_condition(const struct ddl_alter *alter, uint32_t bytes_max) {
+    const struct table_definition *old = alter->old;
+    struct buffer out = buffer_of(alter->table.arena);
+    uint32_t fixed_bytes = INNODB_ROW_OVERHEAD_BYTES;
+    for (uint32_t i = 0; i < alter->table.column_count; i++)
+        if (alter->sources[i] < 0)
+            fixed_bytes += column_type_mysql_bytes(&alter->table.columns[i].type);
+    buffer_printf(&out, "TRUE HAVING SUM(");
+    for (uint32_t i = 0; i < table_visible_column_count(old); i++) {
+        const struct column_type *type = &old->columns[i].type;
+        if (column_is_virtual(&old->columns[i])) continue;
+        const bool is_varying = type->kind == COLUMN_VARCHAR || type->kind == COLUMN_VARBINARY;
+        fixed_bytes += 1 + (is_varying ? 1 : column_type_mysql_bytes(type));
+        if (!is_varying && !column_kind_is_blob(type->kind) && type->kind != COLUMN_JSON) continue;
+        buffer_printf(&out, "IFNULL(%s(",
+                      type->kind == COLUMN_JSON ? "JSON_STORAGE_SIZE" : "LENGTH");
+        quote_name(&out, old->columns[i].name);
+        buffer_printf(&out, "), 0) + ");
+    }
+    buffer_printf(&out, "%u) > %u", fixed_bytes, bytes_max);
+    return buffer_slice(&out);
+}
+
+/* In place, InnoDB skips a number whenever its sort buffer is full. For a new clustered key,
+ * several threads also read the pages and race for the numbers. The binlog tells neither
+ * outcome. */
+static enum status check_numbered_in_place(const struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    if (!session->frame->repeats_mysql || alter->is_copied_by_mysql) return STATUS_OK;
+    uint32_t bytes_max = INNODB_SORT_BYTES / (alter->table.index_count + 1);
+    if (!keeps_primary_key(alter)) bytes_max = MIN(bytes_max, INNODB_PAGE_BYTES);
+    const enum status status = ddl_find_row(session, alter->old, size_condition(alter, bytes_max));
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    return ddl_report_divergence(session,
+                                 "know the AUTO_INCREMENT numbers of so many rows, because "
+                                 "MySQL gives them in order only with ALGORITHM=COPY");
+}
+
 enum status alter_publish_order(const struct ddl_alter *alter) {
     struct session *session = alter->table.session;
     const char *obstacle = order_obstacle(alter);
-    const enum status status = obstacle != NULL
-                                   ? ddl_report_divergence(session, obstacle)
-                                   : alter_compare_placement(session, alter->old, alter->old);
+    enum status status = obstacle != NULL
+                             ? ddl_report_divergence(session, obstacle)
+                             : alter_compare_placement(session, alter->old, alter->old);
+    if (status == STATUS_OK) status = check_numbered_in_place(alter);
     if (status != STATUS_OK || !ddl_is_logged(session) || ddl_is_replicated(session) ||
         primary_key_presented(alter->old) != NULL || PLANTED(SKIP_REINSERTION))
         return status;

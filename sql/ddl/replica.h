@@ -42,9 +42,6 @@ MUST_USE enum status alter_compare_with_mysql(struct ddl_alter *alter,
 MUST_USE enum status alter_compare_placement(struct session *session,
                                              const struct table_definition *table,
                                              const struct table_definition *rows);
-/* Returns whether a MySQL source or replica passes the keys of a column that the ALTER drops to a
- * new column of the same name. */
-bool alter_mysql_keeps_keys(const struct ddl_alter *alter, uint32_t place);
 /* Runs a TRUNCATE PARTITION as a DELETE if MySQL may have other rows in the partitions. Returns END
  * if it has done so, and OK if the statement must go on. */
 MUST_USE enum status alter_truncate_by_rows(struct ddl_alter *alter,
@@ -57,7 +54,7 @@ MUST_USE enum status alter_prepare_exchange(struct session *session,
                                             const struct table_definition *partitioned,
                                             const struct table_definition *plain);
 /* Returns OK if a row of the table satisfies the condition or fails to evaluate it, and END if none
- * does. Any other status comes with an error. */
+ * does. Any other status comes with an error. A HAVING clause may follow the condition. */
 MUST_USE enum status ddl_find_row(struct session *session, const struct table_definition *table,
                                   struct slice condition);
 

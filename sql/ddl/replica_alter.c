@@ -28,27 +28,24 @@ static bool concerns_mysql(struct session *session) {
     return session->frame->repeats_mysql || (ddl_is_logged(session) && !ddl_is_replicated(session));
 }
 
-static struct ast_expr *expression_of(struct slice text, struct arena *arena) {
-    struct parse_result result;
-    enum status status = parse_expression(arena, &(struct parse_input){.text = text}, &result);
-    return status == STATUS_OK ? result.expr : NULL;
-}
-
 enum status ddl_find_row(struct session *session, const struct table_definition *table,
                          struct slice condition) {
     struct arena *arena = session->frame->arena;
-    const struct ast_name from = catalog_name_of(table, arena);
-    struct ast_expr *one = expression_of(SLICE_LITERAL("1"), arena);
-    struct ast_query *query = ast_make_select(arena, &(struct ast_exprs){.items = &one, .count = 1},
-                                              &from, expression_of(condition, arena));
-    query->limit.count = one;
+    struct buffer text = buffer_of(arena);
+    buffer_printf(&text, "SELECT 1 FROM t WHERE ");
+    buffer_append(&text, condition);
+    buffer_printf(&text, " LIMIT 1");
+    const struct parse_input input = {.text = buffer_slice(&text)};
+    struct parse_result parsed;
+    if (parse_single_statement(arena, &input, &parsed) != STATUS_OK) return STATUS_OK;
+    parsed.statement->query->body->select->from.items[0]->name = catalog_name_of(table, arena);
     struct recorder rows;
     struct diagnostics ignored;
     recorder_open(&rows, arena, 1);
     diagnostics_open(&ignored, arena, 0);
     frame_push_system(session)->diagnostics = &ignored;
     enum status status =
-        query_record_query(session, &(struct query){.ast = ast_make_query(arena, query)}, &rows);
+        query_record_query(session, &(struct query){.ast = parsed.statement}, &rows);
     frame_pop(session);
     transaction_roll_back(session);
     if (status == STATUS_OK) return rows.row_count > 0 ? STATUS_OK : STATUS_END;
@@ -307,23 +304,6 @@ static bool converts_members(const struct ddl_alter *alter) {
 static bool may_have_lax_values(const struct ddl_table *table) {
     for (uint32_t i = 0; i < table->column_count; i++)
         if (column_is_virtual(&table->columns[i]) || ddl_has_date(&table->columns[i].type))
-            return true;
-    return false;
-}
-
-bool alter_mysql_keeps_keys(const struct ddl_alter *alter, uint32_t place) {
-    const struct ddl_table *table = &alter->table;
-    const struct ast_statement *statement = table->session->frame->statement;
-    if (!concerns_mysql(table->session) || ddl_is_temporary(alter->old) ||
-        statement->kind != AST_ALTER_TABLE)
-        return false;
-    bool is_keyed = index_has_column(&table->primary, place);
-    for (uint32_t i = 0; i < table->index_count; i++)
-        is_keyed = is_keyed || index_has_column(&table->indexes[i], place);
-    const struct ast_alters *actions = &statement->alter_table->actions;
-    for (uint32_t i = 0; is_keyed && i < actions->count; i++)
-        if (actions->items[i].kind == AST_ALTER_ADD_COLUMN &&
-            slice_equal_nocase(actions->items[i].column->name, table->columns[place].name))
             return true;
     return false;
 }
