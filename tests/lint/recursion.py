@@ -50,6 +50,9 @@ OTHERS = {
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
     "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan_unique.c:unique_key_try",
+    "ALTER TABLE .. FORCE exchanges no partition": "sql/ddl/replica_alter.c:force_rebuild",
+    "a subpartition has no subpartitions": "sql/statement/replica/adapt.c:adapt_partitions",
+    "mysql.replica_state has no expression that a write could evaluate": "sql/catalog/replica_state.c:replica_state_write",
     "a search has MATCH_DEPTH_MAX levels":
         "sql/expr/match.c:cover_node sql/expr/match.c:node_count sql/expr/match.c:parse_list "
         "sql/expr/match_rank.c:add_ranks sql/expr/match_rank.c:match_node",

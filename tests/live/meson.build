@@ -3,6 +3,8 @@
 #   full      It is so slow that only `./runtests --full` runs it.
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
+    'binlog/compare': ['extended'],
+    'binlog/cut_over': [],
     'binlog/expiry_replica': [],
     'binlog/images': [],
     'binlog/schedule': ['extended'],
@@ -126,6 +128,7 @@ live_tests = {
     'security/removed_hosts': ['full'],
     'security/statement_privileges': [],
     'sql/access': [],
+    'sql/backup_locks': [],
     'sql/conversions': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],
