@@ -30,7 +30,7 @@ tool_sources = files(
     'backup/take.c',
     'backup/take_rows.c',
     'backup/until.c',
-    'backup/replay.c',
+    'backup/until_replay.c',
     'backup/replay_plan.c',
     'backup/verify.c',
     'compare/backup.c',

@@ -220,7 +220,7 @@ static inline void scan_part_drained(struct scan_part *part) {
 MUST_USE enum status scan_await_parts(struct scan *scan);
 
 /* Makes `status` the error of the scan and of its transaction, and returns it. */
-enum status scan_fail(struct scan *scan, enum status status);
+MUST_USE enum status scan_fail(struct scan *scan, enum status status);
 /* Returns the unique key that the scan must lock if no row has it (cluster/txn/absent.h). */
 struct absent_key scan_absent_key(const struct scan_spec *spec);
 

@@ -5,14 +5,14 @@
 
 #include "base/arena.h"
 
-struct chunk {
-    struct chunk *next, *previous;
+struct memory_chunk {
+    struct memory_chunk *next, *previous;
     size_t size, pad;
 };
 
 struct node_memory {
     struct chunk_source source;
-    struct chunk ring;
+    struct memory_chunk ring;
 };
 
 void node_memory_open(struct node_memory *memory);

@@ -125,7 +125,7 @@ struct restore_options {
      * name here. While that table exists, a repeated restore returns true and does nothing. */
     char *progress_table_out;
     /* Unless it is 0, this is recorded before the first change. It is the first transaction that
-     * the replay leaves out, counted from the backup (UNTIL-4). */
+     * the replay leaves out, counted from the backup (UNTIL-REPLAY-3). */
     uint32_t replay_end;
 };
 /* Returns the number by which a later run recognises the same restore. */

@@ -187,7 +187,7 @@ static void progress_note(struct restore *restore, uint64_t item, uint64_t file)
     if (item == ITEM_DONE)
         restore->is_done = true;
     else if (item >= restore->backup.definitions.item_count)
-        return; /* The row belongs to replay.c. */
+        return; /* The row belongs to until_replay.c. */
     else if (file == 0)
         restore->states[item] = ITEM_IS_COMPLETE;
     else if (file > 0 && file <= restore->backup.manifest.file_count)

@@ -15,8 +15,8 @@
 #include "tool/backup/job.h"
 
 #define ITEM_DONE (UINT32_MAX - 1)
-/* These rows of replay.c have a hash of the target, a random number that names the replay, and the
- * transaction at which a conflict has stopped it. */
+/* These rows of until_replay.c have a hash of the target, a random number that names the replay,
+ * and the transaction at which a conflict has stopped it. */
 #define ITEM_TARGET (UINT32_MAX - 2)
 #define ITEM_REPLAY (UINT32_MAX - 3)
 #define ITEM_STOP   (UINT32_MAX - 4)

@@ -1,6 +1,6 @@
 /* until.c: `tessera restore --until`, which is a restore followed by the applier (B3).
  *
- * This file chooses the backup and the segments, which replay.c then applies.
+ * This file chooses the backup and the segments, which until_replay.c then applies.
  *
  *   (UNTIL-1) Before it changes the cluster, the command checks that the store has every
  *       transaction from the backup to the target. It never stops short of the target in silence.
@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "io/log.h"
-#include "tool/backup/replay.h"
 #include "tool/backup/restore_private.h"
+#include "tool/backup/until_replay.h"
 
 /* A target of just now is still on its way to the store, so the command waits for it. */
 #define UPLOAD_WAIT_US 30000000

@@ -1,6 +1,7 @@
-/* replay.h: restores a backup, and applies the transactions that until.c has chosen (B3, B4). */
-#ifndef TOOL_BACKUP_REPLAY_H
-#define TOOL_BACKUP_REPLAY_H
+/* until_replay.h: restores a backup, and applies the transactions that until.c has chosen (B3,
+ * B4). */
+#ifndef TOOL_BACKUP_UNTIL_REPLAY_H
+#define TOOL_BACKUP_UNTIL_REPLAY_H
 
 #include "tool/backup/job.h"
 #include "tool/backup/schedule.h"

@@ -1,21 +1,23 @@
-/* replay.c: the steps of a point-in-time restore whose backup and segments are chosen.
+/* until_replay.c: the steps of a point-in-time restore whose backup and segments are chosen.
  *
  *     read the segments for the plan --> restore the backup --> send the segments --> clean up
  *
  * The tool reads the segments, because only it has the store's credentials. It cuts them at the
  * backup and at the target, and sends the events between in BINLOG statements.
  *
- *   (UNTIL-2) The applier commits the GTIDs with their rows, under the name of the restore. A
- *       segment can therefore be sent again after any failure, and a later run continues.
- *   (UNTIL-3) With --skip, a transaction that does not find what it found on the source stops the
- *       replay, with all earlier ones applied. A later run may change --skip from there on.
- *   (UNTIL-4) A table or database that comes back under its own name may enter the very binlog that
- *       is being replayed. A later run therefore takes `latest` to mean what it meant at first.
- *   (UNTIL-5) The session of a killed run may still be applying its last statement. It holds a
- *       named lock, for which the next session waits, because both could otherwise make the same
+ *   (UNTIL-REPLAY-1) The applier commits the GTIDs with their rows, under the name of the restore.
+ *       A segment can therefore be sent again after any failure, and a later run continues.
+ *   (UNTIL-REPLAY-2) With --skip, a transaction that does not find what it found on the source
+ *       stops the replay, with all earlier ones applied. A later run may change --skip from there
+ *       on.
+ *   (UNTIL-REPLAY-3) A table or database that comes back under its own name may enter the very
+ *       binlog that is being replayed. A later run therefore takes `latest` to mean what it meant
+ *       at first.
+ *   (UNTIL-REPLAY-4) The session of a killed run may still be applying its last statement. It holds
+ *       a named lock, for which the next session waits, because both could otherwise make the same
  *       DDL.
  */
-#include "tool/backup/replay.h"
+#include "tool/backup/until_replay.h"
 
 #include <inttypes.h>
 
@@ -162,7 +164,7 @@ static enum status end_read(struct job *job, void *context) {
                                                                                   : status;
 }
 
-/* UNTIL-4 */
+/* UNTIL-REPLAY-3 */
 static bool end_choose(struct replay *replay, const struct manifest *manifest,
                        struct restore_options *first_io) {
     struct replay_range *range = &replay->range;
@@ -278,7 +280,7 @@ static enum status event_forward(struct replay *replay, const struct binlog_even
     return status == STATUS_OK ? events_add(replay, bytes) : status;
 }
 
-/* UNTIL-5 */
+/* UNTIL-REPLAY-4 */
 static enum status lock_take(struct job *job, const char *name) {
     uint64_t holder, is_taken;
     const char *query = arena_printf(&job->arena, "SELECT IS_USED_LOCK('%s')", name);
@@ -309,7 +311,7 @@ static enum status session_prepare(struct replay *replay) {
                                : status;
 }
 
-/* UNTIL-2 */
+/* UNTIL-REPLAY-1 */
 static enum status segment_apply(struct job *job, void *context) {
     struct replay *replay = context;
     (void)job;
@@ -392,7 +394,7 @@ static bool progress_begin(struct replay *replay) {
 /* ---- the steps ---- */
 
 /* A failed batch does not tell which of its transactions is at fault, so the segment is then sent
- * again, one transaction at a time (UNTIL-3). */
+ * again, one transaction at a time (UNTIL-REPLAY-2). */
 static bool segment_replay(struct replay *replay) {
     enum status status = job_run(replay->job, segment_apply, replay);
     replay->sends_singly = status == STATUS_ABORTED && replay->range.skipped.count > 0;
