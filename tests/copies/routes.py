@@ -203,6 +203,7 @@ class TableInTime(PartInTime):
 class Follower(Route):
     """A server that replicates the source from its first transaction on."""
     target = None
+    setup = ()
 
     def new_target(self, moment):
         return self.enter_context(self.new_cluster(servers.STANDBY))
@@ -210,7 +211,7 @@ class Follower(Route):
     def at_moment(self, moment):
         if moment.index == 0:
             self.target = self.new_target(moment)
-            self.target.run(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {self.source.server.ports[-1]}, "
+            self.target.run(*self.setup, f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {self.source.server.ports[-1]}, "
                             "SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1", "START REPLICA")
         self.catch_up(moment)
         self.compare_server(self.target, moment)
@@ -247,6 +248,7 @@ class Follower(Route):
 
 class Standby(Follower):
     name = "standby"
+    setup = ("SET GLOBAL super_read_only = ON",)  # A writable cluster purges expired rows itself, under its own GTIDs.
 
     def finish(self):
         errant = self.target.run(f"SELECT GTID_SUBTRACT(@@GLOBAL.gtid_executed, '{self.source.uuid}:1-{2 ** 62}')")[0][0]
