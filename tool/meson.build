@@ -41,6 +41,7 @@ tool_sources = files(
     'compare/facts.c',
     'compare/follower.c',
     'compare/listing.c',
+    'compare/pause.c',
     'compare/report.c',
     'compare/server_facts.c',
     'compare/servers.c',

@@ -12,6 +12,7 @@
 #include "sql/ddl/ddl.h"
 
 #include "base/grow.h"
+#include "row/table/implicit_index.h"
 #include "sql/common/sql_mode.h"
 
 #define INDEX_COMMENT_CHARS_MAX 1024
@@ -262,6 +263,19 @@ static void drop_redundant(struct ddl_table *table) {
     table->index_count = count;
 }
 
+/* An imported index becomes implicit only after it has replaced that of its foreign key. */
+static void mark_imported(struct ddl_table *table) {
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct index_definition *index = &table->indexes[i];
+        if (index->kind != INDEX_ORDERED ||
+            !slice_equal(index->comment, SLICE_LITERAL(IMPLICIT_INDEX_COMMENT)) ||
+            !ddl_keeps_stale(table->session))
+            continue;
+        index->is_implicit = 1;
+        index->comment = SLICE_EMPTY;
+    }
+}
+
 /* A reordered foreign key (DDL-FOREIGN-KEY-2) needs its implicit index although the table declares
  * one for it, which often has the same name. The implicit one then gets a generated name. */
 static void yield_names(struct ddl_table *table) {
@@ -340,6 +354,7 @@ static enum status key_fit(struct ddl_table *table, struct index_definition *key
 
 enum status ddl_indexes_finish(struct ddl_table *table) {
     drop_redundant(table);
+    mark_imported(table);
     if (table->definition.is_ndb) yield_names(table);
     if (table->index_count > INDEXES_MAX)
         return diagnostics_error(table->diagnostics, ER_TOO_MANY_KEYS, INDEXES_MAX);

@@ -36,7 +36,8 @@ class Route(contextlib.ExitStack):
 
     def blame(self, output):
         """Charges the lines of a failed command to the scenes that they name, and returns those scenes."""
-        named = [(scene, line) for line in output.splitlines() for scene in self.source.scenes_named_in(line)]
+        named = [(scene, line) for line in output.splitlines() if not line.lstrip().startswith("note: ")
+                 for scene in self.source.scenes_named_in(line)]
         for scene, text in named or [(self.source.scenes[0], output)]:
             self.fail(scene, text)
         return {scene for scene, _ in named}

@@ -106,7 +106,7 @@ class Move:
         run(self.mysql, "ANALYZE TABLE " + ", ".join(f"sbtest.sbtest{i + 1}" for i in range(TABLES)))
 
     def lists_obstacles(self):
-        run(self.mysql, "CREATE TABLE shop.old (n INT) ENGINE MyISAM")
+        run(self.mysql, "CREATE TABLE shop.old (n INT) ENGINE BLACKHOLE")
         run(self.mysql, "CREATE VIEW shop.xml AS SELECT EXTRACTVALUE('<a/>', 'a') AS a")
         text = self.tool("--check", status=1)
         expect("`old`" in text and "`xml`" in text and "2 obstacles" in text, text)

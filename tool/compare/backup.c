@@ -140,7 +140,7 @@ static void changes_run(struct parallel *parallel, void *context, uint32_t index
         comparison->findings.is_complete = false;
     } else if (comparison->change_count > 0) {
         printf("note: the binlog has %" PRIu64 " changes of rows since the backup, which are no "
-                                               "differences; --ignore-binlog names them\n",
+               "differences; --ignore-binlog names them\n",
                comparison->change_count);
     }
     reader_close(&reader);

@@ -19,7 +19,7 @@ struct command {
     struct compare_options options;
     struct backup_choice backup;
     char *database, *table, *other_ca_file;
-    uint64_t chunk_rows, other_tls;
+    uint64_t chunk_rows, pause_ms_max, other_tls;
     struct sql_servers other;
 };
 
@@ -59,6 +59,7 @@ static enum compare_outcome server_compare(struct command *command, struct arena
                                       .thread_count = access->job_count > 0 ? access->job_count
                                                                             : CREW_THREADS_DEFAULT,
                                       .chunk_rows = command->chunk_rows,
+                                      .pause_ms_max = command->pause_ms_max,
                                       .is_quiet = access->is_quiet};
     const enum compare_outcome outcome = query_open(&here, 0) && query_open(&there, 0)
                                              ? compare_servers(&command->options, &crew)
@@ -72,6 +73,8 @@ static void settings_define(struct command *command) {
     const struct setting own[] = {
         tool_text_setting("database", &command->database, "NAME", "Compare only this database."),
         tool_text_setting("table", &command->table, "[DATABASE.]NAME", "Compare only this table."),
+        tool_flag_setting("accounts", &command->options.has_accounts,
+                          "Also compare the accounts and grants of two servers."),
         {.name = "max-rows",
          .kind = SETTING_NUMBER,
          .value = &command->options.named_rows_max,
@@ -86,6 +89,7 @@ static void settings_define(struct command *command) {
          .greatest = UINT32_MAX,
          .what = "SECONDS",
          .help = "Wait this long for a replica to catch up."},
+        pause_setting(&command->pause_ms_max),
         {.name = "other-ssl",
          .kind = SETTING_CHOICE,
          .value = &command->other_tls,
@@ -108,6 +112,8 @@ static int command_run(struct command *command, struct arena *arena) {
     if (slice_has_prefix(slice_of_text(command->call.access.store.location),
                          SLICE_LITERAL("mysql:")))
         outcome = server_compare(command, arena);
+    else if (command->options.has_accounts)
+        log_error("--accounts needs a server, and not a backup.");
     else if (choice_make(command))
         outcome = compare_backup(&command->options, &command->call.access, &command->backup);
     return outcome == COMPARE_EQUAL ? 0 : outcome == COMPARE_DIFFERENT ? EXIT_DIFFERENT : 1;
@@ -125,6 +131,7 @@ int tool_compare(int argument_count, char **arguments) {
     command->options.named_rows_max = COMPARE_NAMED_ROWS_DEFAULT;
     command->options.timeout_s = COMPARE_TIMEOUT_S_DEFAULT;
     command->chunk_rows = CHUNK_ROWS_DEFAULT;
+    command->pause_ms_max = PAUSE_MS_DEFAULT;
     settings_define(command);
     const int exit_status = backup_call_read(&command->call, argument_count, arguments)
                                 ? command_run(command, &arena)

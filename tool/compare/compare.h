@@ -3,13 +3,15 @@
 #define TOOL_COMPARE_COMPARE_H
 
 #include "tool/compare/crew.h"
+#include "tool/compare/pause.h"
 
 enum { COMPARE_NAMED_ROWS_DEFAULT = 100, COMPARE_TIMEOUT_S_DEFAULT = 300 };
 
 struct compare_options {
     struct choice choice;
     uint64_t named_rows_max; /* for each table */
-    uint64_t timeout_s;      /* The longest wait for a follower. */
+    uint64_t timeout_s;      /* The longest wait for a follower, or for a pause. */
+    bool has_accounts;
 };
 
 enum compare_outcome {
@@ -21,5 +23,7 @@ enum compare_outcome {
 /* Prints the differences and a verdict. It changes nothing on either server. */
 enum compare_outcome compare_servers(const struct compare_options *options,
                                      const struct crew_options *crew_options);
+/* Prints a line in which control characters and invalid UTF-8 are escaped. */
+void report_line(const char *text);
 
 #endif

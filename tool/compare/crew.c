@@ -13,13 +13,10 @@
 
 #include "base/grow.h"
 #include "io/loop.h"
-#include "row/mysql_error.h"
 #include "tool/link/progress_link.h"
 
 #define TABLE_CHUNKS_MAX 4096
 #define PROGRESS_MS      2000
-/* While FLUSH TABLES WITH READ LOCK waits for a long query, it holds back the application. */
-enum { LOCK_WAIT_S = 2, LOCK_ATTEMPTS_MAX = 5, LOCK_IDLE_S_MAX = 10 };
 
 struct setting crew_chunk_setting(uint64_t *value) {
     return (struct setting){.name = "chunk-rows",
@@ -67,30 +64,30 @@ void crew_close(struct crew *crew) {
     }
 }
 
+struct execution {
+    struct crew *crew;
+    enum side side;
+    const char *statement;
+    bool has_failed;
+};
+
+static void thread_execute(struct parallel *parallel, void *context, uint32_t index) {
+    struct execution *execution = context;
+    if (query_execute(&execution->crew->threads[index].links[execution->side], "%s",
+                      execution->statement))
+        return;
+    parallel_lock(parallel);
+    execution->has_failed = true;
+    parallel_unlock(parallel);
+}
+
+/* The links work at once, so that a pause for snapshots does not grow with their number. */
 bool crew_execute(struct crew *crew, enum side side, const char *statement) {
-    for (uint32_t i = 0; i < crew->options.thread_count; i++)
-        if (!query_execute(&crew->threads[i].links[side], "%s", statement)) return false;
-    return true;
-}
-
-/* ---- snapshots ---- */
-
-bool crew_pause_commits(struct query_link *link) {
-    static const char lock[] = "FLUSH TABLES WITH READ LOCK";
-    if (!query_execute(link,
-                       "SET @idle_s = @@wait_timeout, lock_wait_timeout = %d, wait_timeout = %d",
-                       LOCK_WAIT_S, LOCK_IDLE_S_MAX))
-        return false;
-    for (uint32_t attempt = 1; sql_link_run(&link->link, SLICE_LITERAL(lock)) != STATUS_OK;
-         attempt++)
-        if (link->link.error_number != ER_LOCK_WAIT_TIMEOUT || attempt == LOCK_ATTEMPTS_MAX)
-            return query_report(link, lock);
-    return true;
-}
-
-bool crew_resume_commits(struct query_link *link) {
-    return query_execute(link, "UNLOCK TABLES") &&
-           query_execute(link, "SET lock_wait_timeout = DEFAULT, wait_timeout = @idle_s");
+    struct execution execution = {.crew = crew, .side = side, .statement = statement};
+    parallel_run(&(struct parallel_work){.thread_count = (uint32_t)crew->options.thread_count,
+                                         .run = thread_execute,
+                                         .context = &execution});
+    return !execution.has_failed;
 }
 
 bool crew_snapshot(struct crew *crew, enum side side) {

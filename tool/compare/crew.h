@@ -16,7 +16,7 @@ struct crew_options {
     /* The caller's own links. The crew allocates in their arena, and connects to their servers. */
     struct query_link *links[SIDE_COUNT];
     const char *command; /* The kind of the row in tessera.operations. */
-    uint64_t thread_count, chunk_rows;
+    uint64_t thread_count, chunk_rows, pause_ms_max;
     bool is_quiet;
 };
 /* Returns the definition of the option --chunk-rows. */
@@ -50,10 +50,6 @@ void crew_close(struct crew *crew);
 /* Runs a statement on each thread's link to one side. */
 bool crew_execute(struct crew *crew, enum side side, const char *statement);
 
-/* These two hold back a server's commits, and let them go on. The lock ends with the link, which
- * the server closes if the command does not use it for a few seconds. */
-bool crew_pause_commits(struct query_link *link);
-bool crew_resume_commits(struct query_link *link);
 /* Begins a snapshot on each thread. MySQL cannot share one between connections, so the threads see
  * the same state only if nothing commits meanwhile. */
 bool crew_snapshot(struct crew *crew, enum side side);

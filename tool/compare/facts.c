@@ -77,16 +77,21 @@ static size_t decoration_size(const char *at) {
 }
 
 /* Reduces SQL to its words, numbers and operators. MySQL's information_schema adds parentheses,
- * changes escapes, and damages the characters outside of ASCII. */
-static const char *sql_outline(struct arena *arena, const char *text) {
+ * changes escapes, and damages the characters outside of ASCII. In a body it changes only the
+ * literals, so case, parentheses and qualifiers count there. */
+static const char *sql_outline(struct arena *arena, const struct fact *fact) {
+    const bool is_body = fact->form == FACT_BODY;
+    const char *ignored = is_body ? "`'\"\\?" : "`'\"\\?()";
     struct buffer outline = buffer_of(arena);
-    for (const char *at = text; *at != '\0';) {
-        const size_t size = decoration_size(at);
-        const uint8_t byte = (uint8_t)*at;
+    for (const char *at = fact->value; *at != '\0';) {
+        const size_t size = is_body && *at != '_' ? 0 : decoration_size(at);
+        /* MySQL prints COUNT(*) as count(0). */
+        const bool is_star = !is_body && at > fact->value && strncmp(at - 1, "(*)", 3) == 0;
+        const uint8_t byte = is_star ? '0' : (uint8_t)*at;
         at += MAX(size, (size_t)1);
         if (byte == '\\' && *at != '\0' && strchr("0bnrtZ", *at) != NULL) at++;
-        if (size == 0 && byte > ' ' && byte < 0x7f && strchr("`'\"\\()?", byte) == NULL)
-            buffer_append_byte(&outline, (uint8_t)tolower(byte));
+        if (size == 0 && byte > ' ' && byte < 0x7f && strchr(ignored, byte) == NULL)
+            buffer_append_byte(&outline, is_body ? byte : (uint8_t)tolower(byte));
     }
     return arena_text(arena, buffer_slice(&outline));
 }
@@ -106,8 +111,10 @@ static enum likeness likeness_to_mysql(struct arena *arena, const struct fact *h
     if (here->form == FACT_UTF8MB3)
         return strcmp(utf8mb3_text(arena, here->value), there->value) == 0 ? LIKE_SAME
                                                                            : LIKE_DIFFERENT;
-    const char *a = sql_outline(arena, here->value), *b = sql_outline(arena, there->value);
+    const char *a = sql_outline(arena, here), *b = sql_outline(arena, there);
     if (strcmp(a, b) == 0) return LIKE_SAME;
+    /* MySQL lists a body only up to the first zero byte in a literal. */
+    if (strstr(here->value, "\\0") != NULL && strncmp(a, b, strlen(b)) == 0) return LIKE_UNDECIDED;
     if (here->form == FACT_BODY) return LIKE_DIFFERENT;
     for (; *a != '\0' && *b != '\0'; a++, b++)
         if (*a != *b && (isalpha((uint8_t)*a) || isalpha((uint8_t)*b))) return LIKE_UNDECIDED;

@@ -4,8 +4,8 @@
  *
  *   (FOLLOWER-1) The channel is never stopped or changed. The pause is a lock of the command's own
  *       session, so a command that is killed leaves nothing behind.
- *   (FOLLOWER-2) The pause begins only when the follower has just caught up within PAUSE_US_MAX,
- *       and the command gives it up after that time.
+ *   (FOLLOWER-2) The pause begins only when the follower has just caught up within the time
+ *       that a pause may last, and the command gives it up after that time.
  *   (FOLLOWER-3) The snapshots count only if the source's position is the same before and after
  *       them, because a failover of the source could end the lock.
  */
@@ -18,8 +18,7 @@
 #include "io/loop.h"
 #include "tool/compare/private.h"
 
-#define PAUSE_US_MAX 2000000
-enum { POLL_US_MIN = 1000, POLL_US_MAX = 20000, PAUSES_MAX = 10 };
+enum { POLL_US_MIN = 1000, POLL_US_MAX = 20000 };
 
 /* The columns of SHOW REPLICA STATUS, and those of SHOW BINARY LOG STATUS. */
 enum {
@@ -149,8 +148,8 @@ static enum status position_await(const struct follower *follower, uint64_t unti
 
 static bool wait_report(const struct follower *follower, enum status status) {
     if (status == STATUS_BUSY)
-        log_error("%s stays too far behind %s for a comparison", follower->link->name,
-                  follower->source->name);
+        log_error("%s stays too far behind %s for a comparison; see --max-pause",
+                  follower->link->name, follower->source->name);
     return status == STATUS_OK;
 }
 
@@ -170,10 +169,10 @@ static bool snapshots_begin(struct crew *crew) {
     return crew_snapshot(crew, SIDE_HERE) && crew_snapshot(crew, SIDE_THERE);
 }
 
-static enum status snapshots_align(const struct follower *follower, struct crew *crew) {
+static enum status snapshots_align(const struct follower *follower, struct crew *crew,
+                                   uint64_t until_us) {
     struct query_result before, after;
-    const enum status status =
-        position_await(follower, clock_monotonic_us() + PAUSE_US_MAX, &before);
+    const enum status status = position_await(follower, until_us, &before);
     if (status != STATUS_OK) return status;
     if (!snapshots_begin(crew) || !position_read(follower, &after)) return STATUS_INVALID;
     for (uint32_t i = 0; i < POSITION_COLUMN_COUNT; i++)
@@ -183,17 +182,21 @@ static enum status snapshots_align(const struct follower *follower, struct crew 
 
 bool follower_snapshot(const struct follower *follower, struct crew *crew) {
     if (follower->link == NULL) return snapshots_begin(crew);
-    const uint64_t until_us = deadline_of(follower);
-    for (uint32_t pause_count = 0; pause_count < PAUSES_MAX;) {
-        const uint64_t began_us = clock_monotonic_us();
+    struct pause pause = {.link = follower->source,
+                          .duration_us_max = crew->options.pause_ms_max * 1000,
+                          .until_us = deadline_of(follower)};
+    for (uint64_t began_us; (began_us = clock_monotonic_us()) < pause.until_us;) {
         struct query_result position;
-        enum status status = position_await(follower, until_us, &position);
+        if (began_us < pause.rests_until_us) { /* The lag is measured after the rest. */
+            usleep(POLL_US_MAX);
+            continue;
+        }
+        enum status status = position_await(follower, pause.until_us, &position);
         if (status != STATUS_OK) return wait_report(follower, status);
-        if (clock_monotonic_us() - began_us > PAUSE_US_MAX) continue; /* FOLLOWER-2 */
-        if (!crew_pause_commits(follower->source)) return false;
-        pause_count++;
-        status = snapshots_align(follower, crew);
-        if (!crew_resume_commits(follower->source)) return false;
+        if (clock_monotonic_us() - began_us > pause.duration_us_max) continue; /* FOLLOWER-2 */
+        if (!pause_begin(&pause)) return false;
+        status = pause_end(&pause,
+                           snapshots_align(follower, crew, pause.began_us + pause.duration_us_max));
         if (status != STATUS_BUSY) return status == STATUS_OK;
     }
     return wait_report(follower, STATUS_BUSY);

@@ -56,6 +56,46 @@ const struct listed_table *listing_find(const struct listing *listing, const cha
     return bsearch(&key, listing->tables, listing->table_count, sizeof key, table_order);
 }
 
+/* ---- privileges ---- */
+
+/* Returns whether a line of SHOW GRANTS names the privilege for exactly this scope. */
+static bool grant_names(struct arena *arena, const char *line, const char *privilege,
+                        const char *scope) {
+    const size_t size = strcspn(line, "`*(");
+    const char *list = arena_text(arena, slice_of(line, size));
+    if (scope[0] != '*' &&
+        (strcmp(privilege, "RELOAD") == 0 || strstr(privilege, "REPLICATION") != NULL))
+        return false; /* ALL PRIVILEGES on a database does not include these. */
+    return strncmp(line + size, scope, strlen(scope)) == 0 &&
+           (strstr(list, privilege) != NULL || strstr(list, "ALL PRIVILEGES") != NULL);
+}
+
+bool listing_has_privilege(struct query_link *link, const struct choice *choice,
+                           const char *privilege, bool *has_out) {
+    struct arena *arena = link->arena;
+    struct query_result grants = {.column_count = 1};
+    if (!query_fetch(link, &grants, "SHOW GRANTS")) return false;
+    *has_out = true;
+    for (uint32_t i = 0; i < MAX(choice->database_count, 1u); i++) {
+        const bool is_all = choice->database_count == 0;
+        const char *scope =
+            is_all ? "`" : arena_printf(arena, "%s.*", query_name(arena, choice->databases[i]));
+        bool is_granted = false, is_revoked = false;
+        for (uint32_t k = 0; k < grants.count; k++) {
+            const char *line = grants.cells[k];
+            const bool is_in_scope = grant_names(arena, line, privilege, scope);
+            if (strncmp(line, "REVOKE ", strlen("REVOKE ")) == 0)
+                is_revoked |= is_in_scope && strstr(line, " ON `mysql`.* ") == NULL &&
+                              strstr(line, " ON `sys`.* ") == NULL;
+            else
+                is_granted |=
+                    (is_in_scope && !is_all) || grant_names(arena, line, privilege, "*.*");
+        }
+        *has_out &= is_granted && !is_revoked;
+    }
+    return true;
+}
+
 /* ---- the members of ENUM and SET ---- */
 
 /* Reads the string literal that begins at *at_io, and advances to the byte after it. */

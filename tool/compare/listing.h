@@ -10,6 +10,10 @@
 #include "tool/link/query.h"
 
 #define IMPORT_DATABASE "tessera_import" /* Holds the progress of an import. */
+/* A condition on mysql.user. Each server has its own system accounts and root@localhost. */
+#define COPIED_ACCOUNTS                                                                            \
+    "NOT (host = 'localhost' AND user IN ('root', 'mysql.sys', 'mysql.session', "                  \
+    "'mysql.infoschema'))"
 
 /* The objects that a command works on. The databases of the system are never among them. */
 struct choice {
@@ -43,6 +47,10 @@ struct listing {
 
 bool listing_read(struct query_link *link, const struct choice *choice,
                   struct listing *listing_out);
+/* A server hides objects from an account without any error. This finds out whether the link's
+ * account has a privilege on all chosen databases, directly or through its roles. */
+bool listing_has_privilege(struct query_link *link, const struct choice *choice,
+                           const char *privilege, bool *has_out);
 /* Returns the table with this name, or NULL. */
 const struct listed_table *listing_find(const struct listing *listing, const char *database,
                                         const char *name);

@@ -63,8 +63,6 @@ enum { SHOWN_VALUE_BYTES_MAX = 184 };
 /* Describes a value, so that different values look different. */
 const char *report_value(const struct value *value, const struct column_type *type,
                          struct arena *arena);
-/* Prints a line in which control characters and invalid UTF-8 are escaped. */
-void report_line(const char *text);
 /* Returns the word for something that only this side has. */
 static inline const char *report_only(enum side side) {
     return side == SIDE_HERE ? "extra here" : "missing here";
@@ -114,6 +112,7 @@ uint32_t facts_compare(struct facts facts[SIDE_COUNT], enum facts_output output)
 
 bool server_facts_read(struct query_link *link, const struct choice *choice,
                        const struct listing *listing, struct facts *facts_out);
+bool server_facts_add_accounts(struct query_link *link, struct facts *facts);
 
 /* ---- follower.c: brings a replica to the position of its source ---- */
 

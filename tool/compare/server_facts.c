@@ -130,7 +130,8 @@ static const struct subject_kind kinds[] = {
      "events WHERE event_schema",
      "",
      {EXACT("the schedule",
-            "CONCAT_WS(' ', execute_at, interval_value, interval_field, starts, ends, time_zone)"),
+            "CONCAT_WS(' ', execute_at, interval_value, interval_field, starts, ends, "
+            "REPLACE(time_zone, 'SYSTEM', '+00:00'))"),
       EXACT("ON COMPLETION", "on_completion"), COMMENT("event_comment"),
       PROGRAM("event_definition")}},
 };
@@ -201,8 +202,12 @@ static bool kind_read(const struct reading *reading, const struct subject_kind *
     struct arena *arena = reading->link->arena;
     struct query_result rows = {.column_count = KEY_COLUMN_COUNT};
     struct buffer list = buffer_of(arena);
+    /* A zero byte in a comment or a literal would hide the rest of the text. */
     for (uint32_t i = 0; kind->properties[i].name != NULL; i++, rows.column_count++)
-        buffer_printf(&list, ", %s", kind->properties[i].expression);
+        buffer_printf(&list,
+                      kind->properties[i].form == FACT_EXACT ? ", %s"
+                                                             : ", REPLACE(%s, '\\0', '\\\\0')",
+                      kind->properties[i].expression);
     if (!query_fetch(reading->link, &rows, "SELECT%s, %s%s FROM information_schema.%s IN (%s) %s",
                      strrchr(kind->source, ' '), kind->names,
                      arena_text(arena, buffer_slice(&list)), kind->source, reading->databases,
@@ -224,5 +229,62 @@ bool server_facts_read(struct query_link *link, const struct choice *choice,
                                     arena_text(link->arena, buffer_slice(&names)), facts_out};
     for (size_t k = 0; k < ARRAY_COUNT(kinds) && names.size > 0; k++)
         if (!kind_read(&reading, &kinds[k])) return false;
+    return true;
+}
+
+/* ---- accounts ---- */
+
+/* The hash of a password is hashed again, because a difference is printed. */
+static const struct property account_properties[] = {
+    EXACT("the plugin", "plugin"),
+    EXACT("the password's digest", "LEFT(SHA2(authentication_string, 256), 8)"),
+    EXACT("locked", "account_locked"),
+    EXACT("expired", "password_expired"),
+    EXACT("REQUIRE", "CONCAT_WS(', ', ssl_type, ssl_cipher, x509_issuer, x509_subject)"),
+    EXACT("the list of limits",
+          "CONCAT_WS(', ', max_questions, max_updates, max_connections, max_user_connections)"),
+    EXACT("PASSWORD EXPIRE", "password_lifetime"),
+    EXACT("PASSWORD HISTORY", "password_reuse_history"),
+    EXACT("PASSWORD REUSE", "password_reuse_time"),
+    EXACT("PASSWORD REQUIRE", "password_require_current"),
+    EXACT("the attribute", "user_attributes -> '$.metadata'"),
+};
+
+/* Each grant and each default role is a subject of its own. */
+static bool account_add(struct query_link *link, const char *const *cells, struct facts *facts) {
+    struct arena *arena = link->arena;
+    const char *user = query_string(arena, cells[0]), *host = query_string(arena, cells[1]);
+    const char *account = arena_printf(arena, "account %s@%s", user, host);
+    struct query_result lists[] = {{.column_count = 1}, {.column_count = 1}};
+    if (!query_fetch(link, &lists[0], "SHOW GRANTS FOR %s@%s", user, host) ||
+        !query_fetch(link, &lists[1],
+                     "SELECT CONCAT('DEFAULT ROLE ', default_role_user, '@', default_role_host) "
+                     "FROM mysql.default_roles WHERE user = %s AND host = %s",
+                     user, host))
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(account_properties); i++)
+        facts_add(facts, (struct fact){.subject = account,
+                                       .property = account_properties[i].name,
+                                       .value = cells[2 + i]});
+    for (size_t k = 0; k < ARRAY_COUNT(lists); k++)
+        for (uint32_t i = 0; i < lists[k].count; i++)
+            facts_add(facts, (struct fact){.subject = arena_printf(arena, "%s, %s", account,
+                                                                   lists[k].cells[i]),
+                                           .owner = account,
+                                           .property = "",
+                                           .value = ""});
+    return true;
+}
+
+bool server_facts_add_accounts(struct query_link *link, struct facts *facts) {
+    struct query_result rows = {.column_count = 2 + ARRAY_COUNT(account_properties)};
+    struct buffer list = buffer_of(link->arena);
+    for (size_t i = 0; i < ARRAY_COUNT(account_properties); i++)
+        buffer_printf(&list, ", %s", account_properties[i].expression);
+    if (!query_fetch(link, &rows, "SELECT user, host%s FROM mysql.user WHERE " COPIED_ACCOUNTS,
+                     arena_text(link->arena, buffer_slice(&list))))
+        return false;
+    for (size_t i = 0; i < rows.count; i++)
+        if (!account_add(link, &rows.cells[i * rows.column_count], facts)) return false;
     return true;
 }

@@ -27,6 +27,19 @@ struct comparison {
 
 /* ---- definitions ---- */
 
+static bool privileges_note(struct query_link *link, const struct choice *choice) {
+    static const char *const needed[] = {"SELECT", "SHOW VIEW", "TRIGGER", "EVENT"};
+    for (size_t i = 0; i < ARRAY_COUNT(needed); i++) {
+        bool has_privilege;
+        if (!listing_has_privilege(link, choice, needed[i], &has_privilege)) return false;
+        if (!has_privilege)
+            printf("note: the account on %s may lack %s, and objects that it cannot see are not "
+                   "compared\n",
+                   link->name, needed[i]);
+    }
+    return true;
+}
+
 /* The follower may lack DDL that was under way. So a difference counts only if two readings agree,
  * between which the follower has caught up. */
 static bool definitions_read(struct comparison *comparison) {
@@ -39,7 +52,9 @@ static bool definitions_read(struct comparison *comparison) {
             const uint64_t before = facts[side].fingerprint;
             struct listing *listing = &comparison->listings[side];
             if (!listing_read(comparison->links[side], choice, listing) ||
-                !server_facts_read(comparison->links[side], choice, listing, &facts[side]))
+                !server_facts_read(comparison->links[side], choice, listing, &facts[side]) ||
+                (comparison->options->has_accounts &&
+                 !server_facts_add_accounts(comparison->links[side], &facts[side])))
                 return false;
             is_steady &= facts[side].fingerprint == before;
         }
@@ -174,6 +189,8 @@ enum compare_outcome compare_servers(const struct compare_options *options,
                follower->link == NULL                          ? ""
                : follower->link == comparison.links[SIDE_HERE] ? ", its source"
                                                                : ", its replica");
+    for (enum side side = 0; side < SIDE_COUNT; side++)
+        if (!privileges_note(comparison.links[side], &options->choice)) return COMPARE_FAILED;
     if (!definitions_read(&comparison)) return COMPARE_FAILED;
     comparison.findings.definition_count = facts_compare(comparison.facts, FACTS_PRINTED);
     comparison.crew = crew_open(crew_options);

@@ -22,8 +22,8 @@ const char *object_kind_name(enum object_kind kind) {
 /* Returns a definition without the table option AUTO_INCREMENT, which every insert changes. */
 static const char *without_counter(struct arena *arena, const char *statement) {
     static const char option[] = " AUTO_INCREMENT=";
-    const char *counter = strstr(statement, option);
-    if (counter == NULL) return statement;
+    const char *counter = shown_find(statement, option);
+    if (*counter == '\0') return statement;
     const char *rest = counter + strlen(option);
     return arena_printf(arena, "%.*s%s", (int)(counter - statement), statement,
                         rest + strspn(rest, "0123456789"));
@@ -49,32 +49,63 @@ struct import_table *catalog_table_named(const struct import_catalog *catalog, c
 
 /* ---- tables ---- */
 
+/* Returns whether an expression has a marked column, or a function that reads a setting. */
+static bool may_use_session(struct arena *arena, const struct table_definition *table,
+                            const bool *is_marked, const char *expression) {
+    for (uint32_t i = 0; i < table->column_count && expression[0] != '\0'; i++) {
+        if (!is_marked[i]) continue;
+        const char *name = query_name(arena, arena_text(arena, table->columns[i].name));
+        for (const char *at = name; *at != '\0'; at++)
+            if ((uint8_t)*at > 0x7f || *at == '\'' || *at == '\\')
+                return true; /* MySQL lists these bytes in another form. */
+        if (strcasestr(expression, name) != NULL) return true;
+    }
+    static const char *const words[] = {"unix",         "dayname(", "monthname(",
+                                        "date_format(", "week(",    " / "};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++)
+        if (strstr(expression, words[i]) != NULL) return true;
+    return false;
+}
+
 /* An index has the value that a VIRTUAL column had in the session that wrote the row, which may
- * have had another time zone. The copy reads the column from there, if the index has it whole. */
+ * have had another time zone or locale. The copy reads the column from there, if the index has it
+ * whole and a primary key leads to the row. No query returns the entries of a functional index. */
 static bool read_virtual_indexes(struct importer *import, const char *where,
                                  struct import_table *table) {
     const struct table_definition *definition = &table->listed->definition;
-    struct query_result rows = {.column_count = 2};
-    bool may_use_zone = false;
-    for (uint32_t i = 0; i < table_visible_column_count(definition); i++)
-        may_use_zone |=
-            definition->columns[i].type.kind == COLUMN_TIMESTAMP ||
-            strstr(arena_text(import->arena, definition->columns[i].default_text), "unix") != NULL;
-    if (!may_use_zone || !table_has_virtual(definition) || table_row_id_column(definition) >= 0)
-        return true;
-    if (!query_fetch(&import->source, &rows,
-                     "SELECT column_name, index_name FROM information_schema.statistics WHERE %s "
-                     "AND sub_part IS NULL AND is_visible = 'YES'",
-                     where))
+    struct arena *arena = import->arena;
+    struct query_result rows = {.column_count = 4};
+    bool *is_marked = arena_array(arena, bool, definition->column_count);
+    const char **indexes = arena_array(arena, const char *, definition->column_count);
+    for (uint32_t i = 0; i < definition->column_count; i++)
+        is_marked[i] = definition->columns[i].type.kind == COLUMN_TIMESTAMP;
+    for (uint32_t i = 0; i < definition->column_count; i++)
+        is_marked[i] |= column_is_virtual(&definition->columns[i]) &&
+                        may_use_session(arena, definition, is_marked,
+                                        arena_text(arena, definition->columns[i].default_text));
+    if (!query_fetch(
+            &import->source, &rows,
+            "SELECT column_name, index_name, expression, sub_part IS NULL AND is_visible = 'YES' "
+            "FROM information_schema.statistics WHERE %s ORDER BY 4 DESC, 2",
+            where))
         return false;
     for (uint32_t i = 0; i < rows.count; i++) {
         const int32_t column =
             table_find_column(definition, slice_of_text(query_cell(&rows, i, 0)));
-        if (column < 0 || !column_is_virtual(&definition->columns[column])) continue;
-        if (table->virtual_indexes == NULL)
-            table->virtual_indexes =
-                arena_array(import->arena, const char *, definition->column_count);
-        table->virtual_indexes[column] = query_name(import->arena, query_cell(&rows, i, 1));
+        const char *index = query_name(arena, query_cell(&rows, i, 1));
+        const bool is_wanted = column >= 0 && is_marked[column] &&
+                               column_is_virtual(&definition->columns[column]) &&
+                               indexes[column] == NULL;
+        if (is_wanted && query_cell(&rows, i, 3)[0] == '1' && table_row_id_column(definition) < 0) {
+            indexes[column] = index;
+            table->virtual_indexes = indexes;
+        } else if (is_wanted ||
+                   may_use_session(arena, definition, is_marked, query_cell(&rows, i, 2))) {
+            table->recomputed_indexes =
+                table->recomputed_indexes == NULL
+                    ? index
+                    : arena_printf(arena, "%s, %s", table->recomputed_indexes, index);
+        }
     }
     return true;
 }
@@ -89,9 +120,9 @@ static bool read_table(struct importer *import, const struct listed_table *liste
                                    .database = listed->database,
                                    .title = listed->title,
                                    .obstacle = listed->obstacle};
-    if (strcmp(listed->engine, "InnoDB") != 0)
+    if (strcmp(listed->engine, "InnoDB") != 0 && !copy_lacks_snapshot(listed))
         object.obstacle = arena_printf(
-            arena, "its engine %s has no snapshots; convert it to InnoDB", listed->engine);
+            arena, "its engine %s cannot be copied; convert it to InnoDB", listed->engine);
     if (!shown_table(&import->source, listed, &object.statement)) return false;
     catalog_add(import, object);
     *table_out = (struct import_table){
@@ -135,8 +166,8 @@ static const struct program_kind program_kinds[] = {
 /* An event must not run on both servers, because its changes also arrive by replication. */
 static void event_disable(struct arena *arena, struct import_object *event) {
     static const char enabled[] = " PRESERVE ENABLE ";
-    const char *at = strstr(event->statement, " PRESERVE ");
-    event->is_enabled = at != NULL && strncmp(at, enabled, strlen(enabled)) == 0;
+    const char *at = shown_find(event->statement, " PRESERVE ");
+    event->is_enabled = strncmp(at, enabled, strlen(enabled)) == 0;
     if (event->is_enabled)
         event->statement =
             arena_printf(arena, "%.*s PRESERVE DISABLE %s", (int)(at - event->statement),
@@ -213,7 +244,7 @@ static bool read_database(struct importer *import, const char *database) {
     catalog_add(import, (struct import_object){.kind = OBJECT_DATABASE,
                                                .title = title,
                                                .statement = shown.count > 0 ? shown.cells[1] : ""});
-    if (shown.count > 0 && strstr(shown.cells[1], "/* READ ONLY = 1 */") != NULL)
+    if (shown.count > 0 && *shown_find(shown.cells[1], "/* READ ONLY = 1 */") != '\0')
         catalog_add(import, (struct import_object){
                                 .kind = OBJECT_READ_ONLY,
                                 .title = title,
@@ -234,18 +265,18 @@ static bool read_database(struct importer *import, const char *database) {
 /* ---- accounts ---- */
 
 static bool has_known_plugin(const struct import_object *account) {
-    return strstr(account->statement, " WITH 'caching_sha2_password'") != NULL ||
-           strstr(account->statement, " WITH 'mysql_native_password'") != NULL;
+    return *shown_find(account->statement, " WITH 'caching_sha2_password'") != '\0' ||
+           *shown_find(account->statement, " WITH 'mysql_native_password'") != '\0';
 }
 
 /* The target keeps its own root@localhost, through which the tool manages it. */
 static bool read_accounts(struct importer *import) {
     struct arena *arena = import->arena;
-    struct query_result accounts = {.column_count = 2};
+    struct query_result accounts = {.column_count = 3};
     if (!query_execute(&import->source, "SET print_identified_with_as_hex = 1") ||
         !query_fetch(&import->source, &accounts,
-                     "SELECT user, host FROM mysql.user WHERE user NOT LIKE 'mysql.%%' AND "
-                     "(user, host) <> ('root', 'localhost') ORDER BY user, host"))
+                     "SELECT user, host, IF(password_expired = 'Y', password_lifetime, NULL) FROM "
+                     "mysql.user WHERE " COPIED_ACCOUNTS " ORDER BY user, host"))
         return false;
     for (uint32_t i = 0; i < accounts.count; i++) {
         struct import_object object = {
@@ -264,6 +295,13 @@ static bool read_accounts(struct importer *import) {
             object.statement = grants.cells[k];
             catalog_add(import, object);
         }
+        /* SHOW CREATE USER leaves out the lifetime of a password that has expired. */
+        const char *days = query_cell(&accounts, i, 2);
+        if (days[0] == '\0' || object.obstacle != NULL) continue;
+        object.statement =
+            arena_printf(arena, "ALTER USER %s PASSWORD EXPIRE %s", object.title,
+                         days[0] == '0' ? "NEVER" : arena_printf(arena, "INTERVAL %s DAY", days));
+        catalog_add(import, object);
     }
     return true;
 }

@@ -8,6 +8,8 @@
  *
  *   (IMPORT-COPY-1) A thread holds at most one batch and one row in memory.
  *   (IMPORT-COPY-2) A table without a key is a single chunk, so its rows keep their order.
+ *   (IMPORT-COPY-3) A table without snapshots counts as copied only if it has the same checksum
+ *       before the snapshot and after its copy. The comparison finds a change that was undone.
  */
 #include "base/codec/base64.h"
 #include "binlog/format/rows.h"
@@ -119,6 +121,33 @@ static bool rows_copy(struct batch *batch) {
     return true;
 }
 
+bool copy_lacks_snapshot(const struct listed_table *table) {
+    static const char *const engines[] = {"MyISAM", "MEMORY"};
+    for (size_t i = 0; i < ARRAY_COUNT(engines); i++)
+        if (strcmp(table->engine, engines[i]) == 0) return true;
+    return false;
+}
+
+bool copy_checksum(struct query_link *link, const struct listed_table *table,
+                   const char **checksum_out) {
+    struct query_result rows = {.column_count = 2};
+    const bool is_read =
+        !copy_lacks_snapshot(table) || query_fetch(link, &rows, "CHECKSUM TABLE %s", table->title);
+    *checksum_out = rows.count > 0 ? rows.cells[1] : "";
+    return is_read;
+}
+
+/* IMPORT-COPY-3 */
+static bool is_unchanged(struct query_link *link, const struct import_table *table) {
+    const char *checksum;
+    if (!copy_checksum(link, table->listed, &checksum)) return false;
+    if (strcmp(checksum, table->checksum) == 0) return true;
+    log_error("%s was written during the copy, and %s has no snapshots. Stop those writes, or "
+              "convert it to InnoDB.",
+              table->listed->title, table->listed->engine);
+    return false;
+}
+
 static bool chunk_copy(struct crew_thread *thread, const struct chunk *chunk, void *context) {
     struct copy *copy = context;
     const struct import_table *table = &copy->catalog->tables[chunk->table];
@@ -137,7 +166,8 @@ static bool chunk_copy(struct crew_thread *thread, const struct chunk *chunk, vo
     parallel_lock(thread->parallel);
     const bool is_last = --copy->chunks_left[chunk->table] == 0;
     parallel_unlock(thread->parallel);
-    return !is_last || progress_add_table(&thread->links[SIDE_HERE], table);
+    return !is_last || (is_unchanged(&thread->links[SIDE_THERE], table) &&
+                        progress_add_table(&thread->links[SIDE_HERE], table));
 }
 
 bool copy_tables(struct importer *import, struct crew *crew) {

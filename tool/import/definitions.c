@@ -10,14 +10,18 @@
 #include "row/mysql_error.h"
 #include "tool/import/import.h"
 
+enum { OBSTACLE_BYTES_MAX = 2048 };
+
 static void obstacle(uint32_t *count_io, const char *subject, const char *reason) {
     printf("  obstacle: %s: %s\n", subject, reason);
     (*count_io)++;
 }
 
 void definitions_print_obstacle(const struct import_object *object) {
-    printf("  obstacle: %s %s: %s\n", object_kind_name(object->kind), object->title,
-           object->obstacle);
+    char line[OBSTACLE_BYTES_MAX];
+    snprintf(line, sizeof line, "  obstacle: %s %s: %s", object_kind_name(object->kind),
+             object->title, object->obstacle);
+    report_line(line);
 }
 
 /* ---- checks ---- */
@@ -27,15 +31,14 @@ void definitions_print_obstacle(const struct import_object *object) {
 static bool check_privileges(struct importer *import, uint32_t *count_io) {
     static const char *const needed[] = {"SELECT",  "RELOAD", "SHOW VIEW",
                                          "TRIGGER", "EVENT",  "REPLICATION SLAVE"};
-    const char *grant;
-    if (!query_value(&import->source, &grant, "SHOW GRANTS")) return false;
-    const char *end = strstr(grant, " ON *.* TO ");
-    const char *global =
-        arena_text(import->arena, slice_of(grant, end == NULL ? 0 : (size_t)(end - grant)));
-    for (size_t i = 0; i < ARRAY_COUNT(needed) && strstr(global, "ALL PRIVILEGES") == NULL; i++)
-        if (strstr(global, needed[i]) == NULL)
+    for (size_t i = 0; i < ARRAY_COUNT(needed); i++) {
+        bool has_privilege;
+        if (!listing_has_privilege(&import->source, &import->choice, needed[i], &has_privilege))
+            return false;
+        if (!has_privilege)
             obstacle(count_io, "the account on MySQL",
                      arena_printf(import->arena, "it needs %s ON *.*", needed[i]));
+    }
     return true;
 }
 
@@ -182,7 +185,7 @@ bool definitions_enable_events(struct importer *import) {
     static const char create[] = "CREATE ";
     for (uint32_t i = 0; i < import->catalog.object_count; i++) {
         const struct import_object *event = &import->catalog.objects[i];
-        const char *end = event->is_enabled ? strstr(event->statement, " EVENT ") : NULL;
+        const char *end = event->is_enabled ? shown_find(event->statement, " EVENT ") : NULL;
         if (end == NULL) continue;
         /* Without the DEFINER clause, the tool's account would become the definer. */
         const char *definer = event->statement + strlen(create);

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "io/log.h"
+#include "io/loop.h"
 #include "io/memory.h"
 #include "tool/import/import.h"
 #include "tool/tool.h"
@@ -32,14 +33,14 @@ static const char usage[] =
     "Without a database it moves all of them, and the accounts. Run it again to resume, or to\n"
     "compare again. MySQL's password may also be given in the environment variable MYSQL_PWD.";
 
-enum { SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20 };
+enum { SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20, CUT_OVER_LOCK_WAIT_S = 5 };
 /* The cut-over begins only when the target has caught up within this time. */
 #define CUT_OVER_LAG_US_MAX 2000000
 
 struct import_options {
     struct sql_options target;
     char *source_ca_file;
-    uint64_t thread_count, chunk_rows, source_tls;
+    uint64_t thread_count, chunk_rows, pause_ms_max, source_tls;
     bool only_checks, cuts_over, omits_accounts;
 };
 
@@ -94,8 +95,16 @@ static bool import_check(struct importer *import, const struct import_options *o
         !definitions_check_target(import, &existing_count) ||
         (options->only_checks && existing_count == 0 && !import_rehearse(import, source, &count)))
         return false;
-    for (uint32_t i = 0; i < catalog->listing.table_count; i++)
-        bytes += catalog->tables[i].listed->estimated_bytes;
+    for (uint32_t i = 0; i < catalog->listing.table_count; i++) {
+        const struct import_table *table = &catalog->tables[i];
+        bytes += table->listed->estimated_bytes;
+        if (table->recomputed_indexes != NULL)
+            report_line(arena_printf(
+                import->arena,
+                "  note: the entries of %s on %s are computed again, so they may differ for rows "
+                "that were not written in UTC and with default settings",
+                table->recomputed_indexes, table->listed->title));
+    }
     printf("  databases: %u, tables: %u, rows: about %llu MiB\n", catalog->listing.database_count,
            catalog->listing.table_count, (unsigned long long)(bytes / MIB));
     return is_free_of_obstacles(count + existing_count);
@@ -103,18 +112,39 @@ static bool import_check(struct importer *import, const struct import_options *o
 
 /* ---- copying ---- */
 
+static bool snapshot_begin(struct importer *import, struct crew *crew,
+                           struct import_position *position_out) {
+    struct pause pause = {.link = &import->source,
+                          .duration_us_max = import->crew.pause_ms_max * 1000,
+                          .until_us =
+                              clock_monotonic_us() + (uint64_t)COMPARE_TIMEOUT_S_DEFAULT * 1000000};
+    enum status status = STATUS_BUSY;
+    while (status == STATUS_BUSY && pause_begin(&pause)) {
+        const bool is_begun =
+            channel_source_position(import, position_out) && crew_snapshot(crew, SIDE_THERE);
+        status = pause_end(&pause, is_begun ? STATUS_OK : STATUS_INVALID);
+    }
+    return status == STATUS_OK;
+}
+
 /* Takes a snapshot of the source, and makes the catalog that of the snapshot (TOOL-IMPORT-3). */
 static bool import_snapshot(struct importer *import, struct crew *crew,
                             struct import_position *position_out) {
-    if (!catalog_read(import)) return false;
+    if (import->catalog.object_count == 0 && !catalog_read(import)) return false;
     for (uint32_t attempt = 0; attempt < SNAPSHOT_ATTEMPTS_MAX; attempt++) {
-        const uint64_t before = import->catalog.fingerprint;
-        if (!crew_pause_commits(&import->source)) return false;
-        const bool is_begun =
-            channel_source_position(import, position_out) && crew_snapshot(crew, SIDE_THERE);
-        if (!crew_resume_commits(&import->source) || !is_begun || !catalog_read(import))
-            return false;
-        if (import->catalog.fingerprint == before) return true;
+        const struct import_catalog before = import->catalog;
+        const uint32_t count = before.listing.table_count;
+        for (uint32_t i = 0; i < count; i++)
+            if (!copy_checksum(&import->source, before.tables[i].listed,
+                               &before.tables[i].checksum))
+                return false;
+        if (!snapshot_begin(import, crew, position_out) || !catalog_read(import)) return false;
+        if (import->catalog.fingerprint != before.fingerprint ||
+            import->catalog.listing.table_count != count)
+            continue;
+        for (uint32_t i = 0; i < count; i++)
+            import->catalog.tables[i].checksum = before.tables[i].checksum;
+        return true;
     }
     log_error(
         "the definitions on MySQL keep changing. Run the command again when its DDL is done.");
@@ -198,8 +228,9 @@ static bool import_is_whole(struct importer *import) {
 }
 
 static bool import_follow(struct importer *import) {
-    const struct compare_options options = {import->choice, COMPARE_NAMED_ROWS_DEFAULT,
-                                            COMPARE_TIMEOUT_S_DEFAULT};
+    const struct compare_options options = {.choice = import->choice,
+                                            .named_rows_max = COMPARE_NAMED_ROWS_DEFAULT,
+                                            .timeout_s = COMPARE_TIMEOUT_S_DEFAULT};
     uint64_t duration_us;
     printf("Replicating on the channel '" IMPORT_CHANNEL "'\n");
     if (!channel_define(import, CHANNEL_ALL_TABLES) || !channel_start(import) ||
@@ -235,7 +266,9 @@ static bool import_cut_over(struct importer *import) {
     const char *gtids, *own_gtids, *has_binlog;
     uint64_t duration_us;
     printf("Cutting over\n");
+    /* While super_read_only waits for a long write, it holds back all others. */
     if (!cut_over_approach(import) ||
+        !query_execute(&import->source, "SET lock_wait_timeout = %d", CUT_OVER_LOCK_WAIT_S) ||
         !query_execute(&import->source, "SET GLOBAL super_read_only = ON"))
         return false;
     const bool is_done =
@@ -298,7 +331,8 @@ static bool import_begin(struct importer *import, const struct import_options *o
     import->crew = (struct crew_options){.links = {&import->target, &import->source},
                                          .command = "import",
                                          .thread_count = options->thread_count,
-                                         .chunk_rows = options->chunk_rows};
+                                         .chunk_rows = options->chunk_rows,
+                                         .pause_ms_max = options->pause_ms_max};
     import->has_accounts = import->choice.database_count == 0 && !options->omits_accounts;
     import->source_servers.ca_file = options->source_ca_file;
     import->source_servers.tls =
@@ -329,9 +363,10 @@ static bool import_main(const struct import_options *options, const char *url) {
 }
 
 int tool_import(int argument_count, char **arguments) {
-    enum { OWN_SETTING_COUNT = 7 };
+    enum { OWN_SETTING_COUNT = 8 };
     struct import_options options = {.thread_count = CREW_THREADS_DEFAULT,
-                                     .chunk_rows = CHUNK_ROWS_DEFAULT};
+                                     .chunk_rows = CHUNK_ROWS_DEFAULT,
+                                     .pause_ms_max = PAUSE_MS_DEFAULT};
     struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT] = {
         tool_flag_setting("check", &options.only_checks, "Only list the obstacles to the import."),
         tool_flag_setting("cut-over", &options.cuts_over,
@@ -347,6 +382,7 @@ int tool_import(int argument_count, char **arguments) {
          .what = "NUMBER",
          .help = "Copy and compare with this many connections."},
         crew_chunk_setting(&options.chunk_rows),
+        pause_setting(&options.pause_ms_max),
         {.name = "source-ssl",
          .kind = SETTING_CHOICE,
          .value = &options.source_tls,

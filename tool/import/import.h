@@ -41,9 +41,11 @@ struct import_object {
 
 struct import_table {
     const struct listed_table *listed;
-    const char **virtual_indexes; /* for struct typed_scan */
-    struct query_result parents;  /* The database and name of each table that it references. */
-    uint64_t counter;             /* The option AUTO_INCREMENT, or 0. */
+    const char **virtual_indexes;   /* for struct typed_scan */
+    const char *recomputed_indexes; /* Those that may depend on a session and cannot be read. */
+    struct query_result parents;    /* The database and name of each table that it references. */
+    uint64_t counter;               /* The option AUTO_INCREMENT, or 0. */
+    const char *checksum;           /* From before the snapshot, if the engine has none. */
     bool is_copied;
 };
 
@@ -96,6 +98,8 @@ bool definitions_enable_events(struct importer *import);
 
 /* ---- shown.c ---- */
 
+/* Returns the first `word` outside of quotes, or the end of the text. */
+const char *shown_find(const char *at, const char *word);
 /* Returns the CREATE TABLE of a table of the source. */
 bool shown_table(struct query_link *link, const struct listed_table *table, const char **text_out);
 /* Returns the option AUTO_INCREMENT of such a text, or 0. */
@@ -105,6 +109,11 @@ const char *shown_quote_anonymous(struct arena *arena, const char *statement);
 
 /* ---- copy.c ---- */
 
+/* Returns whether the table's engine stores its own rows, but without snapshots. */
+bool copy_lacks_snapshot(const struct listed_table *table);
+/* Reads CHECKSUM TABLE of such a table. The result is the empty text for any other. */
+bool copy_checksum(struct query_link *link, const struct listed_table *table,
+                   const char **checksum_out);
 /* Copies the tables that are not copied yet, and records each in the progress table. */
 bool copy_tables(struct importer *import, struct crew *crew);
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "row/table/implicit_index.h"
 #include "tool/import/import.h"
 
 static const char *text_replace(struct arena *arena, const char *text, const char *from,
@@ -17,14 +18,13 @@ static const char *text_replace(struct arena *arena, const char *text, const cha
 /* Returns the end of the quoted name or string that begins at `at`, or else the next byte. */
 static const char *token_end(const char *at) {
     const char quote = *at++;
-    if (quote != '\'' && quote != '`') return at;
+    if (quote != '\'' && quote != '`' && quote != '"') return at;
     while (*at != '\0' && *at != quote)
         at += quote == '\'' && at[0] == '\\' && at[1] != '\0' ? 2 : 1;
     return at + (*at != '\0');
 }
 
-/* Returns the first `word` outside of quotes, or the end of the text. */
-static const char *word_find(const char *at, const char *word) {
+const char *shown_find(const char *at, const char *word) {
     while (*at != '\0' && strncmp(at, word, strlen(word)) != 0) at = token_end(at);
     return at;
 }
@@ -46,17 +46,17 @@ static bool column_restore(struct query_link *link, const struct listed_table *t
                            const struct column_definition *column, const char **text_io) {
     struct arena *arena = link->arena;
     const char *name = query_name(arena, arena_text(arena, column->name));
-    const char *head = arena_printf(arena, "\n  %s ", name), *type = word_find(*text_io, head);
+    const char *head = arena_printf(arena, "\n  %s ", name), *type = shown_find(*text_io, head);
     if (*type == '\0') return true; /* The table has been altered meanwhile (TOOL-IMPORT-3). */
     type += strlen(head);
     if (column->type.member_count > 0) {
-        const char *end = word_find(type, ")");
+        const char *end = shown_find(type, ")");
         *text_io = text_replace(arena, *text_io, type, end + (*end != '\0'),
                                 listing_members_text(&column->type, arena));
         return true;
     }
-    const char *shown = word_find(type, " DEFAULT '"), *exact;
-    if (shown >= word_find(type, "\n")) return true;
+    const char *shown = shown_find(type, " DEFAULT '"), *exact;
+    if (shown >= shown_find(type, "\n")) return true;
     shown += strlen(" DEFAULT ");
     if (!default_read(link, table, name, &exact)) return false;
     if (exact[0] != '\0')
@@ -67,13 +67,50 @@ static bool column_restore(struct query_link *link, const struct listed_table *t
     return true;
 }
 
+/* MySQL drops an index that it has made for a foreign key as soon as another one can serve, but it
+ * does not show which indexes those are. So this gives an empty copy of the table a second index
+ * on the same columns. An index counts as declared if the copy cannot be made. */
+static bool index_is_implicit(struct query_link *link, const struct listed_table *table,
+                              const char *head, const char *columns) {
+    struct arena *arena = link->arena;
+    const char *copy = query_full_name(arena, table->database, "tessera: an index");
+    const char *const steps[] = {
+        arena_printf(arena, "DROP TEMPORARY TABLE IF EXISTS %s", copy),
+        arena_printf(arena, "CREATE TEMPORARY TABLE %s LIKE %s", copy, table->title),
+        arena_printf(arena, "ALTER TABLE %s ADD KEY `tessera: an index` %s", copy, columns)};
+    struct query_result shown = {.column_count = 2};
+    for (size_t i = 0; i < ARRAY_COUNT(steps); i++)
+        if (sql_link_run(&link->link, slice_of_text(steps[i])) != STATUS_OK) return false;
+    return query_fetch(link, &shown, "SHOW CREATE TABLE %s", copy) && shown.count > 0 &&
+           *shown_find(shown.cells[1], head) == '\0';
+}
+
+static const char *implicit_indexes_mark(struct query_link *link, const struct listed_table *table,
+                                         const char *text) {
+    struct arena *arena = link->arena;
+    for (const char *at = text; *(at = shown_find(at, "\n  KEY ")) != '\0';) {
+        const char *open = shown_find(at, "("), *end = shown_find(open, ")");
+        const char *head = arena_printf(arena, "%.*s", (int)(open - at), at);
+        const char *columns = arena_printf(arena, "%.*s)", (int)(end - open), open);
+        at = end;
+        if (*end == '\0' ||
+            *shown_find(end, arena_printf(arena, " FOREIGN KEY %s", columns)) == '\0' ||
+            !index_is_implicit(link, table, head, columns))
+            continue;
+        const size_t offset = (size_t)(end - text);
+        text = text_replace(arena, text, end + 1, end + 1, " COMMENT '" IMPLICIT_INDEX_COMMENT "'");
+        at = text + offset;
+    }
+    return text;
+}
+
 bool shown_table(struct query_link *link, const struct listed_table *table, const char **text_out) {
     struct query_result shown = {.column_count = 2};
     if (!query_execute(link, "SET character_set_results = binary") ||
         !query_fetch(link, &shown, "SHOW CREATE TABLE %s", table->title) ||
         !query_execute(link, "SET character_set_results = utf8mb4"))
         return false;
-    *text_out = shown.count > 0 ? shown.cells[1] : "";
+    *text_out = shown.count > 0 ? implicit_indexes_mark(link, table, shown.cells[1]) : "";
     for (uint32_t i = 0; i < table->definition.column_count; i++) {
         const struct column_definition *column = &table->definition.columns[i];
         if ((column->type.member_count > 0 || column->type.kind == COLUMN_FLOAT) &&
@@ -85,11 +122,11 @@ bool shown_table(struct query_link *link, const struct listed_table *table, cons
 
 uint64_t shown_counter(const char *text) {
     static const char option[] = " AUTO_INCREMENT=";
-    const char *at = word_find(text, option);
+    const char *at = shown_find(text, option);
     return *at == '\0' ? 0 : strtoull(at + strlen(option), NULL, 10);
 }
 
 const char *shown_quote_anonymous(struct arena *arena, const char *statement) {
-    const char *at = word_find(statement, " ``@");
+    const char *at = shown_find(statement, " ``@");
     return *at == '\0' ? statement : text_replace(arena, statement, at, at + strlen(" ``"), " ''");
 }

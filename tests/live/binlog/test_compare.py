@@ -108,6 +108,15 @@ DROP TABLE e.gone""")
             assert line in text
 
 
+def test_accounts_are_compared_on_request(east, west, source, replica):
+    run_all(source, "CREATE USER ann IDENTIFIED BY 'a'\nGRANT SELECT ON d.* TO ann")
+    compare(west, east.port, "--table", "d.hot", "--accounts")
+    run_all(replica, "ALTER USER ann IDENTIFIED BY 'b'\nGRANT DROP ON e.* TO ann\nCREATE USER bob")
+    text = compare(west, east.port, "--table", "d.hot", "--accounts", status=DIFFERENT)
+    for line in ("account 'ann'@'%': the password", "GRANT DROP ON `e`.* TO `ann`@`%`: extra here", "'bob'@'%': extra here", "3 definitions"):
+        assert line in text
+
+
 def test_what_cannot_be_compared_is_a_failure(east, west, store, source):
     compare(east, free_port(), status=FAILED)
     assert "neither side has" in compare(east, west.port, "--table", "d.typo", status=FAILED)

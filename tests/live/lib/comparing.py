@@ -3,6 +3,7 @@ import contextlib
 import re
 import subprocess
 import threading
+import time
 
 import pymysql
 
@@ -70,20 +71,23 @@ def expect_named(text, changed):
 
 @contextlib.contextmanager
 def hot_writes(port, pause=0.001):
-    stop, errors = threading.Event(), []
+    """Yields a list, which receives the duration of each write in seconds."""
+    stop, errors, durations = threading.Event(), [], []
 
     def write():
         try:
             with connect(port) as connection:
                 while not stop.wait(pause):
+                    start = time.monotonic()
                     run(connection, "UPDATE d.hot, d.log SET hot.n = hot.n + 1, log.n = log.n + 1")
+                    durations.append(time.monotonic() - start)
         except pymysql.Error as error:
             errors.append(error)
 
     writer = threading.Thread(target=write)
     writer.start()
     try:
-        yield
+        yield durations
     finally:
         stop.set()
         writer.join()
