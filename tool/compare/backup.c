@@ -157,7 +157,7 @@ static void changes_sum(struct backup_comparison *comparison) {
 
 /* ---- rows ---- */
 
-static bool table_read(struct tally *tally) {
+static bool table_read(struct row_tally *tally) {
     struct backup_reader *reader = tally->context;
     reader->status = backup_rows_read_files(reader);
     if (reader->status == STATUS_OK) reader->status = backup_rows_read_cluster(reader);
@@ -171,13 +171,14 @@ static enum status table_work(struct job *job, void *context) {
     struct table_pair *pair = reader->table->pair;
     const struct table_definition *here = pair->tables[SIDE_HERE],
                                   *there = pair->tables[SIDE_THERE];
-    reader->tally = (struct tally){.pair = pair,
-                                   .arena = &job->arena,
-                                   .row_arena = &reader->row_arena,
-                                   .parallel = context,
-                                   .named_rows_max = reader->comparison->options->named_rows_max,
-                                   .read = table_read,
-                                   .context = reader};
+    reader->tally =
+        (struct row_tally){.pair = pair,
+                           .arena = &job->arena,
+                           .row_arena = &reader->row_arena,
+                           .parallel = context,
+                           .named_rows_max = reader->comparison->options->named_rows_max,
+                           .read = table_read,
+                           .context = reader};
     reader->reads_changes = false;
     pair->different_count = 0;
     if (!tally_sum(&reader->tally) || reader->tally.sum == reader->table->change_sum)

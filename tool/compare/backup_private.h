@@ -42,7 +42,7 @@ struct backup_reader {
     struct job job;
     struct arena row_arena;
     struct backup_table *table;
-    struct tally tally;
+    struct row_tally tally;
     bool reads_changes;
     enum status status;
 };

@@ -104,7 +104,7 @@ static void crew_add_chunk(struct crew *crew, uint32_t table, const char *condit
 
 void crew_add_whole(struct crew *crew, uint32_t number) { crew_add_chunk(crew, number, "TRUE"); }
 
-struct slice crew_chunk_key(const struct listed_table *table) {
+struct slice crew_chunk_key(const struct server_table *table) {
     const struct table_definition *definition = &table->definition;
     const struct column_definition *first =
         &definition->columns[table_primary(definition)->parts[0].column];
@@ -118,7 +118,7 @@ static uint64_t key_parse(const char *text) {
     return text[0] == '-' ? (uint64_t)strtoll(text, NULL, 10) : strtoull(text, NULL, 10);
 }
 
-bool crew_add_ranges(struct crew *crew, const struct listed_table *table, uint32_t number) {
+bool crew_add_ranges(struct crew *crew, const struct server_table *table, uint32_t number) {
     struct query_link *link = crew->options.links[SIDE_THERE];
     struct arena *arena = link->arena;
     const char *key = query_name(arena, arena_text(arena, crew_chunk_key(table)));

@@ -55,9 +55,9 @@ bool crew_execute(struct crew *crew, enum side side, const char *statement);
 bool crew_snapshot(struct crew *crew, enum side side);
 
 /* Returns the first column of the primary key if it is an integer, or else an empty name. */
-struct slice crew_chunk_key(const struct listed_table *table);
+struct slice crew_chunk_key(const struct server_table *table);
 /* Adds chunks for ranges of that column of a table of SIDE_THERE, or else a single chunk. */
-bool crew_add_ranges(struct crew *crew, const struct listed_table *table, uint32_t number);
+bool crew_add_ranges(struct crew *crew, const struct server_table *table, uint32_t number);
 void crew_add_whole(struct crew *crew, uint32_t number);
 
 struct crew_work {

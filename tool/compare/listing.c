@@ -44,14 +44,14 @@ bool listing_parse_url(struct arena *arena, const char *text, struct sql_servers
 }
 
 static int table_order(const void *left, const void *right) {
-    const struct listed_table *a = left, *b = right;
+    const struct server_table *a = left, *b = right;
     const int order = strcmp(a->database, b->database);
     return order != 0 ? order : strcmp(a->name, b->name);
 }
 
-const struct listed_table *listing_find(const struct listing *listing, const char *database,
+const struct server_table *listing_find(const struct listing *listing, const char *database,
                                         const char *name) {
-    const struct listed_table key = {.database = database, .name = name};
+    const struct server_table key = {.database = database, .name = name};
     if (listing->table_count == 0) return NULL;
     return bsearch(&key, listing->tables, listing->table_count, sizeof key, table_order);
 }
@@ -118,7 +118,7 @@ static struct slice member_parse(const char **at_io, struct arena *arena) {
 
 /* Creates an empty temporary table with an integer key and the type of a quoted column. Returns
  * its quoted name, or NULL without a message. */
-static const char *column_copy(struct query_link *link, const struct listed_table *table,
+static const char *column_copy(struct query_link *link, const struct server_table *table,
                                const char *column) {
     const char *copy = query_full_name(link->arena, table->database, "tessera: a column");
     const char *drop = arena_printf(link->arena, "DROP TEMPORARY TABLE IF EXISTS %s", copy);
@@ -143,7 +143,7 @@ static enum status member_select(struct query_link *link, const char *query,
 }
 
 /* LISTING-1 */
-static bool members_recover(struct query_link *link, struct listed_table *table,
+static bool members_recover(struct query_link *link, struct server_table *table,
                             const struct column_definition *column, struct slice *members) {
     struct arena *arena = link->arena;
     const char *name = query_name(arena, arena_text(arena, column->name));
@@ -173,7 +173,7 @@ static bool members_recover(struct query_link *link, struct listed_table *table,
     return true;
 }
 
-static bool members_read(struct query_link *link, struct listed_table *table, const char *text,
+static bool members_read(struct query_link *link, struct server_table *table, const char *text,
                          struct column_definition *column) {
     struct column_type *type = &column->type;
     struct slice *members = NULL;
@@ -252,7 +252,7 @@ static uint8_t options_of(const char *extra) {
                      (strstr(extra, "INVISIBLE") != NULL ? COLUMN_INVISIBLE : 0));
 }
 
-static bool columns_read(struct query_link *link, const char *where, struct listed_table *table) {
+static bool columns_read(struct query_link *link, const char *where, struct server_table *table) {
     struct query_result rows = {.column_count = AT_END};
     if (!query_fetch(link, &rows,
                      "SELECT " COLUMN_FIELDS " FROM information_schema.columns WHERE %s "
@@ -327,7 +327,7 @@ static bool tables_read(struct query_link *link, const struct choice *choice, co
     for (uint32_t i = 0; i < rows.count; i++) {
         const char *name = query_cell(&rows, i, 0);
         if (!choice_has_table(choice, name)) continue;
-        struct listed_table table = {
+        struct server_table table = {
             .database = database,
             .name = name,
             .title = query_full_name(arena, database, name),

@@ -30,7 +30,7 @@ static inline bool choice_has_table(const struct choice *choice, const char *nam
 bool listing_parse_url(struct arena *arena, const char *text, struct sql_servers *servers,
                        struct choice *choice);
 
-struct listed_table {
+struct server_table {
     const char *database, *name, *title; /* The title is the quoted full name. */
     const char *engine;
     const char *obstacle; /* Says why the definition is not exact, or is NULL. */
@@ -41,7 +41,7 @@ struct listed_table {
 };
 struct listing {
     const char **databases;
-    struct listed_table *tables; /* They are sorted by the bytes of their two names. */
+    struct server_table *tables; /* They are sorted by the bytes of their two names. */
     uint32_t database_count, table_count, table_capacity;
 };
 
@@ -52,7 +52,7 @@ bool listing_read(struct query_link *link, const struct choice *choice,
 bool listing_has_privilege(struct query_link *link, const struct choice *choice,
                            const char *privilege, bool *has_out);
 /* Returns the table with this name, or NULL. */
-const struct listed_table *listing_find(const struct listing *listing, const char *database,
+const struct server_table *listing_find(const struct listing *listing, const char *database,
                                         const char *name);
 /* Returns the SQL of an ENUM or SET type, such as enum('a','b'). */
 const char *listing_members_text(const struct column_type *type, struct arena *arena);

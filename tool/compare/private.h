@@ -37,14 +37,14 @@ uint64_t table_pair_hash(const struct table_pair *pair, enum side side, const st
                          struct arena *arena);
 
 /* The caller sets the fields up to `context`, and zeroes the others. */
-struct tally {
+struct row_tally {
     struct table_pair *pair;
     struct arena *arena;
     struct arena *row_arena; /* tally_add resets it. */
     struct parallel *parallel;
     uint64_t named_rows_max;
     /* Passes all rows of both sides to tally_add. Each call must pass the same rows. */
-    bool (*read)(struct tally *tally);
+    bool (*read)(struct row_tally *tally);
     void *context;
     enum { TALLY_SUMMING, TALLY_NAMING } pass;
     struct tally_bucket *buckets;
@@ -52,10 +52,10 @@ struct tally {
     uint64_t sum; /* It is 0 after tally_sum if the sides are equal. */
 };
 /* Adds a row to a side if `count` is 1, and takes it away if that is -1. */
-void tally_add(struct tally *tally, enum side side, const struct value *values, int count);
-bool tally_sum(struct tally *tally);
+void tally_add(struct row_tally *tally, enum side side, const struct value *values, int count);
+bool tally_sum(struct row_tally *tally);
 /* After tally_sum, prints the rows that differ, and adds them to the pair's findings. */
-bool tally_name(struct tally *tally);
+bool tally_name(struct row_tally *tally);
 
 /* ---- report.c ---- */
 

@@ -147,7 +147,7 @@ struct reading {
 /* Replaces a column's members by the true ones (LISTING-1). The default of a TIMESTAMP is taken
  * from SHOW CREATE TABLE, because MySQL lists it in the time zone of the session that has defined
  * it. */
-static bool column_correct(struct query_link *link, const struct listed_table *table,
+static bool column_correct(struct query_link *link, const struct server_table *table,
                            const char *name, const char **properties) {
     enum { AT_TYPE = 0, AT_DEFAULT = 6 };
     const int32_t column = table_find_column(&table->definition, slice_of_text(name));
@@ -171,7 +171,7 @@ static bool subject_add(const struct reading *reading, const struct subject_kind
                         const char **cells) {
     struct arena *arena = reading->link->arena;
     const char *database = cells[0], *name = cells[2];
-    const struct listed_table *table = listing_find(reading->listing, database, cells[1]);
+    const struct server_table *table = listing_find(reading->listing, database, cells[1]);
     struct fact fact = {.owner = facts_subject(arena, "database", database, NULL)};
     if (!choice_has_database(reading->choice, database)) return true;
     if (table == NULL && name[0] == '\0' && cells[1][0] == '\0') {

@@ -70,8 +70,8 @@ static bool tables_pair(struct comparison *comparison) {
     struct findings *findings = &comparison->findings;
     findings->pairs = arena_array(comparison->arena, struct table_pair, listing->table_count);
     for (uint32_t i = 0; i < listing->table_count; i++) {
-        const struct listed_table *here = &listing->tables[i];
-        const struct listed_table *there =
+        const struct server_table *here = &listing->tables[i];
+        const struct server_table *there =
             listing_find(&comparison->listings[SIDE_THERE], here->database, here->name);
         if (there == NULL) continue;
         if (here->obstacle != NULL || there->obstacle != NULL) {
@@ -83,7 +83,7 @@ static bool tables_pair(struct comparison *comparison) {
         const uint32_t number = findings->pair_count++;
         findings->pairs[number] =
             table_pair_of(&here->definition, &there->definition, comparison->arena);
-        struct listed_table divided = *there;
+        struct server_table divided = *there;
         divided.estimated_rows = MAX(here->estimated_rows, there->estimated_rows);
         if (!slice_equal(crew_chunk_key(here), crew_chunk_key(there)))
             crew_add_whole(comparison->crew, number);
@@ -100,12 +100,12 @@ struct chunk_reader {
     const struct chunk *chunk;
 };
 
-static bool side_read(struct tally *tally, enum side side) {
+static bool side_read(struct row_tally *tally, enum side side) {
     const struct chunk_reader *reader = tally->context;
     struct typed_scan scan = {.link = &reader->thread->links[side],
                               .table =
                                   CONTAINER_OF((struct table_definition *)tally->pair->tables[side],
-                                               struct listed_table, definition),
+                                               struct server_table, definition),
                               .condition = reader->chunk->condition};
     const uint64_t weight = side == SIDE_HERE && tally->pass == TALLY_SUMMING;
     uint64_t count = 0;
@@ -119,20 +119,20 @@ static bool side_read(struct tally *tally, enum side side) {
     return status == STATUS_END && crew_count_rows(reader->thread, weight * (count % COUNTED_ROWS));
 }
 
-static bool chunk_read(struct tally *tally) {
+static bool chunk_read(struct row_tally *tally) {
     return side_read(tally, SIDE_HERE) && side_read(tally, SIDE_THERE);
 }
 
 static bool chunk_compare(struct crew_thread *thread, const struct chunk *chunk, void *context) {
     struct comparison *comparison = context;
     struct chunk_reader reader = {thread, chunk};
-    struct tally tally = {.pair = &comparison->findings.pairs[chunk->table],
-                          .arena = &thread->arena,
-                          .row_arena = &thread->row_arena,
-                          .parallel = thread->parallel,
-                          .named_rows_max = comparison->options->named_rows_max,
-                          .read = chunk_read,
-                          .context = &reader};
+    struct row_tally tally = {.pair = &comparison->findings.pairs[chunk->table],
+                              .arena = &thread->arena,
+                              .row_arena = &thread->row_arena,
+                              .parallel = thread->parallel,
+                              .named_rows_max = comparison->options->named_rows_max,
+                              .read = chunk_read,
+                              .context = &reader};
     const bool is_read = tally_sum(&tally);
     if (comparison->is_suspect != NULL) {
         comparison->is_suspect[chunk - comparison->crew->chunks] = is_read && tally.sum != 0;

@@ -153,12 +153,12 @@ uint64_t table_pair_hash(const struct table_pair *pair, enum side side, const st
 
 /* ---- the passes ---- */
 
-static size_t kept_row_bytes(const struct tally *tally) {
+static size_t kept_row_bytes(const struct row_tally *tally) {
     return sizeof(struct kept_row) + tally->pair->column_count * sizeof(struct kept_cell);
 }
 
-static struct kept_row *row_keep(struct tally *tally, enum side side, const struct value *values,
-                                 struct row_hashes hashes) {
+static struct kept_row *row_keep(struct row_tally *tally, enum side side,
+                                 const struct value *values, struct row_hashes hashes) {
     const struct table_pair *pair = tally->pair;
     struct kept_row *row = map_find(&tally->rows, hashes.row);
     if (row != NULL) return row;
@@ -175,11 +175,11 @@ static struct kept_row *row_keep(struct tally *tally, enum side side, const stru
     return row;
 }
 
-static void row_free(struct tally *tally, struct kept_row *row) {
+static void row_free(struct row_tally *tally, struct kept_row *row) {
     tally->arena->source->give(tally->arena->source, row, kept_row_bytes(tally));
 }
 
-void tally_add(struct tally *tally, enum side side, const struct value *values, int count) {
+void tally_add(struct row_tally *tally, enum side side, const struct value *values, int count) {
     const struct row_hashes hashes = row_hashes_of(tally->pair, side, values, tally->row_arena);
     struct tally_bucket *bucket = &tally->buckets[hashes.key % TALLY_BUCKETS];
     const int64_t surplus = side == SIDE_HERE ? count : -count;
@@ -195,7 +195,7 @@ void tally_add(struct tally *tally, enum side side, const struct value *values, 
     arena_reset(tally->row_arena);
 }
 
-bool tally_sum(struct tally *tally) {
+bool tally_sum(struct row_tally *tally) {
     tally->buckets = arena_array(tally->arena, struct tally_bucket, TALLY_BUCKETS);
     tally->sum = 0;
     return tally->read(tally);
@@ -203,7 +203,7 @@ bool tally_sum(struct tally *tally) {
 
 /* Chooses the buckets for the second pass (TALLY-2), and returns their number. Each other bucket
  * that differs counts as one row. */
-static uint32_t buckets_choose(struct tally *tally) {
+static uint32_t buckets_choose(struct row_tally *tally) {
     struct table_pair *pair = tally->pair;
     uint64_t cell_count = 0;
     uint32_t kept_count = 0;
@@ -226,12 +226,12 @@ static uint32_t buckets_choose(struct tally *tally) {
 
 /* ---- naming ---- */
 
-static const char *name_of(const struct tally *tally, uint32_t place) {
+static const char *name_of(const struct row_tally *tally, uint32_t place) {
     return arena_text(tally->row_arena, column_of(tally->pair, SIDE_HERE, place)->name);
 }
 
 /* `other` is the row with the same key on SIDE_THERE, or NULL. */
-static void row_report(const struct tally *tally, const struct kept_row *row,
+static void row_report(const struct row_tally *tally, const struct kept_row *row,
                        const struct kept_row *other) {
     const struct table_pair *pair = tally->pair;
     struct arena *arena = tally->row_arena;
@@ -261,7 +261,7 @@ static int row_order(const void *left, const void *right) {
     return order != 0 ? order : a->key_hash < b->key_hash ? -1 : 1;
 }
 
-static void rows_report(struct tally *tally, struct kept_row **rows, size_t count) {
+static void rows_report(struct row_tally *tally, struct kept_row **rows, size_t count) {
     struct table_pair *pair = tally->pair;
     qsort(rows, count, sizeof *rows, row_order);
     for (size_t i = 0; i < count; i++) {
@@ -276,7 +276,7 @@ static void rows_report(struct tally *tally, struct kept_row **rows, size_t coun
     }
 }
 
-bool tally_name(struct tally *tally) {
+bool tally_name(struct row_tally *tally) {
     if (tally->sum == 0) return true;
     parallel_lock(tally->parallel);
     const uint32_t bucket_count = buckets_choose(tally);

@@ -7,7 +7,7 @@
 /* The caller sets the fields up to `virtual_indexes`, and zeroes the others. */
 struct typed_scan {
     struct query_link *link; /* Its character_set_results must be binary. */
-    const struct listed_table *table;
+    const struct server_table *table;
     const char *condition; /* It calls the table `t`. */
     /* NULL, or for each column NULL or the quoted name of an index. A VIRTUAL column is read from
      * that index, which needs a primary key. The other VIRTUAL columns are not read. */

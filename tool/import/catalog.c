@@ -43,7 +43,7 @@ static void catalog_add(struct importer *import, struct import_object object) {
 
 struct import_table *catalog_table_named(const struct import_catalog *catalog, const char *database,
                                          const char *name) {
-    const struct listed_table *listed = listing_find(&catalog->listing, database, name);
+    const struct server_table *listed = listing_find(&catalog->listing, database, name);
     return listed == NULL ? NULL : &catalog->tables[listed - catalog->listing.tables];
 }
 
@@ -110,7 +110,7 @@ static bool read_virtual_indexes(struct importer *import, const char *where,
     return true;
 }
 
-static bool read_table(struct importer *import, const struct listed_table *listed,
+static bool read_table(struct importer *import, const struct server_table *listed,
                        struct import_table *table_out) {
     struct arena *arena = import->arena;
     const char *where =

@@ -121,14 +121,14 @@ static bool rows_copy(struct batch *batch) {
     return true;
 }
 
-bool copy_lacks_snapshot(const struct listed_table *table) {
+bool copy_lacks_snapshot(const struct server_table *table) {
     static const char *const engines[] = {"MyISAM", "MEMORY"};
     for (size_t i = 0; i < ARRAY_COUNT(engines); i++)
         if (strcmp(table->engine, engines[i]) == 0) return true;
     return false;
 }
 
-bool copy_checksum(struct query_link *link, const struct listed_table *table,
+bool copy_checksum(struct query_link *link, const struct server_table *table,
                    const char **checksum_out) {
     struct query_result rows = {.column_count = 2};
     const bool is_read =

@@ -40,7 +40,7 @@ struct import_object {
 };
 
 struct import_table {
-    const struct listed_table *listed;
+    const struct server_table *listed;
     const char **virtual_indexes;   /* for struct typed_scan */
     const char *recomputed_indexes; /* Those that may depend on a session and cannot be read. */
     struct query_result parents;    /* The database and name of each table that it references. */
@@ -101,7 +101,7 @@ bool definitions_enable_events(struct importer *import);
 /* Returns the first `word` outside of quotes, or the end of the text. */
 const char *shown_find(const char *at, const char *word);
 /* Returns the CREATE TABLE of a table of the source. */
-bool shown_table(struct query_link *link, const struct listed_table *table, const char **text_out);
+bool shown_table(struct query_link *link, const struct server_table *table, const char **text_out);
 /* Returns the option AUTO_INCREMENT of such a text, or 0. */
 uint64_t shown_counter(const char *text);
 /* Replaces the empty name with which MySQL shows an anonymous account by an empty string. */
@@ -110,9 +110,9 @@ const char *shown_quote_anonymous(struct arena *arena, const char *statement);
 /* ---- copy.c ---- */
 
 /* Returns whether the table's engine stores its own rows, but without snapshots. */
-bool copy_lacks_snapshot(const struct listed_table *table);
+bool copy_lacks_snapshot(const struct server_table *table);
 /* Reads CHECKSUM TABLE of such a table. The result is the empty text for any other. */
-bool copy_checksum(struct query_link *link, const struct listed_table *table,
+bool copy_checksum(struct query_link *link, const struct server_table *table,
                    const char **checksum_out);
 /* Copies the tables that are not copied yet, and records each in the progress table. */
 bool copy_tables(struct importer *import, struct crew *crew);

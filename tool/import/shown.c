@@ -30,7 +30,7 @@ const char *shown_find(const char *at, const char *word) {
 }
 
 /* The optimizer evaluates a constant condition, even if the table has no row. */
-static bool default_read(struct query_link *link, const struct listed_table *table,
+static bool default_read(struct query_link *link, const struct server_table *table,
                          const char *column, const char **value_out) {
     return query_execute(link, "SET @exact = NULL") &&
            query_execute(link,
@@ -42,7 +42,7 @@ static bool default_read(struct query_link *link, const struct listed_table *tab
                        column, table->title);
 }
 
-static bool column_restore(struct query_link *link, const struct listed_table *table,
+static bool column_restore(struct query_link *link, const struct server_table *table,
                            const struct column_definition *column, const char **text_io) {
     struct arena *arena = link->arena;
     const char *name = query_name(arena, arena_text(arena, column->name));
@@ -70,7 +70,7 @@ static bool column_restore(struct query_link *link, const struct listed_table *t
 /* MySQL drops an index that it has made for a foreign key as soon as another one can serve, but it
  * does not show which indexes those are. So this gives an empty copy of the table a second index
  * on the same columns. An index counts as declared if the copy cannot be made. */
-static bool index_is_implicit(struct query_link *link, const struct listed_table *table,
+static bool index_is_implicit(struct query_link *link, const struct server_table *table,
                               const char *head, const char *columns) {
     struct arena *arena = link->arena;
     const char *copy = query_full_name(arena, table->database, "tessera: an index");
@@ -85,7 +85,7 @@ static bool index_is_implicit(struct query_link *link, const struct listed_table
            *shown_find(shown.cells[1], head) == '\0';
 }
 
-static const char *implicit_indexes_mark(struct query_link *link, const struct listed_table *table,
+static const char *implicit_indexes_mark(struct query_link *link, const struct server_table *table,
                                          const char *text) {
     struct arena *arena = link->arena;
     for (const char *at = text; *(at = shown_find(at, "\n  KEY ")) != '\0';) {
@@ -104,7 +104,7 @@ static const char *implicit_indexes_mark(struct query_link *link, const struct l
     return text;
 }
 
-bool shown_table(struct query_link *link, const struct listed_table *table, const char **text_out) {
+bool shown_table(struct query_link *link, const struct server_table *table, const char **text_out) {
     struct query_result shown = {.column_count = 2};
     if (!query_execute(link, "SET character_set_results = binary") ||
         !query_fetch(link, &shown, "SHOW CREATE TABLE %s", table->title) ||
