@@ -21,6 +21,7 @@
 
 #include "sql/catalog/partition.h"
 #include "sql/parse/ast_print.h"
+#include "sql/parse/parse.h"
 
 static enum status refuse(const struct ddl_table *table, enum mysql_error error) {
     return diagnostics_error(table->diagnostics, error);
@@ -242,7 +243,14 @@ static bool is_integer_type(const struct column_type *type) {
 
 /* Computes the expression's type from the current columns. It must be an integer. */
 static enum status type_expression(struct ddl_table *table, struct ddl_partitioning *partitioning) {
-    enum status status = ddl_text_type(table, partitioning->expression, &partitioning->type);
+    /* An ALTER TABLE may have given a column a type that its function does not allow. */
+    const struct parse_input input = {.text = partitioning->expression};
+    struct parse_result parsed;
+    enum status status = STATUS_OK;
+    if (parse_expression(table->arena, &input, &parsed) == STATUS_OK)
+        status = check_expression(table, parsed.expr);
+    if (status == STATUS_OK)
+        status = ddl_text_type(table, partitioning->expression, &partitioning->type);
     if (status != STATUS_OK) return status;
     if (!is_integer_type(&partitioning->type))
         return diagnostics_error(table->diagnostics, ER_PARTITION_FUNC_NOT_ALLOWED_ERROR,
