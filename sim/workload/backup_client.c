@@ -149,7 +149,7 @@ static enum status pieces_read(struct reading *reading) {
 }
 
 /* BACKUP-CLIENT-2 */
-static void rows_check(const struct reading *reading, enum backup_table which) {
+static void rows_check(const struct reading *reading, enum backed_up_table which) {
     struct history *history = history_of(reading->client);
     const uint32_t count = reading->row_count;
     bool is_whole = count == (uint32_t)__builtin_popcountll(reading->ids) &&
@@ -162,7 +162,7 @@ static void rows_check(const struct reading *reading, enum backup_table which) {
 }
 
 static enum status table_read(struct backup_client *client, const struct backup_snapshot *snapshot,
-                              enum backup_table which) {
+                              enum backed_up_table which) {
     struct sql_client *sql_client = &client->sql_client;
     if (snapshot->table_ids[which] == 0) return STATUS_OK;
     struct reading reading = {

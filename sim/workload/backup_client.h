@@ -32,7 +32,7 @@ enum backup_role {
     BACKUP_RESTORER,
     BACKUP_ROLE_COUNT
 };
-enum backup_table { BACKUP_ACCOUNTS, BACKUP_SCRATCH, BACKUP_TABLE_COUNT };
+enum backed_up_table { BACKUP_ACCOUNTS, BACKUP_SCRATCH, BACKUP_TABLE_COUNT };
 
 struct backup_snapshot {
     struct kept_name name;
