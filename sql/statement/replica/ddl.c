@@ -235,7 +235,7 @@ static enum status write_intent(struct applier *applier, struct intent *intent) 
     if (applier->report.current.number != 0)
         gtid_print(&applier->report.current, &value);
     else
-        buffer_printf(&value, "%s:%" PRIu64, applier->boundary.file, applier->boundary.offset);
+        buffer_printf(&value, "%s:%" PRIu64, applier->read.file, applier->read.offset);
     buffer_append_byte(&value, ' ');
     size_t size = value.size - sizeof version;
     intent->is_old = entry.value.size > value.size &&
