@@ -69,6 +69,8 @@ def scene_of(name, statements):
 def play_damaged(route, damages):
     """Plays the scenes, which are the keys of `damages`, and damages their first copy. Returns the text of each scene's failures."""
     class Damaged(route):
+        setup = ()  # A standby stays writable.
+
         def compare_server(self, target, moment, *more):
             for each, statements in damages.items() if moment.index == 0 else ():
                 target.run(f"USE {each.database}", *statements.format(db=each.database).split("; "))
