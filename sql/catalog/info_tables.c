@@ -14,6 +14,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/info_schema.h"
 #include "sql/catalog/monitor/table_window.h"
+#include "sql/catalog/monitor/threads.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
@@ -58,10 +59,18 @@ static bool may_see(struct info_row *row, struct slice database, struct slice na
     return is_virtual || privilege_any_on_table(row->session, database, name);
 }
 
+/* A dump with the virtual tables of `mysql` would replace the grant tables of the MySQL server that
+ * loads it with empty ones. Other clients, such as phpMyAdmin, must find those tables. */
+static bool is_hidden_from_dump(const struct info_row *row) {
+    if (!slice_equal(row->database, SYSTEM_DATABASE) || row->table.size > 0) return false;
+    const struct slice program =
+        connect_attribute_find(row->session, SLICE_LITERAL("program_name"));
+    return slice_is_word(program, "mysqldump") || slice_is_word(program, "mariadb-dump") ||
+           slice_is_word(program, "mydumper");
+}
+
 static enum status each_virtual(struct info_row *row, struct slice database, info_on_table *visit) {
-    /* SHOW TABLES leaves out those of `mysql`. A dump of all databases would otherwise replace the
-     * grant tables of the MySQL server that loads it with empty ones. */
-    if (slice_equal(row->database, SYSTEM_DATABASE) && row->table.size == 0) return STATUS_OK;
+    if (is_hidden_from_dump(row)) return STATUS_OK;
     const struct virtual_table *table;
     enum status status = STATUS_OK;
     for (uint32_t i = 0;

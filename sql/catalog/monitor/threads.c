@@ -177,6 +177,16 @@ static struct slice attribute_text(struct reader *reader, size_t bytes_max) {
     return slice_part(text, 0, utf8_valid_size(text));
 }
 
+struct slice connect_attribute_find(const struct session *session, struct slice wanted) {
+    struct reader reader = reader_of(session->identity->attributes);
+    while (reader_left(&reader) > 0 && !reader.failed) {
+        const struct slice name = attribute_text(&reader, ATTRIBUTE_NAME_BYTES_MAX);
+        const struct slice text = attribute_text(&reader, ATTRIBUTE_VALUE_BYTES_MAX);
+        if (slice_equal(name, wanted)) return text;
+    }
+    return SLICE_EMPTY;
+}
+
 static void add_attributes(struct session_list *list, const struct session *session) {
     struct reader reader = reader_of(session->identity->attributes);
     for (int64_t position = 0; reader_left(&reader) > 0; position++) {

@@ -24,4 +24,7 @@ MUST_USE enum status processes_visit(struct session *session,
 MUST_USE enum status threads_find(struct session *session, uint64_t connection_id,
                                   struct value *out);
 
+/* Returns the value of an attribute that the client has sent at its login, or an empty slice. */
+struct slice connect_attribute_find(const struct session *session, struct slice wanted);
+
 #endif
