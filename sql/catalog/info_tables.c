@@ -62,11 +62,8 @@ static bool may_see(struct info_row *row, struct slice database, struct slice na
 /* A dump with the virtual tables of `mysql` would replace the grant tables of the MySQL server that
  * loads it with empty ones. Other clients, such as phpMyAdmin, must find those tables. */
 static bool is_hidden_from_dump(const struct info_row *row) {
-    if (!slice_equal(row->database, SYSTEM_DATABASE) || row->table.size > 0) return false;
-    const struct slice program =
-        connect_attribute_find(row->session, SLICE_LITERAL("program_name"));
-    return slice_is_word(program, "mysqldump") || slice_is_word(program, "mariadb-dump") ||
-           slice_is_word(program, "mydumper");
+    return slice_equal(row->database, SYSTEM_DATABASE) && row->table.size == 0 &&
+           session_is_dump_program(row->session);
 }
 
 static enum status each_virtual(struct info_row *row, struct slice database, info_on_table *visit) {

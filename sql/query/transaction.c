@@ -27,6 +27,7 @@
 #include "cluster/txn_options.h"
 #include "cluster/xa.h"
 #include "sql/catalog/binlog.h"
+#include "sql/catalog/monitor/threads.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/sql_peer.h"
 #include "sql/common/binlog_budget.h"
@@ -516,8 +517,10 @@ enum status begin_run(struct session *session, const struct ast_statement *state
     status = txn_take_snapshot(transaction->txn);
     session->consistent_txn = transaction->txn;
     /* The workers of a parallel dump begin while another session holds the lock and reads the
-     * position. */
-    session->has_binlog_position = table_lock_stops_commits(session);
+     * position. An application that happens to begin then must not see expired rows. */
+    session->has_binlog_position =
+        table_lock_has_all_read(session) ||
+        (table_lock_stops_commits(session) && session_is_dump_program(session));
     if (status == STATUS_OK) return STATUS_OK;
     transaction_roll_back(session);
     return diagnostics_status(session->frame->diagnostics, status);

@@ -177,7 +177,7 @@ static struct slice attribute_text(struct reader *reader, size_t bytes_max) {
     return slice_part(text, 0, utf8_valid_size(text));
 }
 
-struct slice connect_attribute_find(const struct session *session, struct slice wanted) {
+static struct slice attribute_find(const struct session *session, struct slice wanted) {
     struct reader reader = reader_of(session->identity->attributes);
     while (reader_left(&reader) > 0 && !reader.failed) {
         const struct slice name = attribute_text(&reader, ATTRIBUTE_NAME_BYTES_MAX);
@@ -185,6 +185,14 @@ struct slice connect_attribute_find(const struct session *session, struct slice 
         if (slice_equal(name, wanted)) return text;
     }
     return SLICE_EMPTY;
+}
+
+bool session_is_dump_program(const struct session *session) {
+    static const char *const names[] = {"mysqldump", "mariadb-dump", "mydumper", "mysqlsh"};
+    const struct slice program = attribute_find(session, SLICE_LITERAL("program_name"));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (slice_is_word(program, names[i])) return true;
+    return false;
 }
 
 static void add_attributes(struct session_list *list, const struct session *session) {

@@ -24,7 +24,8 @@ MUST_USE enum status processes_visit(struct session *session,
 MUST_USE enum status threads_find(struct session *session, uint64_t connection_id,
                                   struct value *out);
 
-/* Returns the value of an attribute that the client has sent at its login, or an empty slice. */
-struct slice connect_attribute_find(const struct session *session, struct slice wanted);
+/* Returns whether the client has named itself as a program that makes dumps. Any client can claim
+ * that, so it must grant nothing. */
+bool session_is_dump_program(const struct session *session);
 
 #endif

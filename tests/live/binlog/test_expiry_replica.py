@@ -67,10 +67,11 @@ def test_a_copy_with_a_binlog_position_has_the_expired_rows(clusters, sessions):
     source, _ = sessions
     begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT"
     run_all(source, "CREATE USER IF NOT EXISTS reader\nGRANT SELECT ON d.* TO reader")
-    with connect(clusters[0].port) as worker, connect(clusters[0].port, user="reader") as reader:
+    port = clusters[0].port
+    with connect(port, program_name="mydumper") as worker, connect(port) as application, connect(port, user="reader") as reader:
         for connection, script, count in ((source, begin, 0), (source, "SHOW BINARY LOG STATUS", 100), (source, "COMMIT", 0),
                                           (source, "FLUSH TABLES WITH READ LOCK", 100), (worker, begin, 100),
-                                          (reader, f"{begin}\nSELECT @@gtid_executed", 0),
+                                          (application, begin, 0), (reader, f"{begin}\nSELECT @@gtid_executed", 0),
                                           (source, "UNLOCK TABLES", 0), (worker, "", 100), (worker, begin, 0)):
             run_all(connection, script)
             assert value(connection, "SELECT COUNT(*) FROM d.e") == count, script
