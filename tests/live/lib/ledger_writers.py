@@ -37,6 +37,7 @@ class Writers:
                 sql, value = f"DELETE FROM t WHERE id = {key}", None
             else:
                 sql, value = f"UPDATE t SET n = n + 1 WHERE id = {key}", self.rows[key] + 1
+            began = time.monotonic()
             error = error_of(connection, sql)
             if error == ER_LOCK_DEADLOCK:
                 continue
@@ -45,7 +46,8 @@ class Writers:
             if value is None:
                 del self.rows[key]
             self.counts[number] += 1
-            time.sleep(0.01)  # gh-ost applies the writes in one thread, and must be able to catch up.
+            # gh-ost applies the writes in one thread, and copies rows only when it has caught up, also on a slow machine.
+            time.sleep(min(0.01 + 3 * COUNT * (time.monotonic() - began), 0.3))
 
     def all_proceed(self):
         before = list(self.counts)
