@@ -9,6 +9,7 @@ from live import expect, wait_until
 from queries import error_of, run
 
 COUNT = 8
+BUSY_SECONDS = 20
 ER_LOCK_DEADLOCK = 1213
 
 
@@ -29,6 +30,7 @@ class Writers:
 
     def write(self, number):
         connection, chance = connect(self.ports[number % len(self.ports)], self.database), random.Random(number)
+        began = time.monotonic()
         while not self.is_stopped:
             key = chance.randrange(number, self.id_end, COUNT)
             if key not in self.rows:
@@ -37,7 +39,6 @@ class Writers:
                 sql, value = f"DELETE FROM t WHERE id = {key}", None
             else:
                 sql, value = f"UPDATE t SET n = n + 1 WHERE id = {key}", self.rows[key] + 1
-            began = time.monotonic()
             error = error_of(connection, sql)
             if error == ER_LOCK_DEADLOCK:
                 continue
@@ -47,7 +48,7 @@ class Writers:
                 del self.rows[key]
             self.counts[number] += 1
             # gh-ost applies the writes in one thread, and copies rows only when it has caught up, also on a slow machine.
-            time.sleep(min(0.01 + 3 * COUNT * (time.monotonic() - began), 0.3))
+            time.sleep(0.01 if time.monotonic() - began < BUSY_SECONDS else 0.3)
 
     def all_proceed(self):
         before = list(self.counts)
