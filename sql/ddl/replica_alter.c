@@ -14,6 +14,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "row/table/partition.h"
+#include "row/text/collation.h"
 #include "row/text/mysql_hash.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/foreign_key.h"
@@ -287,6 +288,18 @@ static bool moves_columns(const struct ddl_alter *alter) {
     return false;
 }
 
+/* A recoded character set is stored as UTF-8 here, so equal bytes here may differ in MySQL. */
+static bool member_changes_bytes(const struct column_type *from, const struct column_type *to,
+                                 uint32_t member) {
+    const uint8_t before = collation_charset(from->collation)->id;
+    const uint8_t after = collation_charset(to->collation)->id;
+    const struct slice name = from->members[member];
+    if (!slice_equal(name, to->members[member])) return true;
+    if (before == after || !(charset_is_recoded(before) || charset_is_recoded(after))) return false;
+    return charset_unit(before) > 1 || charset_unit(after) > 1 ||
+           charset_check(CHARSET_ASCII, name) < name.size;
+}
+
 /* CONVERT TO keeps the bytes of an ENUM's or SET's members in MySQL, and their characters here. */
 static bool converts_members(const struct ddl_alter *alter) {
     for (uint32_t i = 0; alter->converts_charset && i < alter->table.column_count; i++) {
@@ -295,7 +308,7 @@ static bool converts_members(const struct ddl_alter *alter) {
         const struct column_type *to = &alter->table.columns[i].type;
         for (uint32_t m = 0;
              from->collation != to->collation && m < MIN(from->member_count, to->member_count); m++)
-            if (!slice_equal(from->members[m], to->members[m])) return true;
+            if (member_changes_bytes(from, to, m)) return true;
     }
     return false;
 }
