@@ -48,7 +48,7 @@ MUST_USE enum status changes_step(struct changes *changes);
 /* Returns the table as the renderer needs it. */
 struct render_table *changes_render_table(struct stream_table *table);
 
-/* What the log says about a transaction besides its rows (wire/annotation.h). */
+/* The annotation that the log has beside the rows of a transaction (wire/annotation.h). */
 struct annotated {
     bool is_unlogged;
     struct slice branch;            /* The XID of an XA branch. */

@@ -14,7 +14,7 @@ enum alter_detail_flag {
     ALTER_DETAIL_TESTS_ROWS = 32, /* The opposite of alter_trusts_rows, which affects NULLs too. */
 };
 
-/* What the two definitions do not say about an ALTER. The Query event has its time and its zone.
+/* The settings of an ALTER that its two definitions lack. The Query event has its time and zone.
  *
  *     | flags: u8 | count: u8 | (is text: u8, value) .. | (descending: u8, column of ORDER BY) .. |
  */
