@@ -36,6 +36,8 @@ enum disk_file_kind {
      * is the generation, and the lower half the file (wire/binlog_state.h). */
     DISK_BINLOG = 3,
     DISK_BINLOG_INDEX = 4,
+    /* An immutable file of an LSM tree. Like a checkpoint, it is visible once it is published. */
+    DISK_SORTED = 5,
 };
 struct disk_file {
     enum disk_file_kind kind;
@@ -60,7 +62,9 @@ enum disk_op_kind {
      * space. The reserve is disk space that other programs cannot take. A write that finds the disk
      * full takes the space that it needs from the reserve (D6). */
     DISK_RESERVE,
+    DISK_TASK, /* Runs `task` on another thread (wire/disk_task.h). */
 };
+struct disk_task;
 struct disk_op {
     enum disk_op_kind kind;
     uint64_t tag; /* Chosen by the state machine and returned in struct disk_done. */
@@ -73,6 +77,7 @@ struct disk_op {
     struct slice bytes;
     /* Commits wait for this DISK_WRITE, so the driver may do it on the event loop's thread. */
     bool is_awaited;
+    struct disk_task *task; /* It must stay unchanged until it is done. */
 };
 struct disk_listed {
     struct disk_file file;
@@ -86,7 +91,7 @@ struct disk_done {
     uint64_t tag;
     enum disk_op_kind kind;
     enum status status;
-    struct slice bytes;               /* The result of DISK_READ. */
+    struct slice bytes;               /* The result of DISK_READ or DISK_TASK. */
     const struct disk_listed *listed; /* The result of DISK_LIST, sorted by kind and number. */
     uint32_t listed_count;
     uint64_t free_bytes, reserved_bytes; /* The result of DISK_RESERVE. */

@@ -197,6 +197,7 @@ static enum disk_job_kind job_kind_of(enum disk_op_kind kind) {
     case DISK_PUBLISH: return DISK_JOB_PUBLISH;
     case DISK_REMOVE: return DISK_JOB_REMOVE;
     case DISK_RESERVE: return DISK_JOB_RESERVE;
+    case DISK_TASK: break;
     }
     UNREACHABLE();
 }

@@ -312,6 +312,7 @@ static bool perform(struct sim_disk *disk, const struct payload *payload, struct
     case DISK_LIST: perform_list(disk, done); return true;
     case DISK_READ: perform_read(disk, op, done); return true;
     case DISK_RESERVE: perform_reserve(disk, op, done); return true;
+    case DISK_TASK: break;
     case DISK_WRITE:
     case DISK_WRITE_SYNC: return perform_write(disk, payload, done);
     case DISK_SYNC:

@@ -174,6 +174,7 @@ static void op_carry_out(struct fake_disk *disk, const struct fake_op *op, struc
         break;
     case DISK_SYNC:
     case DISK_PUBLISH: op_sync(disk, &op->op); break;
+    case DISK_TASK: UNREACHABLE();
     case DISK_RESERVE:
         done->free_bytes = UINT32_MAX;
         done->reserved_bytes = op->op.size;
