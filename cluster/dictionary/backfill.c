@@ -17,6 +17,9 @@
  *       means that clients are delayed too. The backfill then halves its chunks and pauses, and
  *       otherwise enlarges them step by step. This is the delay-based congestion control of LEDBAT
  *       (RFC 6817). The commit is not measured, because its time is that of the disk.
+ *   (BACKFILL-4) After several chunks in a row have found none of their derived rows in the target,
+ *       the next ones insert without looking. A refusal then proves nothing, so the chunk is rolled
+ *       back and repeated with the lookup.
  */
 #include "cluster/dictionary/backfill.h"
 
@@ -38,6 +41,7 @@
 #define CHUNK_LISTS_BYTES_MAX (128 * KIB)
 #define CHUNK_TARGET_US       10000u
 #define PAUSE_US_MAX          50000u
+#define FRESH_CHUNKS_MIN      3 /* BACKFILL-4 */
 #define YIELD_ROWS            64
 /* A step waits this long for a row lock. It then starts again, so that its owner can move on to a
  * newer dictionary version. */
@@ -237,15 +241,32 @@ static enum status chunk_find_existing(struct backfill *backfill, const struct c
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+bool backfill_is_optimistic(const struct backfill *backfill) {
+    return backfill->fresh_chunk_count >= FRESH_CHUNKS_MIN;
+}
+
+static enum status chunk_insert_all(struct backfill *backfill, const struct chunk *chunk) {
+    const struct write_spec spec = {
+        .table = backfill->target, .writes = chunk->writes, .count = chunk->write_count};
+    enum status status = backfill->methods->insert(backfill, &spec);
+    if (status != STATUS_DUPLICATE && status != STATUS_LOCK_NOWAIT) return status;
+    backfill->fresh_chunk_count = 0;
+    return STATUS_ABORTED;
+}
+
 static enum status chunk_insert_missing(struct backfill *backfill, const struct chunk *chunk) {
     if (chunk->write_count == 0) return STATUS_OK;
+    if (backfill_is_optimistic(backfill)) return chunk_insert_all(backfill, chunk);
     uint8_t *is_there = arena_alloc_zeroed(backfill->arena, chunk->write_count);
     enum status status = chunk_find_existing(backfill, chunk, is_there);
     if (status != STATUS_OK) return status;
     struct write_spec spec = {.table = backfill->target, .writes = chunk->writes};
     for (uint32_t i = 0; i < chunk->write_count; i++)
         if (!is_there[i]) chunk->writes[spec.count++] = chunk->writes[i];
-    return backfill->methods->insert(backfill, &spec);
+    status = backfill->methods->insert(backfill, &spec);
+    const bool is_fresh = status == STATUS_OK && spec.count == chunk->write_count;
+    backfill->fresh_chunk_count = is_fresh ? backfill->fresh_chunk_count + 1 : 0;
+    return status;
 }
 
 /* Sets the states of the keys after the commit. A key without a row was either locked or deleted,

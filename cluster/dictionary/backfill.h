@@ -49,8 +49,13 @@ struct backfill {
     bool is_committed;
 
     uint64_t floor; /* The session floor of the next transaction (T4). `begin_step` may raise it. */
-    uint32_t chunk_rows; /* The size of the next chunk (BACKFILL-3). */
+    uint32_t chunk_rows;        /* The size of the next chunk (BACKFILL-3). */
+    uint32_t fresh_chunk_count; /* The latest chunks that have found no derived row (BACKFILL-4). */
 };
+
+/* Returns whether `insert` gets rows that the target may have already. It must then return
+ * DUPLICATE or LOCK_NOWAIT without reporting an error (BACKFILL-4). */
+bool backfill_is_optimistic(const struct backfill *backfill);
 
 typedef enum status backfill_work(struct backfill *backfill, void *context);
 /* Runs `work` in a new step, and then rolls the transaction back. The step is repeated after a lock

@@ -12,6 +12,7 @@
 #include "cluster/dictionary/backfill.h"
 #include "cluster/txn/txn.h"
 #include "row/format/stub.h"
+#include "row/program/program.h"
 
 #define PASSES_MAX 16 /* INDEX-BACKFILL-1 */
 
@@ -78,7 +79,7 @@ static enum status report_duplicate(struct backfill *backfill, struct slice entr
 
 static enum status insert_entries(struct backfill *backfill, const struct write_spec *spec) {
     enum status status = txn_write(backfill->txn, spec, backfill->arena);
-    if (status != STATUS_DUPLICATE) return status;
+    if (status != STATUS_DUPLICATE || backfill_is_optimistic(backfill)) return status;
     return report_duplicate(backfill, txn_error(backfill->txn)->row);
 }
 
@@ -90,30 +91,61 @@ static const struct backfill_methods methods = {.begin_step = step_begin,
 
 /* ---- counting (INDEX-BACKFILL-1) ---- */
 
-struct key_count {
-    const struct key_layout *key;
-    uint64_t count; /* The number of rows without a NULL in the key. */
-};
-
-static enum status count_key(void *context, struct slice row) {
-    struct key_count *keys = context;
-    keys->count += !key_row_has_null(keys->key, row);
-    return STATUS_OK;
+/* Builds the program that counts the rows without a NULL in the key. */
+static enum status count_program(const struct key_layout *key, const struct column_type *type,
+                                 struct buffer *out) {
+    struct program_builder builder;
+    program_operand filter = OPERAND_NONE;
+    program_builder_open(&builder, out->arena, key->row->column_count);
+    program_begin(&builder, SECTION_FILTER);
+    for (uint32_t i = 0; i < key->part_count; i++) {
+        const uint16_t column = key->parts[i].column;
+        if (!key->row->columns[column].is_nullable) continue;
+        const program_operand test =
+            program_emit_unary(&builder, PROGRAM_IS_NOT_NULL, operand_column(column));
+        filter =
+            filter == OPERAND_NONE ? test : program_emit_logic(&builder, PROGRAM_AND, filter, test);
+    }
+    if (filter != OPERAND_NONE) program_set_filter(&builder, filter);
+    program_begin(&builder, SECTION_OUTPUT);
+    program_add_aggregate(&builder, AGGREGATE_COUNT_ROWS, OPERAND_NONE, type);
+    return program_builder_finish(&builder, out);
 }
 
-static enum status count_keys(struct backfill *backfill, const struct table *table,
-                              struct key_count *keys) {
-    struct backfill_scan scan = {.table = table, .visit = count_key, .context = keys};
-    return backfill_scan_run(backfill, &scan);
+/* Lets the shards count the rows that have a key in the index, and adds their number to
+ * *count_io. */
+static enum status count_keys(struct backfill *backfill, const struct table *table, uint32_t index,
+                              uint64_t *count_io) {
+    const struct column_type type = column_type_bigint(COLUMN_NOT_NULL);
+    const struct row_layout *layout = row_layout_of_types(&type, 1, backfill->arena);
+    struct buffer range = buffer_of(backfill->arena), program = buffer_of(backfill->arena);
+    enum status status = count_program(table->index_keys[index], &type, &program);
+    if (status != STATUS_OK) return status;
+    scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
+    const struct scan_spec spec = {.table = table,
+                                   .position_kind = POSITION_RANGES,
+                                   .positions = buffer_slice(&range),
+                                   .position_count = 1,
+                                   .program = buffer_slice(&program),
+                                   .is_collected = 1};
+    struct scan *scan;
+    struct scan_batch batch;
+    status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
+    if (status != STATUS_OK) return status;
+    while ((status = scan_next(scan, &batch)) == STATUS_OK)
+        for (uint32_t i = 0; i < batch.count; i++)
+            *count_io += row_value(layout, batch.rows[i].bytes, 0, backfill->arena).u;
+    scan_close(scan);
+    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static enum status count_work(struct backfill *backfill, void *context) {
     bool *is_complete = context;
-    struct key_count rows = {.key = backfill->source->index_keys[build_of(backfill)->index]};
-    struct key_count entries = {.key = backfill->target->index_keys[0]};
-    enum status status = count_keys(backfill, backfill->source, &rows);
-    if (status == STATUS_OK) status = count_keys(backfill, backfill->target, &entries);
-    *is_complete = rows.count == entries.count;
+    uint64_t row_count = 0, entry_count = 0;
+    enum status status =
+        count_keys(backfill, backfill->source, build_of(backfill)->index, &row_count);
+    if (status == STATUS_OK) status = count_keys(backfill, backfill->target, 0, &entry_count);
+    *is_complete = row_count == entry_count;
     return status;
 }
 

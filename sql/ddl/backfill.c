@@ -106,6 +106,7 @@ static enum status insert_images(struct backfill *backfill, const struct write_s
     enum status status = lock_parents(backfill, spec);
     if (status != STATUS_OK) return status;
     status = txn_write(backfill->txn, spec, backfill->arena);
+    if (backfill_is_optimistic(backfill)) return status;
     if (status == STATUS_LOCK_NOWAIT) return check_refused(backfill, spec);
     if (status != STATUS_DUPLICATE) return status;
     return image_report_duplicate(rebuild_of(backfill)->images, txn_error(backfill->txn));

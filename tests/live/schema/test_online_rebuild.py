@@ -328,3 +328,15 @@ def test_a_unique_index_waits_for_a_locked_row_without_locking_its_neighbours(co
         return is_stopped
 
     assert any(stops_at_last_row() for _ in range(5))
+
+
+@pytest.mark.parametrize("change", ["ADD UNIQUE u (note)", "ADD UNIQUE u (note), MODIFY n BIGINT"])
+def test_a_duplicate_is_reported_after_many_chunks_without_one(connect, change):
+    """By then the backfill inserts without looking first (BACKFILL-4)."""
+    client = connect()
+    make_table(client, ", PRIMARY KEY (id)")
+    client(f"UPDATE t SET note = 'N1' WHERE id = {ROWS}")
+    with pytest.raises(pymysql.err.IntegrityError, match="Duplicate entry 'N1' for key 't.u'"):
+        client(f"ALTER TABLE t {change}")
+    client(f"UPDATE t SET note = NULL WHERE id = {ROWS}", f"ALTER TABLE t {change}")
+    assert client("CHECK TABLE t")[0][3] == "OK"
