@@ -44,6 +44,7 @@ row_sources = files(
     'text/like.c',
     'text/mysql_hash.c',
     'text/search.c',
+    'text/sort_key.c',
     'text/unicode.c',
     'text/words.c',
     'type/type.c',
@@ -55,7 +56,7 @@ row_sources = files(
 collation_tables = custom_target('collation_tables',
     output: 'collation_tables.c',
     command: [find_program('python3'), files('text/pinned.py', 'text/collation_tables.py'),
-        '8b438e9208dfe83792396d25253d1589d928ac38e6c83d54b53173394d651871'],
+        'b8c13b0ea865d19097327370b774541bb5b3c5191d341849961fe19923dbf57e'],
     depend_files: files('text/collation_tables.py', 'text/unicode_old.def'),
     capture: true)
 

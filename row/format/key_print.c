@@ -10,7 +10,7 @@
 
 #include "row/format/row_parts.h"
 #include "row/format/row_private.h"
-#include "row/text/collation.h"
+#include "row/text/sort_key.h"
 #include "row/type/convert.h"
 
 #define STRING_CHARS_MAX 100
@@ -108,32 +108,19 @@ static bool fixed_decode(const struct row_column *column, struct slice part, str
 /* The order in which characters are tried. Lower case comes first, because a collation that ignores
  * case gives both cases the same weights. */
 static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz0123456789"
-                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
-/* A collation that pads with spaces encodes a run of them as a whole (COLLATION-1). */
-static const char spaces_and_letter[] = "    a";
-enum {
-    ALPHABET_COUNT = sizeof alphabet - 1,
-    SPACES_MAX = sizeof spaces_and_letter - 2,
-    PIECE_COUNT = ALPHABET_COUNT + SPACES_MAX,
-};
-
-/* Returns a character, or a run of spaces that a letter follows in memory. */
-static struct slice piece_text(uint32_t piece) {
-    if (piece < ALPHABET_COUNT) return slice_of(&alphabet[piece], 1);
-    const uint32_t count = piece - ALPHABET_COUNT + 1;
-    return slice_of(&spaces_and_letter[SPACES_MAX - count], count);
-}
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~ a";
+/* The last letter is not tried. It follows the space, because a trailing space may have no
+ * weight. */
+enum { PIECE_COUNT = sizeof alphabet - 2 };
 
 /* Returns a string of ASCII characters whose weights are a prefix of the sort key. */
 static struct slice string_guess(uint16_t collation, struct slice sort_key, struct arena *arena) {
     struct buffer weights = buffer_of(arena), text = buffer_of(arena);
     size_t starts[PIECE_COUNT + 1] = {0};
     for (uint32_t i = 0; i < PIECE_COUNT; i++) {
-        struct slice piece = piece_text(i);
-        /* Trailing spaces may have no weights, so they are weighed before the letter a. */
-        if (i >= ALPHABET_COUNT) piece.size++;
-        collation_prefix_key(collation, piece, &weights);
-        if (i >= ALPHABET_COUNT) weights.size -= MIN(starts[1], weights.size - starts[i]);
+        const bool is_space = alphabet[i] == ' ';
+        collation_prefix_key(collation, slice_of(&alphabet[i], is_space ? 2 : 1), &weights);
+        if (is_space) weights.size -= MIN(starts[1], weights.size - starts[i]);
         starts[i + 1] = weights.size;
     }
     for (uint32_t i = 0; i < PIECE_COUNT && text.size < STRING_CHARS_MAX;) {
@@ -143,28 +130,19 @@ static struct slice string_guess(uint16_t collation, struct slice sort_key, stru
             i++;
             continue;
         }
-        buffer_append(&text, piece_text(i));
+        buffer_append_byte(&text, (uint8_t)alphabet[i]);
         sort_key = slice_part(sort_key, weight.size, sort_key.size);
         i = 0;
     }
     return buffer_slice(&text);
 }
 
-/* Prints the bytes of a binary string's sort key, in which 00 ff stands for 00 (COLLATION-2). */
-static void print_binary_key(struct slice sort_key, struct buffer *out) {
-    struct buffer bytes = buffer_of(out->arena);
-    for (size_t i = 0; i < sort_key.size; i++) {
-        const uint8_t byte = sort_key.data[i];
-        if (byte == 0 && (++i == sort_key.size || sort_key.data[i] == 0)) break;
-        buffer_append_byte(&bytes, byte);
-    }
-    print_bytes(buffer_slice(&bytes), out);
-}
-
 static void print_sort_key(const struct row_column *column, struct slice sort_key,
                            struct buffer *out) {
     if (column->read == READ_JSON || column->collation == COLLATION_BINARY) {
-        print_binary_key(sort_key, out);
+        struct buffer bytes = buffer_of(out->arena);
+        sort_key_guess_text(COLLATION_BINARY, sort_key, 0, &bytes);
+        print_bytes(buffer_slice(&bytes), out);
         return;
     }
     const struct slice guess = string_guess(column->collation, sort_key, out->arena);

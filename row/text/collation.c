@@ -11,16 +11,15 @@
  *   compare          skips the common prefix of the bytes, then compares weights
  *   abbreviated key  takes the first 64 bits of weights
  *   hash             hashes the weights in chunks
- *   sort key         writes the weights big endian, followed by a terminator
+ *   sort key         writes the weights in a compact code (struct weight_code), and a terminator
  *
  *   (COLLATION-1) Under PAD SPACE, a string compares as if infinitely many spaces followed it. A
- *       sort key encodes each inner run of spaces as: space, LESS or GREATER, count. LESS means
- *       that the weight after the run is less than that of a space. The key ends with: space, END.
- *       Since LESS < END < GREATER, the end sorts like an infinite run. The count is inverted after
- *       GREATER, because there a longer run sorts first.
+ *       sort key therefore has three adjacent bytes for a space: LESS < END < GREATER. An inner
+ *       space is LESS if the next other weight is less than that of a space, and otherwise GREATER.
+ *       END replaces the trailing spaces, and sorts like an infinite run of them.
  *   (COLLATION-2) No sort key is a prefix of another. NO PAD byte strings escape 00 as 00 ff and
- *       end with 00 00. Each Unicode level ends with 0000, which is not a weight. PAD SPACE keys
- *       end with: space, END.
+ *       end with 00 00. Each Unicode level ends with 00, with which no weight begins. PAD SPACE
+ *       keys end with END.
  *   (COLLATION-3) A character whose weight at a level is 0 is ignored at that level.
  *   (COLLATION-4) A language's tailoring may define contractions, which are sequences of characters
  *       with their own weights, such as Czech "ch". So a skipped common prefix, and the key of a
@@ -35,13 +34,9 @@
 #include "base/work_budget.h"
 #include "row/text/collation_private.h"
 
-#define WEIGHT_END (-1)
-enum { RUN_LESS = 1, RUN_END = 2, RUN_GREATER = 3 };
-/* In a sort key, this count marks a long run of spaces, whose length follows in four bytes. */
-#define RUN_COUNT_LONG 255
-#define ALIKE_BYTES    256
-#define HASH_CHUNK     128
-#define WEIGHTS_BYTES  262144 /* the input that is processed in one piece */
+#define ALIKE_BYTES   256
+#define HASH_CHUNK    128
+#define WEIGHTS_BYTES 262144 /* the input that is processed in one piece */
 
 static const struct collation *collation_known(uint16_t id) {
     const struct collation *collation = collation_find(id);
@@ -477,50 +472,7 @@ uint64_t collation_hash(uint16_t id, struct slice text, uint64_t seed) {
 
 /* --- sort keys --- */
 
-static void key_put_weight(struct buffer *out, int32_t weight, uint32_t bytes) {
-    if (bytes == 2) buffer_append_byte(out, (uint8_t)(weight >> 8));
-    buffer_append_byte(out, (uint8_t)weight);
-}
-
-/* Appends the marker and the length of an inner run of spaces in a PAD SPACE key (COLLATION-1). */
-static void key_put_run(struct buffer *out, uint32_t run, uint8_t side) {
-    uint8_t bytes[6];
-    uint32_t size = 2;
-    bytes[0] = side;
-    bytes[1] = (uint8_t)MIN(run, RUN_COUNT_LONG);
-    if (run >= RUN_COUNT_LONG) {
-        store_be32(bytes + 2, run);
-        size = 6;
-    }
-    for (uint32_t i = 1; i < size && side == RUN_GREATER; i++) bytes[i] = (uint8_t)~bytes[i];
-    buffer_append(out, slice_of(bytes, size));
-}
-
 enum key_end { KEY_ENDS, KEY_GOES_ON };
-
-static void key_of_padded(const struct collation *collation, struct slice text, enum key_end end,
-                          struct buffer *out) {
-    uint32_t bytes = weight_bytes(collation);
-    int32_t pad = pad_weight(collation), weight;
-    struct cursor cursor;
-    cursor_open(&cursor, collation, text, 1);
-    uint32_t run = 0;
-    while ((weight = cursor_next(&cursor)) != WEIGHT_END) {
-        if (weight == pad) {
-            run++;
-            continue;
-        }
-        if (run > 0) {
-            key_put_weight(out, pad, bytes);
-            key_put_run(out, run, weight < pad ? RUN_LESS : RUN_GREATER);
-            run = 0;
-        }
-        key_put_weight(out, weight, bytes);
-    }
-    if (end == KEY_GOES_ON) return;
-    key_put_weight(out, pad, bytes);
-    buffer_append_byte(out, RUN_END);
-}
 
 static void key_of_bytes(struct slice text, enum key_end end, struct buffer *out) {
     const uint8_t *at = text.data, *stop = text.data + text.size;
@@ -535,56 +487,69 @@ static void key_of_bytes(struct slice text, enum key_end end, struct buffer *out
     if (end == KEY_ENDS) buffer_append(out, slice_of("\0", 2));
 }
 
-/* Writes the weights of eight printable ASCII characters, which take 16 bytes. */
-static void key_put_plain(const uint16_t *weights, const uint8_t *at, uint8_t *to) {
-    uint16_t __attribute__((vector_size(16)))
-    eight = {weights[at[0]], weights[at[1]], weights[at[2]], weights[at[3]],
-             weights[at[4]], weights[at[5]], weights[at[6]], weights[at[7]]};
-    eight = eight << 8 | eight >> 8; /* swap to big endian */
-    memcpy(to, &eight, sizeof eight);
+static void key_put_coded(const struct weight_code *code, int32_t weight, struct buffer *out) {
+    const uint8_t lead = code->leads[weight], trail_bytes = code->trail_bytes[lead];
+    const uint32_t offset = (uint32_t)weight - code->firsts[lead];
+    buffer_reserve(out, 3);
+    out->data[out->size] = lead;
+    store_be16(out->data + out->size + 1, (uint16_t)(trail_bytes == 1 ? offset << 8 : offset));
+    out->size += 1u + trail_bytes;
 }
 
-/* Appends the first-level weights of the string's ASCII prefix and returns the length of that
- * prefix. */
-static size_t key_of_ascii(const uint16_t *weights, struct slice text, struct buffer *out) {
-    buffer_reserve(out, text.size * 2 + 2);
+/* Appends the first-level weights of a prefix of printable ASCII, and returns its length. The
+ * prefix does not end with a space, because the byte of a space depends on what follows
+ * (COLLATION-1). */
+static size_t key_of_ascii(const struct weight_code *code, struct slice text, struct buffer *out) {
+    buffer_reserve(out, text.size + 1);
     uint8_t *to = out->data + out->size;
     size_t at = 0;
-    for (; at + 8 <= text.size && are_plain_ascii(text.data + at); at += 8, to += 16)
-        key_put_plain(weights, text.data + at, to);
-    for (; at < text.size && text.data[at] < 0x80; at++) {
-        uint16_t weight = weights[text.data[at]];
-        store_be16(to, weight);
-        /* A character with weight 0 is ignored, so the next weight overwrites it (COLLATION-3). */
-        to += weight == 0 ? 0 : 2;
+    for (; at + 8 <= text.size && are_plain_ascii(text.data + at); at += 8) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < 8; i++) to[at + i] = code->ascii[text.data[at + i]];
     }
-    out->size = (size_t)(to - out->data);
+    for (; at < text.size && code->ascii[text.data[at]] != 0; at++)
+        to[at] = code->ascii[text.data[at]];
+    while (at > 0 && text.data[at - 1] == ' ') at--;
+    out->size += at;
     return at;
 }
 
-static void key_of_levels(const struct collation *collation, struct slice text, enum key_end end,
-                          struct buffer *out) {
-    uint32_t levels = end == KEY_ENDS ? collation->levels : 1;
-    size_t ascii =
-        collation->tailoring == NULL ? key_of_ascii(collation->ducet->ascii, text, out) : 0;
-    for (uint32_t level = 1; level <= levels; level++) {
-        struct cursor cursor;
-        struct slice rest = slice_part(text, level == 1 ? ascii : 0, text.size);
-        cursor_open(&cursor, collation, rest, level);
-        int32_t weight;
-        while ((weight = cursor_next(&cursor)) != WEIGHT_END) key_put_weight(out, weight, 2);
-        if (end == KEY_ENDS) key_put_weight(out, 0, 2);
+static void key_of_level(const struct collation *collation, struct slice text, uint32_t level,
+                         struct buffer *out) {
+    const struct weight_code *code = sort_key_code(collation, level);
+    const int32_t pad = pad_weight(collation);
+    struct cursor cursor;
+    cursor_open(&cursor, collation, text, level);
+    size_t space_count = 0;
+    for (int32_t weight; (weight = cursor_next(&cursor)) != WEIGHT_END;) {
+        if (weight == pad) {
+            space_count++;
+            continue;
+        }
+        const int side = weight < pad ? SPACE_LESS : SPACE_GREATER;
+        for (; space_count > 0; space_count--)
+            buffer_append_byte(out, (uint8_t)(code->ascii[' '] + side));
+        key_put_coded(code, weight, out);
     }
 }
 
 static void key_of_text(uint16_t id, struct slice text, enum key_end end, struct buffer *out) {
     const struct collation *collation = collation_known(id);
-    if (collation->pad_space) {
-        key_of_padded(collation, text, end, out);
-    } else if (collation->order == COLLATION_ORDER_BYTES) {
+    if (sort_key_is_bytes(collation)) {
         key_of_bytes(text, end, out);
-    } else {
-        key_of_levels(collation, text, end, out);
+        return;
+    }
+    const struct weight_code *code = sort_key_code(collation, 1);
+    const bool has_plain_ascii = is_plain_ducet(collation) ||
+                                 collation->order == COLLATION_ORDER_GENERAL ||
+                                 collation->order == COLLATION_ORDER_BYTES;
+    const size_t ascii = has_plain_ascii ? key_of_ascii(code, text, out) : 0;
+    if (ascii < text.size) key_of_level(collation, slice_part(text, ascii, text.size), 1, out);
+    if (end == KEY_GOES_ON) return;
+    buffer_append_byte(out, sort_key_terminator(collation, code));
+    for (uint32_t level = 2; level <= collation->levels; level++) {
+        key_of_level(collation, text, level, out);
+        buffer_append_byte(out, sort_key_terminator(collation, code));
     }
 }
 
@@ -592,45 +557,9 @@ void collation_sort_key(uint16_t id, struct slice text, struct buffer *out) {
     key_of_text(id, text, KEY_ENDS, out);
 }
 
-uint32_t sort_key_next_run(const struct collation *collation, struct reader *key,
-                           uint32_t *weight_out) {
-    *weight_out = reader_u8(key);
-    if (weight_bytes(collation) == 2) *weight_out = *weight_out << 8 | reader_u8(key);
-    if ((int32_t)*weight_out != pad_weight(collation)) return key->failed ? 0 : 1;
-    const uint8_t side = reader_u8(key);
-    if (side == RUN_END) return 0;
-    const uint32_t mask = side == RUN_GREATER ? UINT32_MAX : 0;
-    uint32_t count = (uint8_t)(reader_u8(key) ^ mask);
-    if (count == RUN_COUNT_LONG) count = __builtin_bswap32(reader_u32(key)) ^ mask;
-    return key->failed ? 0 : count;
-}
-
-static size_t size_of_padded(const struct collation *collation, struct slice key, uint8_t mask) {
-    const uint32_t bytes = weight_bytes(collation);
-    const int32_t pad = pad_weight(collation);
-    size_t at = 0;
-    while (at + bytes < key.size) {
-        int32_t weight = key.data[at++] ^ mask;
-        if (bytes == 2) weight = weight << 8 | (key.data[at++] ^ mask);
-        if (weight != pad) continue;
-        const uint8_t side = key.data[at++] ^ mask;
-        if (side == RUN_END) return at;
-        if (at == key.size) return 0;
-        const uint8_t count = key.data[at++] ^ mask ^ (side == RUN_GREATER ? 0xff : 0);
-        if (count == RUN_COUNT_LONG) at += 4;
-    }
-    return 0;
-}
-
-/* The terminators are those of COLLATION-2. */
-size_t collation_sort_key_size(uint16_t id, struct slice bytes, uint8_t mask) {
-    const struct collation *collation = collation_known(id);
-    if (collation->pad_space) return size_of_padded(collation, bytes, mask);
-    const bool is_bytes = collation->order == COLLATION_ORDER_BYTES;
-    uint32_t levels = is_bytes ? 1 : collation->levels;
-    for (size_t at = 0; at + 2 <= bytes.size; at += is_bytes ? 1 : 2)
-        if (bytes.data[at] == mask && bytes.data[at + 1] == mask && --levels == 0) return at + 2;
-    return 0;
+static void weight_put(struct buffer *out, int32_t weight, uint32_t bytes) {
+    if (bytes == 2) buffer_append_byte(out, (uint8_t)(weight >> 8));
+    buffer_append_byte(out, (uint8_t)weight);
 }
 
 /* Implements WEIGHT_STRING for the _bin collations of ucs2, utf16 and utf32. MySQL shows their code
@@ -642,7 +571,7 @@ static bool code_point_weights(struct weights_reader *reader, uint8_t charset, s
         uint32_t size, code_point = code_point_at(reader->text.data + reader->at, end, &size);
         reader->at += size;
         if (charset != CHARSET_UCS2) buffer_append_byte(out, (uint8_t)(code_point >> 16));
-        key_put_weight(out, (int32_t)(code_point & 0xffff), 2);
+        weight_put(out, (int32_t)(code_point & 0xffff), 2);
     }
     return reader->at < reader->text.size;
 }
@@ -655,13 +584,13 @@ bool collation_weights(struct weights_reader *reader, struct buffer *out) {
     const uint8_t *enough = rest.data + MIN(rest.size, (size_t)WEIGHTS_BYTES);
     struct cursor cursor;
     cursor_open(&cursor, collation, rest, reader->level + 1);
-    if (reader->level > 0 && reader->at == 0) key_put_weight(out, 0, 2);
+    if (reader->level > 0 && reader->at == 0) weight_put(out, 0, 2);
     for (;;) {
         /* Stop reading input, but still drain the pending weights of the last character. */
         if (cursor.at >= enough) cursor.end = cursor.paid = cursor.at;
         int32_t weight = cursor_next(&cursor);
         if (weight == WEIGHT_END) break;
-        key_put_weight(out, weight, weight_bytes(collation));
+        weight_put(out, weight, weight_bytes(collation));
     }
     reader->at += (size_t)(cursor.at - rest.data);
     if (reader->at < reader->text.size) return true;

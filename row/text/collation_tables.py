@@ -5,7 +5,7 @@
 
 The output is C source for row/text/collation.c. allkeys.txt is the DUCET, the default weight table
 of the Unicode Collation Algorithm. Without an argument, the script uses the copy that comes with
-Perl. It generates four kinds of tables:
+Perl. It generates five kinds of tables:
 
   ducet_N    DUCET version N, with one 32-bit entry for each code point. An entry is either one
              collation element, packed as primary << 14 | secondary << 5 | tertiary, or
@@ -20,6 +20,7 @@ Perl. It generates four kinds of tables:
              differently. The tailorings of version 13 come from Perl's locale files. Those of
              version 4, such as old_polish, come from unicode_old.def.
   pinyin     The position of each Chinese character in pinyin order, from Perl's list.
+  code       The bytes that stand for each weight in a sort key (struct weight_code).
 
 The tables that are indexed by code point have pages of 256 entries, and equal pages are shared.
 """
@@ -33,6 +34,14 @@ VERSION = "@version 13.0.0"
 NONE = 0xFFFFFFFF
 EXPANSION = 0x40000000
 UCD = unicodedata.ucd_3_2_0
+PRINTABLE = range(0x20, 0x7F)
+# A character without an entry, such as a Chinese one, has two implicit weights. These first ones get
+# one byte in a sort key, which makes up for the three bytes of the second.
+IMPLICIT_FIRST = [0xFB40, 0xFB41, 0xFB80, 0xFB84, 0xFB85, *range(0xFBC0, 0xFBC6), 0xFFFD]
+# The weights of *_general_ci that get at most two bytes: alphabets, symbols and kana, the common
+# Chinese characters, Hangul, and the full-width forms.
+GENERAL_COMMON = [range(0x1400), range(0x1700, 0x1800), range(0x1E00, 0x3400), range(0x4E00, 0xA000),
+                  range(0xAC00, 0xD800), range(0xFF00, 0x10000)]
 
 
 # Maps each tailoring's name to Perl's locale file. Latin is not taken from Perl: as in MySQL, its
@@ -151,6 +160,45 @@ def print_pages(name, kind, index, pages, form):
     print("};\n")
 
 
+def code_ranges(count, singles, common):
+    """Divides the weights below `count` into ranges. Each of `singles` is a range of its own, and
+    the other weights in the ranges `common` lie in ranges of at most 256."""
+    bounds = sorted({0, count, *singles, *(weight + 1 for weight in singles),
+                     *(part.start for part in common), *(part.stop for part in common)})
+    for start, stop in zip(bounds, bounds[1:]):
+        step = 256 if any(start in part for part in common) else count
+        yield from (range(at, min(at + step, stop)) for at in range(start, stop, step))
+
+
+def print_code(name, count, ascii_weights, singles, common):
+    """Prints a struct weight_code. `ascii_weights` maps the printable characters to their weights."""
+    space = ascii_weights.get(ord(" "))
+    assert all(weight > space for point, weight in ascii_weights.items() if point != ord(" "))
+    ranges, leads = [range(1)], []
+    for weights in code_ranges(count, {*singles, *ascii_weights.values()}, common):
+        ranges += [weights] * (3 if weights.start == space else 1)  # COLLATION-1
+        leads += [len(ranges) - 1] * len(weights)
+    assert len(ranges) <= 256
+    # A lower-case letter comes after its capital, and so replaces it if they have the same weight.
+    characters = {leads[weight]: point for point, weight in sorted(ascii_weights.items())}
+    fields = {"firsts": [weights.start for weights in ranges],
+              "trail_bytes": [(len(weights) > 1) + (len(weights) > 256) for weights in ranges],
+              "ascii": [leads[ascii_weights[point]] if point in ascii_weights else 0 for point in range(128)],
+              "characters": [characters.get(lead, 0) for lead in range(256)]}
+    print_array(f"uint8_t {name}_leads[{count}]", leads, "%d")
+    print(f"const struct weight_code {name}_code = {{\n    .leads = {name}_leads,")
+    for field, numbers in fields.items():
+        print(f"    .{field} = {{{', '.join(map(str, numbers))}}},")
+    print("};\n")
+
+
+def print_small_codes():
+    # The first four weights share a lead byte, which frees three values for other uses.
+    print_code("byte", 256, {point: point for point in PRINTABLE}, range(4, 256), [])
+    print_code("folded_byte", 256, {point: ord(chr(point).upper()) for point in PRINTABLE}, range(4, 256), [])
+    print_code("minor_level", 512, {}, range(250), [range(512)])
+
+
 def print_ducet(version, entries):
     expansions = []
     packed = {}
@@ -166,7 +214,9 @@ def print_ducet(version, entries):
     print_pages(name, "uint32_t", index, pages, "0x%x")
     print_array(f"uint32_t {name}_expansions[{len(expansions)}]", expansions, "0x%x")
     print_array(f"uint16_t {name}_ascii[128]", [packed[i] >> 14 for i in range(128)], "0x%x")
-    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, {version}}};\n")
+    explicit_end = 1 + max(element[0] for elements in entries.values() for element in elements if element[0] < 0x8000)
+    print_code(name, 0x10000, {point: packed[point] >> 14 for point in PRINTABLE}, IMPLICIT_FIRST, [range(explicit_end)])
+    print(f"const struct ducet {name} = {{{name}_index, {name}_pages, {name}_expansions, {name}_ascii, &{name}_code, {version}}};\n")
 
 
 def print_tailoring(name, entries, expansions):
@@ -220,6 +270,7 @@ def print_general(exceptions):
     weights = [general_weight(point) for point in range(0x10000)]
     for point, elements in exceptions.items():
         weights[point] = elements[0][0]
+    print_code("general", 0x10000, {point: weights[point] for point in PRINTABLE}, [], GENERAL_COMMON)
     weights = [(weight - point) & 0xFFFF for point, weight in enumerate(weights)]
     index, pages = pages_of(0x100, lambda n: weights[n << 8:(n + 1) << 8])
     print_pages("general", "uint16_t", index, pages, "0x%x")
@@ -244,6 +295,7 @@ def main():
         print_ducet(version, entries)
     print_tailorings(path.rpartition("/")[0] + "/Locale", keys, languages)
     print_general(general)
+    print_small_codes()
     print_pinyin(path.rpartition("/")[0] + "/CJK/Pinyin.pm")
 
 

@@ -35,12 +35,18 @@ static uint16_t weight_in_mysql(const struct ducet *ducet, uint16_t weight) {
     return weight;
 }
 
-static void add_levels(struct mysql_hash *hash, const struct ducet *ducet, struct slice key,
+/* A weight of 0 separates the levels. */
+static void add_levels(struct mysql_hash *hash, const struct collation *collation, struct slice key,
                        uint32_t padded_bytes) {
-    const size_t count = key.size / 2 - 1;
+    struct reader reader = reader_of(key);
+    size_t count = 0;
     hash->sum ^= FNV_BASIS;
-    for (size_t i = 0; i < count; i++)
-        hash->sum = (hash->sum ^ weight_in_mysql(ducet, load_be16(key.data + 2 * i))) * FNV_PRIME;
+    for (uint32_t level = 1;; count++) {
+        const int32_t weight = sort_key_next_weight(collation, level, &reader);
+        if (weight == WEIGHT_END && level++ == collation->levels) break;
+        hash->sum ^= weight_in_mysql(collation->ducet, (uint16_t)MAX(weight, 0));
+        hash->sum *= FNV_PRIME;
+    }
     for (size_t i = count; i < padded_bytes; i++)
         hash->sum = (hash->sum ^ ascii_weights[0]) * FNV_PRIME;
 }
@@ -57,10 +63,10 @@ void mysql_hash_sort_key(struct mysql_hash *hash, uint16_t collation_id, struct 
     const struct collation *collation = collation_find(collation_id);
     if (collation->pad_space) {
         struct reader reader = reader_of(key);
-        for (uint32_t weight, count; (count = sort_key_next_run(collation, &reader, &weight)) > 0;)
-            while (count-- > 0) add_weight(hash, collation, weight);
+        for (int32_t weight; (weight = sort_key_next_weight(collation, 1, &reader)) != WEIGHT_END;)
+            add_weight(hash, collation, (uint32_t)weight);
     } else if (collation->order == COLLATION_ORDER_DUCET) {
-        add_levels(hash, collation->ducet, key, padded_bytes);
+        add_levels(hash, collation, key, padded_bytes);
     } else {
         for (size_t at = 0; at + 2 < key.size; at += key.data[at] == 0 ? 2 : 1)
             mysql_hash_byte(hash, key.data[at]);

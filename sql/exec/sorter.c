@@ -13,7 +13,7 @@
  *   (SORTER-2) The sorter never blocks other fibers for longer than it takes to sort one piece.
  *       Comparisons of strings count towards the work budget, and merging can yield at each row.
  *   (SORTER-3) Strings are compared directly and not through collation sort keys. A sort key is
- *       twice as long as its string, and the first character that differs nearly always decides.
+ *       as long as its string, and the first character that differs nearly always decides.
  *   (SORTER-4) For a small limit (top-N), rows are collected up to about twice the limit. They are
  *       then sorted and cut to the limit, and later rows that sort after the last kept one are
  *       rejected at once.

@@ -2,6 +2,7 @@
 row_tests = [
     'text/charset',
     'text/collation',
+    'text/sort_key',
     'text/stability',
     'type/decimal',
     'json/json',

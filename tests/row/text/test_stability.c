@@ -42,6 +42,6 @@ Test(stability, sort_keys_and_hashes_do_not_depend_on_the_build) {
         sum = collation_hash(collation->id, text, hash_bytes_seeded(buffer_slice(&key), sum));
         arena_release(arena, &mark);
     }
-    cr_assert_eq(sum, 0x900e93d34211f96f, "the checksum is %#lx", (unsigned long)sum);
+    cr_assert_eq(sum, 0x555c224330d93016, "the checksum is %#lx", (unsigned long)sum);
     fixture_close(&fixture);
 }
