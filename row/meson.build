@@ -9,6 +9,7 @@ row_sources = files(
     'json/json_print.c',
     'json/json_tags.c',
     'format/branch_name.c',
+    'format/entry_row.c',
     'format/key.c',
     'format/key_print.c',
     'format/key_list.c',

@@ -141,6 +141,7 @@ static enum status import_check_row(struct shard *shard, const struct record_row
         return STATUS_INVALID;
     if (row->row.size == 0 || row_is_part(row->row)) return STATUS_OK;
     if (stub_verify(layout->row, row->row) != STATUS_OK) return STATUS_OLD_SCHEMA;
+    if (layout->is_index_table) return STATUS_OK; /* ENTRY-ROW-1 */
     /* Secondary index entries are built from the row, so it must have the same key. */
     key->size = 0;
     key_of_row(layout->primary, row->row, key);

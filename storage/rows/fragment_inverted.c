@@ -154,6 +154,10 @@ bool fragment_entries_next(struct fragment_entries *entries, struct buffer *entr
     struct slice key;
     entries->is_begun = true;
     entry_out->size = 0;
+    if (entries->index == 0) {
+        if (is_first) buffer_append(entry_out, entries->key); /* ENTRY-ROW-1 */
+        return is_first;
+    }
     if (!index_is_inverted(fragment, entries->index)) {
         if (is_first) fragment_entry_key(fragment, entries->index, entries->row, entry_out);
         return is_first;

@@ -15,6 +15,7 @@
 #include "storage/txn/lock_description.h"
 
 #include "base/hash.h"
+#include "row/format/entry_row.h"
 #include "row/format/key_print.h"
 #include "storage/txn/run.h"
 
@@ -51,6 +52,12 @@ static const struct key_layout *entry_layout_of(const struct shard_table *table,
     return has_layout ? table->layout->entries[ordinal] : NULL;
 }
 
+static struct slice whole_row(const struct shard_table *table, const struct fragment_hashed *found,
+                              struct arena *arena) {
+    if (!table->layout->is_index_table) return found->row;
+    return entry_row_unpack(table->layout->primary, found->key, found->row, arena);
+}
+
 /* Returns the text of a row's entry in an index. The row of an index table is such an entry. */
 static struct slice row_text(const struct shard_table *table, uint32_t index_id, struct slice row,
                              struct arena *arena) {
@@ -74,7 +81,7 @@ struct slice describe_key(const struct lock_describer *describer, const struct s
     if (layout == NULL) return SLICE_EMPTY;
     if (index_id == 0 && fragment_find_hashed(table->fragment, key.hash, &found) &&
         found.row.size > 0)
-        key_print_row(layout, found.row, &text);
+        key_print_row(layout, whole_row(table, &found, describer->arena), &text);
     else
         key_print(layout, key.bytes, &text);
     return buffer_slice(&text);
@@ -137,7 +144,8 @@ bool describe_row_lock(const struct lock_describer *describer, const struct shar
     struct fragment_hashed found;
     const bool has_row = locked_row_find(table, held->name.key_hash, &lock_out->index_id, &found);
     if (has_row && found.row.size > 0)
-        lock_out->data = row_text(table, lock_out->index_id, found.row, describer->arena);
+        lock_out->data = row_text(table, lock_out->index_id,
+                                  whole_row(table, &found, describer->arena), describer->arena);
     if (has_row && !found.is_vacant) {
         if (lock_out->index_id == 0 && has_gap_before(shard, txn, table->table_id, found.key))
             lock_out->extent = LOCK_EXTENT_NEXT_KEY;

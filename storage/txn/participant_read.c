@@ -21,6 +21,7 @@
  *       leaves no state, so it needs no transaction, request number or leader check.
  */
 #include "base/hash.h"
+#include "row/format/entry_row.h"
 #include "row/format/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/participant_parts.h"
@@ -252,6 +253,14 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
+/* Accepts a row of an index table. A filter sees the packed row, but no reader of entries has
+ * one. */
+static enum scan_stop read_accept_entry(struct position_scan *scan, struct slice key,
+                                        struct slice row) {
+    const struct key_layout *primary = scan->table->layout->primary;
+    return read_accept(scan, key, entry_row_unpack(primary, key, row, scan->run->out->arena));
+}
+
 /* Accepts a row in a dry run of a locking read (READ_PROBE), which takes no locks. It counts the
  * row's bytes and returns at most its key. */
 static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice key,
@@ -443,6 +452,7 @@ struct run_end participant_read(struct run *run) {
      * none. */
     if (rows.is_collected) scan.row_limit = 0;
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
+    if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
     if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);
     return read_stopped(run, &scan, &rows, position_scan_run(&scan));

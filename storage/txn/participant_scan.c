@@ -378,7 +378,7 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     case VERSION_ABSENT: break;
     case VERSION_VISIBLE:
         if (row_is_part(version_row(read.version))) break;
-        if (entry.size > 0 &&
+        if (scan->ordinal != 0 &&
             !fragment_entry_matches(scan->table->fragment, scan->ordinal, version_row(read.version),
                                     entry, scan->run->out->arena))
             break;
@@ -471,7 +471,9 @@ static enum scan_stop scan_points(struct position_scan *scan) {
 static void scan_pass(struct position_scan *scan, const struct fragment_row *row) {
     CHECK(row->key.size > 0);
     scan->entry.size = 0;
-    if (row->entry.size > 0)
+    if (scan->ordinal == 0)
+        buffer_append(&scan->entry, row->key); /* ENTRY-ROW-1 */
+    else if (row->entry.size > 0)
         buffer_append(&scan->entry, row->entry);
     else
         fragment_entry_key(scan->table->fragment, scan->ordinal, row->row, &scan->entry);

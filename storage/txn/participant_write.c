@@ -23,6 +23,7 @@
  *       takes no lock, never waits once it has begun, and may use the reserves of memory and disk.
  *       If it fails nevertheless, the shard aborts the transaction.
  */
+#include "row/format/entry_row.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "storage/rows/range_lock.h"
@@ -256,6 +257,8 @@ static enum status write_op(struct run *run, struct shard_table *table,
         .statement = run->message->write.request_number,
         .restates = run->message->write.restates,
     };
+    if (table->layout->is_index_table && op->kind != WRITE_DELETE)
+        write.row = entry_row_pack(table->layout->primary, op->key, op->row, run->out->arena);
     return write_row(run, table, write);
 }
 

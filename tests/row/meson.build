@@ -19,6 +19,7 @@ row_tests = [
     'table/table',
     'format/row',
     'text/search',
+    'format/entry_row',
     'format/key',
     'format/key_print',
     'format/shard_key',
