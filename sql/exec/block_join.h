@@ -8,14 +8,15 @@ struct block_join;
 MUST_USE enum status block_join_open(struct execution *execution, const struct plan_node *node,
                                      struct block_join **out);
 /* Appends the current row of the join's inner side to the spill file. A hash join does not call
- * this for a row whose NULL key cannot match. */
-MUST_USE enum status block_join_keep(struct block_join *join, struct execution *execution);
+ * this for a row whose NULL key cannot match. `hash` is that of the row's join keys. */
+MUST_USE enum status block_join_keep(struct block_join *join, struct execution *execution,
+                                     uint64_t hash);
 /* Finishes the spill file after the last inner row. */
 MUST_USE enum status block_join_begin(struct block_join *join, struct execution *execution);
 /* Loads the next joined row into the slots. Returns STATUS_END after the last one. */
 MUST_USE enum status block_join_next(struct block_join *join, struct execution *execution,
                                      struct stage *outer);
-/* Prepares to join the same inner rows with a new series of outer rows. */
+/* Prepares an automatic index to join the same inner rows with the next outer row. */
 void block_join_rewind(struct block_join *join);
 void block_join_close(struct block_join *join, struct execution *execution);
 

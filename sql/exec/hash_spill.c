@@ -1,4 +1,4 @@
-/* sql/exec/hash_spill.c: recursive hash partitioning for GROUP BY, DISTINCT and set operations.
+/* sql/exec/hash_spill.c: recursive hash partitioning for grouping, set operations and joins.
  *
  * Keys that arrived while there was memory stay in the operator's hash table. A row with any other
  * key goes to one of 16 files, chosen by four bits of its hash, so all rows of a key are in the
@@ -30,9 +30,8 @@ bool partitions_has_room(const struct partitions *parts, const struct execution 
     return parts->level == PARTITION_LEVEL_MAX || !exec_is_full(execution, arena);
 }
 
-/* Returns the file for a hash at this level. The hash is mixed first, because the hashes of values
- * may differ in only a few bits. */
-static uint32_t part_of(uint64_t hash, uint32_t level) {
+/* The hash is mixed first, because the hashes of values may differ in only a few bits. */
+uint32_t partitions_index(uint64_t hash, uint32_t level) {
     uint64_t spread = (hash ^ hash >> 29) * UINT64_C(0x9e3779b97f4a7c15);
     return (uint32_t)(spread >> (60 - 4 * level)) & (PARTITION_COUNT - 1);
 }
@@ -45,7 +44,7 @@ enum status partitions_add(struct partitions *parts, struct execution *execution
         parts->write_arena = exec_arena_open(execution);
         parts->read_arena = exec_arena_open(execution);
     }
-    struct spill **spill = &parts->open[part_of(row->tag, parts->level)];
+    struct spill **spill = &parts->open[partitions_index(row->tag, parts->level)];
     if (*spill == NULL) {
         enum status status = spill_open(execution, parts->write_arena, spill);
         if (status != STATUS_OK) return status;
@@ -86,19 +85,29 @@ static void part_wait(struct partitions *parts, struct execution *execution, str
     parts->waiting = part;
 }
 
-enum status partitions_next(struct partitions *parts, struct execution *execution) {
-    if (parts->write_arena == NULL) return STATUS_END;
+enum status partitions_take(struct partitions *parts, struct execution *execution,
+                            struct spill **files_out) {
     for (uint32_t i = 0; i < PARTITION_COUNT; i++) {
+        files_out[i] = parts->open[i];
         if (parts->open[i] == NULL) continue;
         enum status status = spill_flush(execution, parts->open[i]);
         if (status != STATUS_OK) return status;
-        part_wait(parts, execution, parts->open[i]);
         parts->open[i] = NULL;
     }
+    parts->added_count = 0;
+    if (parts->write_arena != NULL) arena_reset(parts->write_arena); /* HASH-SPILL-1 */
+    return STATUS_OK;
+}
+
+enum status partitions_next(struct partitions *parts, struct execution *execution) {
+    struct spill *files[PARTITION_COUNT];
+    if (parts->write_arena == NULL) return STATUS_END;
+    enum status status = partitions_take(parts, execution, files);
+    if (status != STATUS_OK) return status;
+    for (uint32_t i = 0; i < PARTITION_COUNT; i++)
+        if (files[i] != NULL) part_wait(parts, execution, files[i]);
     if (parts->reading != NULL) spill_close(execution, parts->reading);
     parts->reading = NULL;
-    parts->added_count = 0;
-    arena_reset(parts->write_arena); /* all write buffers are flushed (HASH-SPILL-1) */
     arena_reset(parts->read_arena);
     struct partition *part = parts->waiting;
     if (part == NULL) return STATUS_END;

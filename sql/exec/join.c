@@ -83,7 +83,8 @@ static enum status inner_to_file(struct kept_join_stage *self, struct execution 
     enum status status = block_join_open(execution, self->stage.node, &self->block);
     for (uint32_t row = 0; row < self->rows.count && status == STATUS_OK; row++) {
         inner_load(self, execution, row);
-        status = block_join_keep(self->block, execution);
+        status = block_join_keep(self->block, execution,
+                                 value_table_hash(&self->rows, self->rows.rows[row]));
         if (status == STATUS_OK) status = exec_yield(execution);
         exec_free_temporaries(execution);
     }
@@ -99,11 +100,11 @@ static enum status keep_inner(struct kept_join_stage *self, struct execution *ex
     enum status status =
         exec_join_keys(execution, node, node->join->inner_keys, self->values, &is_whole);
     if (status != STATUS_OK || !is_whole) return status;
-    if (self->block != NULL) return block_join_keep(self->block, execution);
+    uint64_t hash = value_table_hash(&self->rows, self->values);
+    if (self->block != NULL) return block_join_keep(self->block, execution, hash);
     for (uint32_t i = 0; i < inner->slot_count; i++) {
         self->values[self->key_count + i] = execution->slots[inner->slots[i]];
     }
-    uint64_t hash = value_table_hash(&self->rows, self->values);
     value_table_add(&self->rows, hash, self->values, self->key_count + inner->slot_count);
     bool is_full = exec_is_full(execution, self->arena);
     return is_full ? inner_to_file(self, execution) : STATUS_OK;

@@ -10,6 +10,7 @@ sources = files(
     'gather.c',
     'group.c',
     'join.c',
+    'join_spill.c',
     'json_table.c',
     'lookup.c',
     'loose_scan.c',

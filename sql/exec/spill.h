@@ -95,6 +95,12 @@ bool partitions_has_room(const struct partitions *parts, const struct execution 
                          const struct arena *arena);
 MUST_USE enum status partitions_add(struct partitions *parts, struct execution *execution,
                                     const struct packed_row *row);
+/* Returns the index of the file that takes the rows with this hash at this level. */
+uint32_t partitions_index(uint64_t hash, uint32_t level);
+/* Flushes the PARTITION_COUNT files of the current input, and hands them to the caller. A partition
+ * without rows has NULL. */
+MUST_USE enum status partitions_take(struct partitions *parts, struct execution *execution,
+                                     struct spill **files_out);
 /* Starts to read the next spill file, after the current input has ended. Returns STATUS_END if none
  * is left. */
 MUST_USE enum status partitions_next(struct partitions *parts, struct execution *execution);

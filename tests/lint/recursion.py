@@ -34,6 +34,7 @@ OTHERS = {
     "a source of memory passes the call to the source below it":
         "base/arena.c:arena_take_chunk base/meter.c:meter_take base/meter.c:meter_give base/meter.c:meter_widen",
     "the second call finds room in the new chunk": "base/arena.c:arena_alloc_slow",
+    "a file is split at most PARTITION_LEVEL_MAX times": "sql/exec/join_spill.c:cluster_add",
     "the reader limits the nesting of a program's blocks": "sql/parse/steps/body.c:steps_body",
     "the pointer has the type of a statement's function, but only judges a statement":
         "sql/routine/define.c:check_inner sql/statement/statement.c:statement_authorize",

@@ -14,6 +14,7 @@ struct spill_file {
 static enum status file_open(struct spill_files *files, struct spill_file **file_out) {
     struct spill_memory *memory = CONTAINER_OF(files, struct spill_memory, files);
     memory->open_count++;
+    memory->open_count_max = MAX(memory->open_count_max, memory->open_count);
     *file_out = calloc(1, sizeof **file_out);
     CHECK(*file_out != NULL);
     return STATUS_OK;
@@ -37,7 +38,7 @@ static enum status file_append(struct spill_files *files, struct spill_file *fil
 
 static enum status file_read(struct spill_files *files, struct spill_file *file, uint64_t offset,
                              uint8_t *to, size_t size) {
-    (void)files;
+    CONTAINER_OF(files, struct spill_memory, files)->bytes_read += size;
     CHECK(size <= SPILL_PIECE_BYTES_MAX && offset + size <= file->size);
     memcpy(to, file->data + offset, size);
     return STATUS_OK;

@@ -9,7 +9,8 @@ struct spill_memory {
     struct spill_files files;
     /* A write beyond `bytes_max` fails with STATUS_FULL. A limit of 0 means no limit. */
     uint64_t bytes_written, bytes_max;
-    uint32_t open_count;
+    uint64_t bytes_read;
+    uint32_t open_count, open_count_max;
 };
 void spill_memory_open(struct spill_memory *memory);
 

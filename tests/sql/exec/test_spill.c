@@ -189,6 +189,113 @@ Test(exec_spill, joins_give_the_same_rows) {
                 "a.k AND c.id > a.id) n FROM t a WHERE a.id < 12 ORDER BY a.id");
 }
 
+/* Creates the table t with the ids 1 to 250. A single INSERT gives the planner its true size. */
+static void open_numbers(void) {
+    struct buffer text = buffer_of(&world->arena);
+    buffer_printf(&text, "INSERT INTO t VALUES (1)");
+    for (int id = 2; id <= 250; id++) buffer_printf(&text, ", (%d)", id);
+    expect("CREATE TABLE t (id INT PRIMARY KEY)", "ok");
+    expect(arena_text(&world->arena, buffer_slice(&text)), "ok 250");
+    expect("SELECT COUNT(*) FROM t", "250");
+}
+
+/* Returns a query over the tables a and b. Each has the rows i = 0 to row_count - 1, and a column k
+ * that the given expression computes. */
+static const char *over_keys(const char *query, const char *a_key, const char *b_key,
+                             int row_count) {
+    const char *numbers = arena_printf(&world->arena,
+                                       "(SELECT (x.id - 1) * 250 + y.id - 1 AS i FROM t x, t y "
+                                       "WHERE x.id <= %d AND y.id <= 250) n "
+                                       "LIMIT 1000000",
+                                       row_count / 250);
+    return arena_printf(
+        &world->arena, "WITH a AS (SELECT i, %s AS k FROM %s), b AS (SELECT i, %s AS k FROM %s) %s",
+        a_key, numbers, b_key, numbers, query);
+}
+
+#define INNER_JOIN "SELECT COUNT(*), SUM(a.i ^ b.i) FROM a STRAIGHT_JOIN b ON a.k = b.k"
+#define LEFT_JOIN  "SELECT COUNT(*), SUM(a.i), SUM(a.i ^ b.i) FROM a LEFT JOIN b ON a.k = b.k"
+#define SEMI_JOIN                                                                                  \
+    "SELECT COUNT(*), SUM(i) FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k AND b.i <> a.i)"
+#define ANTI_JOIN                                                                                  \
+    "SELECT COUNT(*), SUM(i) FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.k = a.k AND b.i <> " \
+    "a.i)"
+#define AUTOMATIC_INDEX "SELECT SUM((SELECT MAX(a.i ^ b.i) FROM b WHERE b.k = a.k)) FROM a"
+
+Test(exec_spill, partitioned_joins_give_the_same_rows) {
+    static const char *const queries[] = {
+        INNER_JOIN,
+        LEFT_JOIN " AND b.i % 3 > 0",
+        SEMI_JOIN,
+        ANTI_JOIN,
+        AUTOMATIC_INDEX " WHERE i < 200",
+        "SELECT COUNT(*), SUM(a.i ^ b.i) FROM a JOIN b ON a.k <=> b.k AND a.i % 2 = b.i % 2"};
+    static const char *const keys[][2] = {
+        {"IF(i % 9 = 0, NULL, i % 700)", "IF(i % 50 = 0, NULL, i DIV 2 * 2e0)"},
+        {"CONCAT('k', IF(i % 8 = 0, 1, i))", "CONCAT('K', IF(i % 7 = 0, 1, i * 2))"},
+        {"i", "999 - i % 2"},
+    };
+    open_numbers();
+    for (size_t i = 0; i < ARRAY_COUNT(queries); i++) {
+        spill.open_count_max = 0;
+        for (size_t k = 0; k < ARRAY_COUNT(keys); k++)
+            expect_same(over_keys(queries[i], keys[k][0], keys[k][1], 1000));
+        cr_expect_gt(spill.open_count_max, 16, "%s was not partitioned", queries[i]);
+        cr_expect_lt(spill.open_count_max, 200);
+    }
+}
+
+Test(exec_spill, a_partitioned_join_can_stop_early_and_run_again) {
+    open_table();
+    expect_same("SELECT (SELECT COUNT(*) FROM (SELECT 1 FROM t b JOIN t c ON b.wide = c.wide AND "
+                "c.id > a.id LIMIT 900) x) FROM t a WHERE a.id < 9");
+    cr_expect_gt(spill.open_count_max, 16);
+    cr_expect_lt(spill.open_count_max, 100);
+}
+
+static uint64_t bytes_read_by(const char *text) {
+    spill.bytes_read = 0;
+    const char *answer = exec_world_run(world, text);
+    cr_assert(strncmp(answer, "error", 5) != 0, "%s: %s", text, answer);
+    return spill.bytes_read;
+}
+
+/* A quadratic join would read 16 times as much for four times the rows. */
+Test(exec_spill, the_reads_of_a_join_grow_about_as_its_rows_do) {
+    static const char *const cases[][3] = {
+        {INNER_JOIN, "i", "i"},
+        {INNER_JOIN, "IF(i % 2, 7, i)", "i"},
+        {INNER_JOIN, "i", "IF(i % 2, 7, i)"},
+        {LEFT_JOIN, "IF(i % 2, NULL, i)", "i"},
+        {ANTI_JOIN, "IF(i % 2, 7, i)", "IF(i % 2, 7, i)"},
+    };
+    open_numbers();
+    world->spill_files = &spill.files;
+    world->keep_bytes = 16 * KIB;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const uint64_t few = bytes_read_by(over_keys(cases[i][0], cases[i][1], cases[i][2], 4000));
+        const uint64_t many =
+            bytes_read_by(over_keys(cases[i][0], cases[i][1], cases[i][2], 16000));
+        cr_expect_lt(many, 6 * few, "case %zu read %lu and %lu bytes", i, few, many);
+    }
+    /* A lookup reads one range of the file (JOIN-SPILL-2). */
+    cr_expect_lt(bytes_read_by(over_keys(AUTOMATIC_INDEX, "i", "i", 4000)), 4000 * 32 * KIB);
+}
+
+Test(exec_spill, a_disk_that_fills_during_a_split_leaves_nothing) {
+    open_numbers();
+    const char *text = over_keys(LEFT_JOIN, "i", "i", 2000);
+    world->spill_files = &spill.files;
+    world->keep_bytes = 1024;
+    bytes_read_by(text);
+    const uint64_t needed = spill.bytes_written;
+    for (spill.bytes_max = needed / 8; spill.bytes_max < needed; spill.bytes_max += needed / 8) {
+        spill.bytes_written = 0;
+        expect(text, "error 1878 Temporary file write failure.");
+        cr_expect_eq(spill.open_count, 0);
+    }
+}
+
 Test(exec_spill, a_full_disk_is_an_error_and_leaves_nothing) {
     open_table();
     world->spill_files = &spill.files;
