@@ -21,6 +21,7 @@ server_sources = files(
     'driver/peer_keys.c',
     'driver/peers.c',
     'driver/redo_directory.c',
+    'driver/slow_steps.c',
     'etcd/etcd_gateway.c',
     'etcd/etcd_members.c',
     'etcd/etcd_store.c',

@@ -40,6 +40,7 @@
 #include "server/driver/disk_files.h"
 #include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"
+#include "server/driver/slow_steps.h"
 
 #define TURN_US 2000
 
@@ -82,6 +83,7 @@ struct driver {
     enum stop_kind stop_kind;
     bool is_asked_to_restart, is_removed;
     uint64_t prepares_until_us;
+    struct slow_steps slow_steps;
 };
 
 static struct driven *driver_find(struct driver *driver, uint16_t node) {
@@ -235,6 +237,21 @@ static int64_t wall_offset_us(void) {
     return offset_us;
 }
 
+static void driven_record_slow_step(struct driven *driven, const struct event *event) {
+    struct slow_steps *steps = &driven->driver->slow_steps;
+    if (event->kind == EVENT_MESSAGE)
+        slow_steps_record(steps, STEP_CAUSE_MESSAGE, message_name(event->message->header.kind));
+    else
+        slow_steps_record(steps, event->kind == EVENT_DEADLINE ? STEP_CAUSE_TIMER : STEP_CAUSE_DISK,
+                          driven->options.name);
+}
+
+/* Ends a piece of the loop's own work, so that its time is not charged to the next step. */
+static void driver_end_own_step(struct driver *driver, const char *detail) {
+    if (slow_steps_end(&driver->slow_steps))
+        slow_steps_record(&driver->slow_steps, STEP_CAUSE_LOOP, detail);
+}
+
 static void driven_step(struct driven *driven, struct event *event) {
     if (driven->machine == NULL || driven->driver->stop_reason != NULL) return;
     /* First execute the effects (such as messages) that fibers have added since the last event. */
@@ -251,6 +268,7 @@ static void driven_step(struct driven *driven, struct event *event) {
     /* The state machine sets a new deadline each time that it handles an event (DRIVER-4). */
     driven->deadline_us = UINT64_MAX;
     driven_carry_out(driven);
+    if (slow_steps_end(&driven->driver->slow_steps)) driven_record_slow_step(driven, event);
 }
 
 static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
@@ -354,6 +372,10 @@ void driver_close(struct driver *driver) {
 
 struct peers *driver_peers(struct driver *driver) {
     return driver->peers;
+}
+
+struct slow_steps *driver_slow_steps(struct driver *driver) {
+    return &driver->slow_steps;
 }
 
 enum status driver_add(struct driver *driver, const struct machine_options *options,
@@ -515,11 +537,13 @@ void driver_turn(struct driver *driver, uint64_t until_us) {
     driver->now_us = loop_turn(driver->options.loop, until_us);
     if (peers_deadline_us(driver->peers) <= driver->now_us)
         peers_on_deadline(driver->peers, driver->now_us);
+    driver_end_own_step(driver, "input");
     driver_run(driver);
     if (driver->guest.flush != NULL) driver->guest.flush(driver->guest.context);
     for (uint32_t i = 0; i < driver->machine_count; i++) driven_carry_out(&driver->machines[i]);
     peers_flush(driver->peers);
     driver_forget_turn(driver);
+    driver_end_own_step(driver, "output");
 }
 
 const char *driver_stop_reason(const struct driver *driver) { return driver->stop_reason; }
@@ -617,6 +641,7 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
     json_add_number(json, "shared_memory_peers", peers.by_rings);
     json_add_number(json, "busy_percent", loop_busy_percent(driver->options.loop));
     json_add_number(json, "published_term_reads", driver->published_count);
+    slow_steps_describe(&driver->slow_steps, json);
     if (driver->options.describe_process != NULL)
         driver->options.describe_process(driver->options.process, json);
     describe_configuration(driver, json);
@@ -630,4 +655,5 @@ void driver_describe(struct driver *driver, struct json_builder *json) {
         if (driven->ops != NULL) config_store_jobs_describe(driven->ops, json);
     }
     if (driver->guest.describe != NULL) driver->guest.describe(driver->guest.context, json);
+    driver_end_own_step(driver, "status");
 }

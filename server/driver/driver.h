@@ -43,6 +43,7 @@ struct driver *driver_open(const struct driver_options *options);
 /* Frees the driver. The caller closes the state machines afterwards. */
 void driver_close(struct driver *driver);
 struct peers *driver_peers(struct driver *driver);
+struct slow_steps *driver_slow_steps(struct driver *driver);
 
 struct machine_options {
     uint16_t node;

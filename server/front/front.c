@@ -27,6 +27,7 @@
 #include "io/worker.h"
 #include "row/json/json_build.h"
 #include "server/driver/peers.h"
+#include "server/driver/slow_steps.h"
 #include "server/front/channels.h"
 #include "server/front/connection.h"
 #include "server/front/events.h"
@@ -39,6 +40,7 @@
 #include "server/front/spill.h"
 #include "server/front/zone.h"
 #include "server/process/secret.h"
+#include "sql/session/statement_kind.h"
 
 #define READY_TIMEOUT_US  1000000
 #define STOP_TIMEOUT_US   3000000
@@ -273,6 +275,13 @@ static void front_take_deadlines(struct front *front) {
         connection_on_deadline(CONTAINER_OF(deadline, struct connection, deadline), front->now_us);
 }
 
+static void front_on_step_end(struct tasks *tasks, const struct waiter *waiter) {
+    const struct front *front = CONTAINER_OF(tasks, struct front, tasks);
+    struct slow_steps *steps = driver_slow_steps(front->options.driver);
+    if (slow_steps_end(steps))
+        slow_steps_record(steps, STEP_CAUSE_STATEMENT, statement_kind_of(front->server, waiter));
+}
+
 static bool front_run(void *context, uint64_t now_us) {
     struct front *front = context;
     front->now_us = now_us;
@@ -403,6 +412,7 @@ struct front *front_open(const struct front_options *options) {
     front->recheck_us = UINT64_MAX;
     front->now_us = clock_monotonic_us();
     tasks_open(&front->tasks, options->source, connection_on_parked_wake);
+    front->tasks.on_step_end = front_on_step_end;
     front->tasks.queue.clock_us = clock_monotonic_us;
     front->tasks.queue.side = side_open(options->loop);
     slice_map_open(&front->passwords, options->source, entropy_u64());

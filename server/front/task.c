@@ -135,13 +135,26 @@ static void tasks_wake_late(struct tasks *tasks, uint64_t now_us) {
         waiter_wake(CONTAINER_OF(deadline, struct task, deadline)->waiter);
 }
 
+/* Works like wait_queue_run, but reports the end of each fiber's step. */
+static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
+    struct list batch;
+    list_open(&batch);
+    list_append(&batch, &tasks->queue.ready);
+    for (struct list_link *link; (link = list_pop_first(&batch)) != NULL;) {
+        struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
+        waiter->now_us = now_us;
+        if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
+        tasks->on_step_end(tasks, waiter);
+    }
+}
+
 bool tasks_run(struct tasks *tasks, uint64_t now_us) {
     struct list ran;
     tasks_wake_late(tasks, now_us);
     if (wait_queue_is_empty(&tasks->queue)) return false;
     list_open(&ran);
     tasks_gather(tasks, &ran);
-    wait_queue_run(&tasks->queue, now_us);
+    tasks_resume_ready(tasks, now_us);
     for (struct list_link *link; (link = list_pop_first(&ran)) != NULL;) {
         struct task *task = CONTAINER_OF(link, struct task, link);
         uint64_t wanted_us = waiter_wake_at_us(task->waiter);

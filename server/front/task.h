@@ -25,6 +25,8 @@ struct tasks {
     /* Called when a waiter without a running task (a parked waiter) is woken, usually by a
      * cancellation. */
     void (*on_parked_wake)(struct waiter *waiter);
+    /* Called each time that a task has suspended or returned. The owner must set it. */
+    void (*on_step_end)(struct tasks *tasks, const struct waiter *waiter);
 };
 
 struct task {

@@ -40,6 +40,7 @@
 #include "io/tls.h"
 #include "io/topology.h"
 #include "row/json/json_build.h"
+#include "server/driver/slow_steps.h"
 #include "server/process/directory_level.h"
 #include "server/process/program.h"
 #include "server/process/secret.h"
@@ -453,6 +454,7 @@ static bool daemon_prepare(struct daemon *daemon, void *context) {
 
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
     daemon_bind(daemon);
+    slow_steps_begin(driver_slow_steps(daemon->driver));
     while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver) &&
            !daemon_prepare(daemon, context)) {
         driver_turn(daemon->driver, UINT64_MAX);

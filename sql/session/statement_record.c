@@ -16,6 +16,7 @@
 #include "sql/session/digest_table.h"
 #include "sql/session/log/query_log.h"
 #include "sql/session/session.h"
+#include "sql/session/statement_kind.h"
 #include "sql/session/statement_metrics.h"
 
 #define RECENT_COUNT      10 /* performance_schema_events_statements_history_size */
@@ -536,4 +537,13 @@ const char *sql_server_running_statement(const struct sql_server *server,
         return kind_of(session->record);
     }
     return NULL;
+}
+
+const char *statement_kind_of(const struct sql_server *server, const struct waiter *waiter) {
+    LIST_EACH(link, &server->sessions) {
+        const struct session *session = CONTAINER_OF(link, struct session, link);
+        /* The digest of a finished statement stays valid, because keep_recent has taken it over. */
+        if (session->waiter == waiter) return kind_of(session->record);
+    }
+    return "internal";
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "protocol/mysql/protocol.h"
+#include "sql/session/statement_kind.h"
 
 struct sql_server {
     struct sql_counters counters;
@@ -86,6 +87,12 @@ const char *sql_server_running_statement(const struct sql_server *server,
     (void)server;
     *connection_id_out = 0;
     return NULL;
+}
+
+const char *statement_kind_of(const struct sql_server *server, const struct waiter *waiter) {
+    (void)server;
+    (void)waiter;
+    return "internal";
 }
 
 void sql_server_describe(const struct sql_server *server, struct json_builder *json) {

@@ -1,6 +1,6 @@
 # The file <module>/test_<name>.c tests server/<module>/<name>.c.
 server_tests = {
-    'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers'],
+    'driver': ['config_store', 'disk_files', 'driver', 'peer_auth', 'peers', 'slow_steps'],
     'process': ['layout', 'setting'],
     'front': ['front', 'zone'],
 }
