@@ -13,6 +13,7 @@
 #include "server/front/shared_listener.h"
 #include "server/machine_stream.h"
 #include "server/machines.h"
+#include "server/process/layout.h"
 
 static const char usage[] =
     "tessera-sqld --data DIR --embedded [options]\n"
@@ -142,7 +143,7 @@ static void sqld_settings(struct sqld *sqld, struct setting *rows_out) {
          .least = 16 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "The memory for all connections. Default: 1/4 of the machine's."},
+         .help = "The memory for all connections. Default: 1/4 of the machine's, at most 2G."},
         {.name = "port-fd", .kind = SETTING_NUMBER, .value = &sqld->port_fd, .greatest = 65536},
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -340,8 +341,9 @@ static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOC
         {"persisted_globals_load", sqld->is_safe_mode ? "OFF" : "ON"},
     };
     sqld->front = front_open(&(struct front_options){
-        .memory_bytes =
-            sqld->statement_bytes != 0 ? sqld->statement_bytes : topology_memory_bytes() / 4,
+        .memory_bytes = sqld->statement_bytes != 0
+                            ? sqld->statement_bytes
+                            : MIN(topology_memory_bytes() / 4, LAYOUT_STATEMENT_BYTES_MAX),
         .loop = sqld->daemon.loop,
         .driver = sqld->daemon.driver,
         .driven = driven,

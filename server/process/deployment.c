@@ -435,9 +435,26 @@ static void scaling_settings(struct deployment_scaling *scaling,
     memcpy(rows_out, rows, sizeof rows);
 }
 
+static void console_settings(struct client_options *clients, struct setting *rows_out) {
+    const struct setting rows[CONSOLE_SETTING_COUNT] = {
+        {.name = "console-port",
+         .kind = SETTING_NUMBER,
+         .value = &clients->console_port,
+         .greatest = UINT16_MAX,
+         .what = "N",
+         .help = "Serve the web console and /metrics on this port. Default: 3380, or a free port "
+                 "if that one is taken."},
+        {.name = "no-console",
+         .kind = SETTING_FLAG,
+         .value = &clients->has_no_console,
+         .help = "Serve neither the web console nor /metrics. --no-console=off undoes that."},
+    };
+    memcpy(rows_out, rows, sizeof rows);
+}
+
 void deployment_client_settings(struct client_options *clients,
                                 struct setting rows_out[CLIENT_SETTING_COUNT]) {
-    const struct setting rows[CLIENT_SETTING_COUNT] = {
+    const struct setting rows[CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT] = {
         {.name = "bind-address",
          .kind = SETTING_WORD,
          .value = clients->bind_address,
@@ -485,19 +502,16 @@ void deployment_client_settings(struct client_options *clients,
          .greatest = 31536000,
          .what = "SECONDS",
          .help = "The time that a client has to log in. Default: 10."},
-        {.name = "console-port",
-         .kind = SETTING_NUMBER,
-         .value = &clients->console_port,
-         .greatest = UINT16_MAX,
-         .what = "N",
-         .help = "Serve the web console and /metrics on this port. Default: 3380, or a free port "
-                 "if that one is taken."},
-        {.name = "no-console",
-         .kind = SETTING_FLAG,
-         .value = &clients->has_no_console,
-         .help = "Serve neither the web console nor /metrics. --no-console=off undoes that."},
+        {.name = "statement-memory",
+         .kind = SETTING_SIZE,
+         .value = &clients->statement_bytes,
+         .least = 16 * MIB,
+         .greatest = 1024 * 1024 * GIB,
+         .what = "SIZE",
+         .help = "Each SQL daemon's memory for connections. Default: 256M to 2G, by --memory."},
     };
     memcpy(rows_out, rows, sizeof rows);
+    console_settings(clients, rows_out + ARRAY_COUNT(rows));
     /* tessera-sqld knows neither the flags nor the console's options. */
     for (size_t i = 0; i < CLIENT_SETTING_COUNT - CONSOLE_SETTING_COUNT; i++)
         if (rows[i].kind != SETTING_FLAG) rows_out[i].daemon_group = "sqld";
@@ -518,7 +532,8 @@ static void optional_lines_write(const struct deployment *deployment, char *text
             snprintf(text + size, capacity - size, "%s = on\n", row->name);
         if (row->kind == SETTING_WORD && *(char *)row->value != '\0')
             snprintf(text + size, capacity - size, "%s = %s\n", row->name, (char *)row->value);
-        if (row->kind == SETTING_NUMBER && *(uint64_t *)row->value != 0)
+        if ((row->kind == SETTING_NUMBER || row->kind == SETTING_SIZE) &&
+            *(uint64_t *)row->value != 0)
             snprintf(text + size, capacity - size, "%s = %lu\n", row->name,
                      (unsigned long)*(uint64_t *)row->value);
     }

@@ -24,7 +24,10 @@
  *       unless the user asks for more.
  *   (LAYOUT-8) Each storage daemon is the primary of one shard, so that all of them serve clients.
  *       Below SMALL_LOOPS the primaries would only compete for cores, so a node group has one
- *       shard. A range scan then needs one request and a commit needs one log record. */
+ *       shard. A range scan then needs one request and a commit needs one log record.
+ *   (LAYOUT-9) There are enough storage daemons to use all memory for rows. This takes precedence
+ *       over LAYOUT-1 and LAYOUT-4, because daemons can share a core.
+ */
 #include "server/process/layout.h"
 
 #include "io/topology.h"
@@ -40,7 +43,9 @@ enum {
 #define ROW_BYTES_MIN          (64 * MIB)
 #define STATEMENT_BYTES_WANTED (256 * MIB)
 #define STATEMENT_BYTES_MIN    (16 * MIB)
-#define MEMORY_BYTES_MIN       (128 * MIB)
+/* The most memory that a storage daemon leaves to the SQL daemons (LAYOUT-4). */
+#define PARTNER_BYTES    (PARTNERS_MAX * LAYOUT_STATEMENT_BYTES_MAX)
+#define MEMORY_BYTES_MIN (128 * MIB)
 
 struct bound {
     uint64_t count;
@@ -73,6 +78,13 @@ static uint64_t replicas_of(const struct layout_options *options) {
     return options->storage % 2 == 0 ? 2 : 1;
 }
 
+/* Returns the fewest storage daemons that can use the cluster's memory (LAYOUT-9). */
+static uint64_t storage_needed(const struct layout *layout) {
+    const uint64_t group_bytes = layout->replicas * (LAYOUT_ROW_BYTES_MAX + PARTNER_BYTES);
+    const uint64_t groups = (layout->memory_bytes - 1) / group_bytes + 1;
+    return MIN(groups, HOST_STORAGE_NODES_MAX / layout->replicas) * layout->replicas;
+}
+
 static struct bound storage_of(const struct layout_options *options, const struct layout *layout) {
     uint64_t replicas = layout->replicas, least = MAX(replicas, 2);
     uint64_t by_sql = options->sql == 0 ? STORAGE_MAX : options->sql * PARTNERS_MAX;
@@ -83,16 +95,20 @@ static struct bound storage_of(const struct layout_options *options, const struc
         {STORAGE_MAX, LAYOUT_LIMIT},
     };
     if (options->storage != 0) return (struct bound){options->storage, LAYOUT_REQUESTED};
-    if (layout->loops < SMALL_LOOPS) return (struct bound){least, LAYOUT_SMALL};
     struct bound chosen = tightest(bounds, ARRAY_COUNT(bounds));
     chosen.count = MAX(chosen.count / replicas * replicas, least);
-    return chosen;
+    if (layout->loops < SMALL_LOOPS) chosen = (struct bound){least, LAYOUT_SMALL};
+    const uint64_t needed = storage_needed(layout);
+    return needed > chosen.count ? (struct bound){needed, LAYOUT_CAPACITY} : chosen;
 }
 
 static struct bound sql_of(const struct topology *topology, const struct layout_options *options,
                            const struct layout *layout) {
+    /* Storage daemons that are added for their memory take no cores from the SQL daemons. */
+    const uint64_t storage_loops =
+        layout->storage_reason == LAYOUT_CAPACITY ? (layout->loops + 1) / 2 : layout->storage;
     const struct bound bounds[] = {
-        {layout->loops - MIN(layout->loops, layout->storage), LAYOUT_CORES},
+        {layout->loops - MIN(layout->loops, storage_loops), LAYOUT_CORES},
         {topology->memory_bytes / 4 / STATEMENT_BYTES_WANTED, LAYOUT_MEMORY},
         {layout->storage * PARTNERS_MAX, LAYOUT_PARTNER},
         {DEPLOYMENT_SQL_MAX, LAYOUT_LIMIT},
@@ -113,12 +129,18 @@ static struct bound shards_of(const struct layout_options *options, const struct
 
 /* Divides the cluster's memory into 70% for rows and 30% for connections (LAYOUT-7). A SQL daemon
  * gets STATEMENT_BYTES_WANTED even in a smaller cluster, because a statement on a value of the
- * default max_allowed_packet needs that much. */
+ * default max_allowed_packet needs that much. On a large machine, the rows get what the SQL daemons
+ * do not need. Their share must not depend on the number of SQL daemons, which can grow online. */
 static void layout_share_memory(const struct topology *topology, struct layout *layout) {
-    uint64_t statements = layout->memory_bytes / 10 * 3;
+    uint64_t statements = layout->memory_bytes / 10 * 3, rows = layout->memory_bytes / 10 * 7;
+    if (statements > layout->storage * PARTNER_BYTES) {
+        statements = layout->storage * PARTNER_BYTES;
+        rows = layout->memory_bytes - statements;
+    }
+    statements = MIN(statements, layout->sql * LAYOUT_STATEMENT_BYTES_MAX);
     statements = MAX(statements, layout->sql * STATEMENT_BYTES_WANTED);
     statements = MIN(statements, topology->memory_bytes / 4);
-    layout->row_bytes = MAX(layout->memory_bytes / 10 * 7 / layout->storage, ROW_BYTES_MIN);
+    layout->row_bytes = MAX(rows / layout->storage, ROW_BYTES_MIN);
     layout->statement_bytes = MAX(statements / layout->sql, STATEMENT_BYTES_MIN);
 }
 

@@ -7,6 +7,11 @@
 
 struct topology;
 
+/* The memory for rows that one storage daemon can address beside its reserve for deletes. */
+#define LAYOUT_ROW_BYTES_MAX (42 * GIB)
+/* The largest default of a SQL daemon's --statement-memory. */
+#define LAYOUT_STATEMENT_BYTES_MAX (2 * GIB)
+
 enum layout_binding {
     /* Pin the daemons to cores unless the user gave their number. Without that number, the cluster
      * is assumed to have the machine to itself. */
@@ -28,6 +33,7 @@ enum layout_reason {
     LAYOUT_SMALL,     /* The machine has few cores, so it gets the smallest cluster. */
     LAYOUT_CORES,     /* There is one event loop for each core. */
     LAYOUT_MEMORY,    /* More daemons would each get too little memory. */
+    LAYOUT_CAPACITY,  /* Fewer storage daemons could not use all of the memory. */
     /* More SQL daemons could not be kept busy by so few storage daemons, or the reverse. */
     LAYOUT_PARTNER,
     LAYOUT_LIMIT, /* This is the maximum for one machine. */

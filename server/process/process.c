@@ -83,6 +83,8 @@ static void arguments_of_layout(const struct deployment *deployment,
     layout_make(&topology, &options, &layout);
     if (node->role == ROLE_STORAGE || deployment->is_embedded)
         argument_add(arguments, "--memory=%lu", (unsigned long)process_row_bytes(deployment, node));
+    if (deployment->clients.statement_bytes != 0)
+        layout.statement_bytes = deployment->clients.statement_bytes;
     if (node->role != ROLE_STORAGE)
         argument_add(arguments, "--statement-memory=%lu", (unsigned long)layout.statement_bytes);
     if (layout.placement != LAYOUT_BOUND) return;

@@ -69,6 +69,7 @@ static const char *reason_text(enum layout_reason reason) {
     case LAYOUT_SMALL: return "the minimum, because there are fewer than 4 cores";
     case LAYOUT_CORES: return "one daemon per core, about half for storage and half for SQL";
     case LAYOUT_MEMORY: return "limited by memory: more daemons would get too little each";
+    case LAYOUT_CAPACITY: return "raised for the memory: fewer daemons could not use all of it";
     case LAYOUT_PARTNER: return "limited to twice the number of daemons of the other kind";
     case LAYOUT_LIMIT: return "the maximum for one machine";
     }
@@ -124,10 +125,12 @@ static void print_layout(const struct topology *topology, const struct layout_op
     print_bytes("memory", layout->memory_bytes,
                 options->memory_bytes == 0 ? "for the cluster: 3/4 of the available memory"
                                            : "for the cluster, as requested");
-    print_bytes("rows", layout->row_bytes,
-                "in each storage daemon: an equal share of 70% of the cluster's memory");
+    print_bytes("rows", MIN(layout->row_bytes, LAYOUT_ROW_BYTES_MAX),
+                layout->row_bytes > LAYOUT_ROW_BYTES_MAX
+                    ? "in each storage daemon: all that one can use, so some memory stays unused"
+                    : "in each storage daemon: an equal share of at least 70% of that memory");
     print_bytes("statements", layout->statement_bytes,
-                "in each SQL daemon: an equal share of 30%, or 256 MiB if that is more");
+                "in each SQL daemon: an equal share of the rest, from 256 MiB to 2 GiB");
     print_placement(layout);
     if (layout->placement != LAYOUT_BOUND) return;
     printf("\n");

@@ -12,7 +12,7 @@ import subprocess
 import pytest
 
 from commands import attempt, fails, succeeds
-from live import TOOL, wait_until
+from live import TOOL, Cluster, wait_until
 
 EXPECTED = pathlib.Path(__file__).with_name("deployments.txt")
 SQLD = f"{TOOL}-sqld"
@@ -34,6 +34,12 @@ def test_up_starts_the_daemons_of_the_plan(tmp_path, check):
     for role, prefix in (("storage", "store"), ("sql", "sql")):
         planned = int(re.search(rf"^\s*{role}\s+(\d+)", plan, re.MULTILINE)[1])
         check(f"there are {planned} {role} daemons", len(list(data.glob(f"{prefix}*"))) == planned)
+
+
+def test_a_given_statement_memory_outlasts_a_restart():
+    with Cluster("--embedded", "--statement-memory", "3G") as cluster:
+        cluster.tool("restart")
+        assert f"--statement-memory={3 << 30}" in pathlib.Path(f"/proc/{cluster.pid('sql1')}/cmdline").read_text()
 
 
 @pytest.fixture(scope="module")

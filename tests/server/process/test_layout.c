@@ -1,4 +1,4 @@
-/* test_layout.c: tests that the rules LAYOUT-1 to LAYOUT-8 hold on machines of every size. */
+/* test_layout.c: tests that the rules LAYOUT-1 to LAYOUT-9 hold on machines of every size. */
 #include <criterion/criterion.h>
 
 #include "io/topology.h"
@@ -65,11 +65,18 @@ static void expect_sane(const struct topology *topology, const struct layout *la
     cr_assert_eq(layout->storage % layout->replicas, 0);
     cr_assert_geq(layout->storage, 2);
     cr_assert_geq(layout->sql, 1);
+    cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* A fifth stays free (LAYOUT-7). */
+    cr_assert_leq(layout->row_bytes, LAYOUT_ROW_BYTES_MAX);
+    cr_assert_leq(layout->statement_bytes, LAYOUT_STATEMENT_BYTES_MAX);
+    if (layout->storage_reason == LAYOUT_CAPACITY) { /* No node group is superfluous (LAYOUT-9). */
+        const struct layout_options fewer = {.storage = layout->storage - layout->replicas};
+        cr_assert_gt(layout_of(topology, fewer).row_bytes, LAYOUT_ROW_BYTES_MAX);
+        return;
+    }
     cr_assert_leq(daemons, MAX(topology->core_count, 3)); /* A core each (LAYOUT-1). */
     cr_assert_leq(daemons, MAX(topology->quota_milli / 1000, 3));
     cr_assert_leq(layout->storage, 2 * layout->sql); /* The kinds are balanced (LAYOUT-4). */
     cr_assert_leq(layout->sql, 2 * layout->storage);
-    cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* A fifth stays free (LAYOUT-7). */
 }
 
 /* Checks that each daemon has its own core, and that replicas share no cache (LAYOUT-6). */
@@ -107,7 +114,7 @@ Test(layout, rules_hold_on_every_machine) {
 
 Test(layout, a_quota_limits_the_cores_and_disables_pinning) {
     struct topology topology;
-    machine_make(&topology, 64, 2, 256 * GIB);
+    machine_make(&topology, 64, 2, 96 * GIB);
     for (topology.quota_milli = 500; topology.quota_milli < 128000; topology.quota_milli += 500) {
         struct layout layout = layout_of(&topology, (struct layout_options){0});
         expect_sane(&topology, &layout);
@@ -129,6 +136,18 @@ Test(layout, little_memory_makes_few_daemons) {
     cr_assert_eq(layout.storage_reason, LAYOUT_MEMORY);
     cr_assert_eq(layout.sql, 4);
     cr_assert_eq(layout.sql_reason, LAYOUT_MEMORY);
+}
+
+Test(layout, much_memory_makes_many_storage_daemons) {
+    struct topology topology;
+    machine_make(&topology, 16, 2, 1024 * GIB);
+    struct layout layout = layout_of(&topology, (struct layout_options){0});
+    cr_assert_eq(layout.storage, 18);
+    cr_assert_eq(layout.sql, 8);
+    cr_assert_eq(layout.statement_bytes, 2 * GIB);
+    cr_assert_gt(layout.storage * layout.row_bytes, layout.memory_bytes / 10 * 9);
+    const struct layout_options scaled = {.storage = 18, .sql = 60};
+    cr_assert_eq(layout_of(&topology, scaled).row_bytes, layout.row_bytes);
 }
 
 /* ---- explicit options ---- */
@@ -188,7 +207,7 @@ Test(layout, pinning_needs_enough_cores) {
 Test(layout, a_cluster_that_was_laid_out_finds_the_same_cores_again) {
     struct topology topology;
     for (uint32_t cores = 8; cores <= 200; cores += 3) {
-        machine_make(&topology, cores, 1, 512 * GIB);
+        machine_make(&topology, cores, 1, 192 * GIB);
         struct layout first = layout_of(&topology, (struct layout_options){0});
         struct layout again = layout_of(
             &topology, (struct layout_options){first.storage, first.replicas, first.sql,
