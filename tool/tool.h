@@ -123,7 +123,12 @@ struct tool_progress {
     /* Rises whenever a node has recovered or copied more than ever before. A node that crashes and
      * starts over thus makes no progress. */
     uint64_t advance_count;
-    uint64_t read_bytes_max[DEPLOYMENT_NODES_MAX], row_count_max[DEPLOYMENT_NODES_MAX];
+    struct node_progress {
+        uint64_t read_bytes_max, row_count_max, cpu_us_max;
+        uint64_t
+            position; /* Its last catch_up_position, which counts only for the first process. */
+        int first_pid;
+    } nodes[DEPLOYMENT_NODES_MAX];
     uint64_t printed_hash;
 };
 /* Updates `progress`, and prints why nodes do not serve yet, unless the text is the same as in the

@@ -728,6 +728,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
         struct recovery_totals totals = recovery_totals(store->recovery);
         json_add_number(json, "recovery_read_bytes", totals.read_bytes);
         json_add_number(json, "recovery_file_bytes", totals.file_bytes);
+        json_add_number(json, "recovery_records", totals.record_count);
     }
     redo_describe(store->common.redo, json);
     checkpoint_describe(store->common.checkpoint, json);

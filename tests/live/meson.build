@@ -50,6 +50,7 @@ live_tests = {
     'cluster/service': [],
     'cluster/shared_listener': ['alone'],
     'cluster/shared_settings': [],
+    'cluster/slow_steps': [],
     'cluster/status': [],
     'cluster/supervisor': [],
     'cluster/tessera_command': [],

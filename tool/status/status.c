@@ -26,8 +26,28 @@ static uint32_t shards_in_sync(const struct status_report *report, uint16_t node
     return count;
 }
 
-static bool is_recovering(const struct node_state *node) {
+/* One record of the log, such as a large commit or an index build, can take longer to replay than a
+ * status request waits. A daemon that does not serve yet has no other work of that length. */
+static bool is_recovering(const struct status_report *report, const struct node_state *node) {
+    if (node->is_busy) return !node->serves && node_is_storage(storing_node(report, &node->node));
     return json_is_text(json_get(json_get(node->reply, "store"), "state"), "recovering");
+}
+
+/* Returns the sum of the applied log positions of the node's replicas in this role. */
+static uint64_t applied_as(const struct node_state *node, const char *role) {
+    const struct json *replicas = json_get(json_get(node->reply, "store"), "shards");
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < json_array_length(replicas); i++)
+        if (json_is_text(json_get(&replicas->items[i], "role"), role))
+            sum += json_get_number(&replicas->items[i], "applied");
+    return sum;
+}
+
+/* Returns a number that grows while replicas apply a log before they serve. Their row counts do not
+ * show that, because the log may have only updates and deletes. */
+static uint64_t catch_up_position(const struct node_state *node) {
+    return applied_as(node, "learner") + applied_as(node, "equalising") +
+           applied_as(node, "restoring");
 }
 
 static bool is_spare(const struct node_state *node) {
@@ -47,8 +67,8 @@ static const char *state_of_stream(const struct node_state *node) {
 static const char *state_of(const struct status_report *report, const struct node_state *node) {
     if (!node->is_running) return node->supervisor.pid == 0 ? "down" : "exited";
     if (node->is_paused) return "paused";
+    if (is_recovering(report, node)) return "recovering";
     if (node->reply == NULL && !node->is_out_of_reach) return "no-reply";
-    if (is_recovering(node)) return "recovering";
     if (is_cut_off(node)) return "cut-off";
     if (is_spare(node)) return "spare";
     if (node->node.role == ROLE_STORAGE)
@@ -73,6 +93,7 @@ struct storage_wait {
     /* The nodes that are down and are in-sync replicas of a shard without a running primary. */
     bool is_awaited[REPORT_NODES_MAX];
     const struct node_state *leader; /* The serving primary of one of the node's shards, or NULL. */
+    const struct node_state *recovering; /* An in-sync replica that is recovering, or NULL. */
 };
 
 static void shard_look(struct status_report *report, const struct node_state *node,
@@ -81,6 +102,10 @@ static void shard_look(struct status_report *report, const struct node_state *no
     const struct node_state *primary = report_find(report, number);
     const struct json *replicas = json_get(shard, "in_sync");
     if (primary == NULL || !list_has(json_get(shard, "nodes"), node->node.node)) return;
+    for (uint32_t i = 0; i < json_array_length(replicas); i++) {
+        const struct node_state *replica = report_find(report, json_as_number(&replicas->items[i]));
+        if (replica != NULL && is_recovering(report, replica)) wait->recovering = replica;
+    }
     if (primary != node && primary->is_running) {
         /* Only a primary that serves counts. A former primary that has restarted without its data
          * is running too, but never serves. */
@@ -113,15 +138,28 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
         node_note(node, "is waiting for %s, which %s the newest rows", names,
                   count == 1 ? "has" : "have");
     else if (wait.leader != NULL)
-        node_note(node, "is catching up with %s, and has %lu of %lu rows", wait.leader->name,
-                  (unsigned long)node_row_count(node), (unsigned long)node_row_count(wait.leader));
+        node_note(node, "is catching up with %s, and has %lu of %lu rows and %lu log records",
+                  wait.leader->name, (unsigned long)node_row_count(node),
+                  (unsigned long)node_row_count(wait.leader),
+                  (unsigned long)catch_up_position(node));
+    else if (wait.recovering != NULL)
+        node_note(node, "is waiting for %s, which is recovering", wait.recovering->name);
+    else if (applied_as(node, "restoring") > 0)
+        node_note(node, "is applying the rest of its log to become a primary");
     else
         node_note(node, "is waiting for the controller to choose a primary");
 }
 
 /* The files' size is only an upper bound, because redo files are allocated ahead of their use. */
 static void note_of_recovery(struct status_report *report, struct node_state *node) {
-    node_note(node, "is recovering its rows from the disk, and has read %s of at most %s",
+    if (node->is_busy) {
+        node_note(node, "is recovering, and is too busy to answer. It has used %.1f s of CPU time.",
+                  (double)node->cpu_us / 1e6);
+        return;
+    }
+    node_note(node, "is recovering %s, and has read %s of at most %s",
+              node_store_number(node, "recovery_records") > 0 ? "by replaying its log"
+                                                              : "its rows from the disk",
               size_text(&report->arena, node_store_number(node, "recovery_read_bytes")),
               size_text(&report->arena, node_store_number(node, "recovery_file_bytes")));
 }
@@ -129,7 +167,7 @@ static void note_of_recovery(struct status_report *report, struct node_state *no
 /* Sets the note that explains why a running daemon does not serve yet. */
 static void note_of_waiting(struct status_report *report, struct node_state *node) {
     const struct node_state *meta = report_controller(report);
-    if (is_recovering(node))
+    if (is_recovering(report, node))
         note_of_recovery(report, node);
     else if (meta != NULL && meta != node && !meta->is_running && !meta->is_remote)
         node_note(node, "is waiting for %s, which is down. Run `tessera start`.", meta->name);
@@ -138,6 +176,8 @@ static void note_of_waiting(struct status_report *report, struct node_state *nod
     else if (report->newest == NULL && report->deployment.host.is_joined)
         node_note(node, "cannot reach the cluster. Start its other hosts, and check that they can "
                         "connect to each other's ports.");
+    else if (node->reply == NULL)
+        node_note(node, "is starting, and has not answered yet");
     else if (node->node.role == ROLE_STORAGE)
         note_of_storage(report, node);
     else if (node->node.role == ROLE_SQL && !report->deployment.is_embedded)
@@ -202,6 +242,24 @@ void report_interpret(struct status_report *report) {
 
 /* ---- for other commands ---- */
 
+/* Updates `seen`, and returns whether the node has come closer to serving. */
+static bool has_advanced(const struct status_report *report, const struct node_state *node,
+                         struct node_progress *seen) {
+    const struct node_progress before = *seen;
+    if (seen->first_pid == 0) seen->first_pid = node->pid;
+    if (node->pid == seen->first_pid && node->reply != NULL)
+        seen->position = catch_up_position(node);
+    if (!node->serves) {
+        seen->read_bytes_max =
+            MAX(before.read_bytes_max, node_store_number(node, "recovery_read_bytes"));
+        seen->row_count_max = MAX(before.row_count_max, node_row_count(node));
+    }
+    if (is_recovering(report, node)) seen->cpu_us_max = MAX(before.cpu_us_max, node->cpu_us);
+    return seen->position > before.position || seen->read_bytes_max > before.read_bytes_max ||
+           seen->row_count_max > before.row_count_max ||
+           seen->cpu_us_max >= before.cpu_us_max + WORKING_CPU_US;
+}
+
 void tool_print_reasons(const struct deployment *deployment, struct tool_progress *progress) {
     struct status_report *report = report_survey_directory(deployment);
     report_interpret(report);
@@ -210,16 +268,9 @@ void tool_print_reasons(const struct deployment *deployment, struct tool_progres
     if (hash != progress->printed_hash) printf("%s", notes);
     fflush(stdout);
     progress->printed_hash = hash;
-    for (uint32_t i = 0; i < report->count; i++) {
-        const struct node_state *node = &report->nodes[i];
-        uint64_t read_bytes = node_store_number(node, "recovery_read_bytes");
-        uint64_t row_count = node_row_count(node);
-        if (node->serves || node->is_remote) continue;
-        progress->advance_count +=
-            read_bytes > progress->read_bytes_max[i] || row_count > progress->row_count_max[i];
-        progress->read_bytes_max[i] = MAX(progress->read_bytes_max[i], read_bytes);
-        progress->row_count_max[i] = MAX(progress->row_count_max[i], row_count);
-    }
+    for (uint32_t i = 0; i < report->count; i++)
+        if (!report->nodes[i].is_remote)
+            progress->advance_count += has_advanced(report, &report->nodes[i], &progress->nodes[i]);
     report_free(report);
 }
 

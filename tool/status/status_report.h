@@ -11,6 +11,9 @@ enum {
     NOTE_BYTES_MAX = 400
 };
 
+/* A daemon that only waits uses less CPU time than this during a survey, or between two. */
+#define WORKING_CPU_US 50000
+
 struct node_state {
     struct deployment_node node;
     const char *name, *host; /* The host is empty if it is unknown. */
@@ -20,7 +23,9 @@ struct node_state {
     int pid;                  /* 0 if it is unknown. */
     bool is_remote; /* The daemon does not belong to the data directory of this command. */
     bool is_running, is_paused;
-    bool serves; /* The daemon has reported that it is ready (DAEMON-1). */
+    uint64_t cpu_us; /* The CPU time of a daemon on this host, or 0. */
+    bool is_busy;    /* The daemon has sent no reply, but has worked while it was being asked. */
+    bool serves;     /* The daemon has reported that it is ready (DAEMON-1). */
     /* The daemon listens on a Unix socket of another host, so only the controller knows of it. */
     bool is_out_of_reach;
     const struct json *reply; /* The daemon's status reply, or NULL if it sent none. */

@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "io/ownership.h"
 #include "server/process/process.h"
@@ -167,6 +168,14 @@ void report_free(struct status_report *report) {
 
 /* ---- the daemons of a directory ---- */
 
+static uint64_t cpu_us_of(int pid) {
+    clockid_t clock;
+    struct timespec cpu;
+    if (pid <= 0 || clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &cpu) != 0)
+        return 0;
+    return (uint64_t)cpu.tv_sec * 1000000 + (uint64_t)cpu.tv_nsec / 1000;
+}
+
 static void local_node_add(struct status_report *report, const struct deployment_node *listed) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct node_state *node = report_add(report);
@@ -175,6 +184,7 @@ static void local_node_add(struct status_report *report, const struct deployment
     node->host = node->node.host;
     node->pid = deployment_node_pid(&report->deployment, listed);
     node->is_running = node->pid != 0;
+    node->cpu_us = cpu_us_of(node->pid);
     node->is_paused = node->is_running && process_is_paused(node->pid);
     supervisor_inspect(&report->deployment, listed, &node->supervisor);
     deployment_socket(&report->deployment, listed, "peer.sock", path);
@@ -185,6 +195,8 @@ static void local_node_finish(struct status_report *report, struct node_state *n
     char address[SOCKET_ADDRESS_BYTES_MAX];
     node->serves = deployment_node_serves(&report->deployment, &node->node);
     if (!node->serves) node->mismatch = NULL; /* A starting or exiting daemon also hangs up. */
+    node->is_busy = node->reply == NULL && node->mismatch == NULL &&
+                    cpu_us_of(node->pid) >= node->cpu_us + WORKING_CPU_US;
     if (node->node.role != ROLE_SQL) return;
     deployment_listen_address(&report->deployment, node->node.port, address);
     node->address = arena_text(&report->arena, slice_of_text(address));
