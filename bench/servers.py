@@ -91,8 +91,9 @@ class Redis(Processes):
 class MySQL(Processes):
     """One mysqld of an installation. Like MariaDB by default, it has no binlog and no Performance Schema."""
 
-    def __init__(self, name, directory, installation):
+    def __init__(self, name, directory, installation, options=()):
         super().__init__(name, directory)
+        self.options = options
         self.program = os.path.join(installation, "bin", "mysqld")
 
     def start(self):
@@ -102,9 +103,16 @@ class MySQL(Processes):
         # The log writer threads spin, which costs a small machine more than they save.
         self.spawn([*command, f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={data}/s", "--mysqlx=0",
                     "--skip-log-bin", "--performance-schema=0", "--innodb-flush-log-at-trx-commit=2",
-                    "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M", "--innodb-log-writer-threads=0"],
-                   self.port)
+                    "--innodb-buffer-pool-size=1G", "--innodb-redo-log-capacity=512M", "--innodb-log-writer-threads=0",
+                    *self.options], self.port)
         return self
+
+    def shut_down(self):
+        self.processes[0].terminate()
+        self.processes[0].wait()
+
+    def start_again(self):
+        self.spawn(self.processes.pop().args, self.port)
 
 
 class MariaDB(Processes):
