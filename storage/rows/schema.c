@@ -12,8 +12,8 @@
  *                      space itself, a few rows at a time
  *     SCHEMA_DROP      hides the table at once, and frees its rows incrementally
  *
- * An ALTER first completes any running backfill, so that an index is complete on every replica when
- * it becomes public. Indexes pass through the intermediate states of Rae et al., "Online,
+ * An ALTER waits in the log for a running backfill, so that an index is complete on every replica
+ * when it becomes public. Indexes pass through the intermediate states of Rae et al., "Online,
  * Asynchronous Schema Change in F1", VLDB 2013.
  */
 #include "storage/rows/schema.h"
@@ -22,7 +22,6 @@
 #include "base/machine.h"
 #include "wire/meta.h"
 
-#define BACKFILL_ALL            UINT32_MAX
 #define TABLES_LOADED_MAX       1024 /* per shard; tables that are in use may exceed it */
 #define EVICTION_CANDIDATES_MAX 64   /* tables that one eviction pass examines */
 #define WORK_TABLES_MAX         64   /* tables that one schema_work call advances */
@@ -31,6 +30,7 @@ void schema_open(struct shard_schema *schema, struct chunk_source *source, struc
                  struct fragments *fragments) {
     CHECK(fragments != NULL && memory != NULL);
     *schema = (struct shard_schema){.source = source, .memory = memory, .fragments = fragments};
+    schema->apply_rows = STEP_ROWS_MAX;
     pool_open(&schema->pool, source, sizeof(struct shard_table), FRAGMENTS_MAX);
     map_open(&schema->tables, source);
     list_open(&schema->loaded);
@@ -440,11 +440,11 @@ static bool table_gains_index(const struct shard_table *table,
     return false;
 }
 
+/* Continues a backfill for which a log record waits. Returns END while rows remain. */
 static enum status table_backfill_finish(struct shard_schema *schema, struct shard_table *table) {
     if (table->backfill_index_id == 0) return STATUS_OK;
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK) status = table_backfill_work(table, BACKFILL_ALL, MEMORY_APPLY);
-    if (status != STATUS_END) return status;
+    enum status status = table_backfill_work(table, schema->apply_rows, MEMORY_APPLY);
+    if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
     table_backfill_end(schema, table);
     return STATUS_OK;
 }
@@ -551,7 +551,7 @@ static enum status table_catch_up(struct shard_schema *schema, struct shard_tabl
             is_filled |= filled[j] == definition->indexes[i].id;
         if (is_filled) continue;
         table_backfill_begin(schema, table, definition->indexes[i].id);
-        status = table_backfill_finish(schema, table);
+        while ((status = table_backfill_finish(schema, table)) == STATUS_END) {}
     }
     table->previous = table->version;
     return status;
@@ -597,7 +597,8 @@ enum status schema_apply(struct shard_schema *schema, const struct record_schema
     case SCHEMA_BACKFILL:
         if (table == NULL || table_check_backfill(table, change->index_id) != STATUS_OK)
             return STATUS_OK;
-        if (table_backfill_finish(schema, table) != STATUS_OK) return STATUS_FULL;
+        const enum status earlier = table_backfill_finish(schema, table);
+        if (earlier != STATUS_OK) return earlier;
         table_backfill_begin(schema, table, change->index_id);
         table->backfills_begun |= BIT(table_ordinal_any(table, change->index_id) - 1);
         return STATUS_OK;

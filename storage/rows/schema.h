@@ -91,6 +91,7 @@ struct shard_schema {
     struct list loaded;  /* the loaded tables, next eviction candidate first (ROWS-SCHEMA-5) */
     struct list working; /* tables that are filling an index, or freeing rows or columns */
     uint32_t loaded_count, work_count;
+    uint32_t apply_rows;                   /* the rows that one schema_apply may backfill */
     uint32_t version_max;                  /* the highest schema version applied so far */
     uint32_t dropped[SCHEMA_DROPPED_KEPT]; /* ring buffer of recently dropped table ids */
     uint32_t dropped_next;
@@ -133,7 +134,8 @@ MUST_USE enum status table_program_open(struct shard_schema *schema, struct shar
 MUST_USE enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
                                   struct arena *scratch);
 /* Applies a confirmed schema change. Every replica calls it. Returns FULL if row memory is
- * exhausted, or BUSY if dropped tables still occupy all fragment slots. */
+ * exhausted, or BUSY if dropped tables still occupy all fragment slots. Returns END if this replica
+ * has not finished an earlier backfill, which each further call continues. */
 MUST_USE enum status schema_apply(struct shard_schema *schema, const struct record_schema *change);
 /* Creates a table with an empty fragment from an encoded definition, such as one in a checkpoint.
  * A checkpoint or copy repeats a table that was altered while its rows were read. The table then

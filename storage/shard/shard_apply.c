@@ -99,6 +99,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         if (record->schema.schema_change == SCHEMA_RECLAIM && !shard_is_primary(shard) &&
             PLANTED(KEEP_DROPPED))
             return STATUS_OK;
+        shard->schema.apply_rows = shard->store->step_rows;
         return schema_apply(&shard->schema, &record->schema);
     case RECORD_LOW_WATERMARK:
         return outcome_low_watermark(&shard->outcomes, record->low_watermark.incarnation,

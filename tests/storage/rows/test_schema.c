@@ -179,14 +179,10 @@ static struct slice without_note(struct catalog *catalog, uint16_t index_count,
     return catalog_encode(catalog, &table);
 }
 
-/* Creates the table in version 1 with one row, and returns the row's key. */
-static struct fragment_key create_with_row(struct catalog *catalog) {
+static struct fragment_key add_row(struct catalog *catalog, uint32_t id) {
     static const uint8_t note[NOTE_BYTES];
-    catalog_open(catalog, (size_t)4 << 20, 64);
-    const struct slice bytes = catalog_encode(catalog, table_with_note(catalog, 1));
-    cr_assert_eq(schema_restore(&catalog->schema, TABLE_ID, 1, bytes), STATUS_OK);
     const struct shard_table *table = schema_find(&catalog->schema, TABLE_ID);
-    const struct value values[] = {value_of_uint(1), value_of_int(2),
+    const struct value values[] = {value_of_uint(id), value_of_int(2),
                                    value_of_string(slice_of(note, sizeof note), COLLATION_BINARY)};
     struct buffer row = buffer_of(&catalog->arena), key = row;
     struct fragment_image image = {.timestamp = 1, .position = 1};
@@ -195,6 +191,14 @@ static struct fragment_key create_with_row(struct catalog *catalog) {
     image.key = fragment_key_of(buffer_slice(&key));
     cr_assert_eq(fragment_apply(table->fragment, &image), STATUS_OK);
     return image.key;
+}
+
+/* Creates the table in version 1 with one row, and returns the row's key. */
+static struct fragment_key create_with_row(struct catalog *catalog) {
+    catalog_open(catalog, (size_t)4 << 20, 64);
+    const struct slice bytes = catalog_encode(catalog, table_with_note(catalog, 1));
+    cr_assert_eq(schema_restore(&catalog->schema, TABLE_ID, 1, bytes), STATUS_OK);
+    return add_row(catalog, 1);
 }
 
 static void apply_and_work(struct catalog *catalog, enum schema_change change, uint32_t version,
@@ -243,5 +247,27 @@ Test(schema, a_table_that_a_checkpoint_repeats_gets_the_newer_columns_and_indexe
     inspect_fragment_verify(schema_find(&catalog.schema, TABLE_ID)->fragment, &catalog.scratch);
     while (schema_work(&catalog.schema, 100)) {}
     cr_assert_lt(stored_size(&catalog, &key), NOTE_BYTES);
+    catalog_close(&catalog);
+}
+
+Test(schema, a_replica_that_lags_with_a_backfill_publishes_the_index_in_bounded_steps) {
+    enum { ROWS = 5 * STEP_ROWS_MAX };
+    struct catalog catalog;
+    create_with_row(&catalog);
+    const struct shard_table *table = schema_find(&catalog.schema, TABLE_ID);
+    for (uint32_t id = 2; id <= ROWS; id++) add_row(&catalog, id);
+    struct table_definition *building = table_with_note(&catalog, 2);
+    ((struct index_definition *)(uintptr_t)building->indexes)[1].state = INDEX_WRITE_ONLY;
+    apply_and_work(&catalog, SCHEMA_ALTER, 2, catalog_encode(&catalog, building));
+    const struct record_schema fill = {SCHEMA_BACKFILL, TABLE_ID, 2, 2, SLICE_EMPTY};
+    cr_assert_eq(schema_apply(&catalog.schema, &fill), STATUS_OK);
+    const struct record_schema publish = {SCHEMA_ALTER, TABLE_ID, 3, 0,
+                                          catalog_encode(&catalog, table_with_note(&catalog, 2))};
+    uint32_t step_count = 1;
+    for (; schema_apply(&catalog.schema, &publish) == STATUS_END; step_count++)
+        cr_assert_eq(table->version, 2);
+    cr_assert_geq(step_count, ROWS / STEP_ROWS_MAX);
+    cr_assert_eq(table->version, 3);
+    inspect_fragment_verify(table->fragment, &catalog.scratch);
     catalog_close(&catalog);
 }
