@@ -266,14 +266,23 @@ static bool row_carries_key(const struct fragment *fragment, uint32_t index, uin
     CHECK(key.size > 0);
     bool is_first_with_key =
         version_is_pending(version) && (version_added(version) & index_mark(fragment, index)) != 0;
+    struct version *other = NULL;
     for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
-        const struct version *other = version_at(memory, at);
+        struct version *newer = other;
+        other = version_at(memory, at);
         at = version_older(other);
         /* The version added this entry, so no older one has the key (FRAGMENT-INDEX-3). */
         if (other == version && is_first_with_key) return false;
         fragment->owner->compared_count++;
         if (other == version || !version_key(fragment, index, other, other_key)) continue;
-        if (slice_equal(buffer_slice(other_key), key)) return true;
+        if (!slice_equal(buffer_slice(other_key), key)) continue;
+        /* The entry now stays for `other`. Flags from before the index existed must not let that
+         * version go without removing it (FRAGMENT-INDEX-1). */
+        if (fragment->schema->definition->indexes[index].state != INDEX_PUBLIC) {
+            version_clear_flag(other, VERSION_SAME_KEYS);
+            if (newer != NULL) version_clear_flag(newer, VERSION_SAME_KEYS);
+        }
+        return true;
     }
     return false;
 }

@@ -126,3 +126,25 @@ Test(fragment_collect, entries_of_a_dropped_table_are_harmless) {
     cr_assert_eq(versions_after(&table, 100, NULL, 0), 0);
     test_table_close(&table);
 }
+
+/* FRAGMENT-INDEX-1 */
+Test(fragment_collect, a_version_from_before_an_index_takes_its_entry_along) {
+    struct test_table table;
+    test_table_open(&table, 4 << 20, 1);
+    for (uint32_t k = 1; k <= 2; k++) {
+        const struct test_write put = {
+            test_writer(&table, k), 1, WRITE_PUT, 7, (int32_t)k, SLICE_EMPTY};
+        cr_assert_eq(test_write(&table, put), STATUS_OK);
+        test_commit(&table, put.writer, k, k);
+    }
+    table.schema =
+        fragment_schema_make(test_definition(&table.arena, 2, INDEX_WRITE_ONLY), &table.arena);
+    cr_assert_eq(fragment_set_schema(table.fragment, table.schema), STATUS_OK);
+    const struct test_write back = {test_writer(&table, 3), 1, WRITE_PUT, 7, 1, SLICE_EMPTY};
+    cr_assert_eq(test_write(&table, back), STATUS_OK);
+    test_abort(&table, back.writer);
+    cr_assert(
+        fragment_collect(table.fragments, &(struct fragment_horizon){.complete_below = 9}, 9));
+    inspect_fragment_verify(table.fragment, &table.scratch);
+    test_table_close(&table);
+}
