@@ -1,7 +1,7 @@
 /* fragment_move.c: reads the rows and later changes of moving buckets, and purges them (E4).
  *
  * No index orders the rows by bucket, so the copy and the purge pass over the whole primary index.
- * They compute the bucket from the key in the leaf, and touch only the rows that they want.
+ * They compute the bucket from the key, and read the versions only of the rows that they want.
  *
  *   (FRAGMENT-MOVE-1) A purge leaves nothing that could outrank an imported version. A bucket may
  *       return, and its rows then have timestamps that are older than those of the purge.

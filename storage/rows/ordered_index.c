@@ -13,11 +13,17 @@
  *       allocates before it changes anything, so the tree stays valid after FULL.
  *   (ORDERED-INDEX-3) A removal allocates no memory. A node that falls below a quarter full is
  *       merged with a sibling if both together fill at most three quarters of a node, or if one is
- *       empty. A leaf without such a sibling may stay empty.
- *   (ORDERED-INDEX-4) An insert after the tree's last entry starts a new leaf instead of halving
- *       the full one. Ascending keys thus fill their leaves completely.
+ *       empty and the other fits with their common prefix. A leaf without such a sibling may stay
+ *       empty.
+ *   (ORDERED-INDEX-4) An insert into the upper half of the last leaf splits it at the new key
+ *       instead of halving it. Ascending keys thus fill their leaves completely, and nearly
+ *       ascending ones almost.
+ *   (ORDERED-INDEX-5) A leaf's prefix is common to the two separators that enclose it, and so to
+ *       all keys that it can ever get. Only splits and merges change it, and a search need not
+ *       compare it. Inner nodes are too few to need a prefix.
  */
 #include "storage/rows/ordered_node.h"
+#include "storage/rows/version.h"
 
 /* The path from the root to a leaf. at[i] is the child taken in nodes[i], where 0 is first_child
  * and n is slot n - 1. */
@@ -57,8 +63,8 @@ static enum status entry_take(struct ordered_index *index, struct ordered_entry 
                               enum memory_need need) {
     CHECK(entry->key.size <= ORDERED_KEY_BYTES_MAX);
     entry->long_tail = MEMORY_NONE;
-    if (!ordered_tail_is_long(entry->key.size)) return STATUS_OK;
-    size_t size = entry->key.size - ORDERED_ABBREVIATED_BYTES;
+    if (!ordered_tail_is_long(entry->kept_size)) return STATUS_OK;
+    size_t size = entry->kept_size - ORDERED_ABBREVIATED_BYTES;
     enum status status = memory_take(index->memory, size, need, &entry->long_tail);
     if (status != STATUS_OK) return status;
     memcpy(memory_at(index->memory, entry->long_tail), entry->key.data + ORDERED_ABBREVIATED_BYTES,
@@ -99,6 +105,22 @@ static void path_find(const struct ordered_index *index, const struct ordered_po
     path->leaf = at;
 }
 
+enum fence { FENCE_LOWER, FENCE_UPPER };
+
+/* Finds the separator that bounds the path's leaf on one side, and returns its node. Returns NULL
+ * at the edge of the tree. */
+static struct ordered_node *path_fence(const struct ordered_index *index, const struct path *path,
+                                       enum fence fence, const struct ordered_slot **slot_out) {
+    for (uint32_t depth = path->depth; depth-- > 0;) {
+        struct ordered_node *node = node_at(index, path->nodes[depth]);
+        const uint32_t at = path->at[depth];
+        if (at == (fence == FENCE_LOWER ? 0u : node->slot_count)) continue;
+        *slot_out = &node->slots[fence == FENCE_LOWER ? at - 1 : at];
+        return node;
+    }
+    return NULL;
+}
+
 /* Returns the leaf slot of the entry with exactly this key, or NULL. */
 static struct ordered_slot *slot_find(const struct ordered_index *index, struct slice key) {
     CHECK(key.size <= ORDERED_KEY_BYTES_MAX);
@@ -126,10 +148,15 @@ void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t 
 
 /* ---- split ---- */
 
+static struct slice common_prefix(struct slice a, struct slice b) {
+    size_t common = 0, size = MIN(a.size, b.size);
+    while (common < size && a.data[common] == b.data[common]) common++;
+    return slice_of(a.data, common);
+}
+
 /* Returns the shortest prefix of `right` that is greater than `left` (ORDERED-INDEX-1). */
 static struct slice separator_between(struct slice left, struct slice right) {
-    size_t common = 0, size = MIN(left.size, right.size);
-    while (common < size && left.data[common] == right.data[common]) common++;
+    const size_t common = common_prefix(left, right).size;
     CHECK(common < right.size);
     return slice_part(right, 0, common + 1);
 }
@@ -143,6 +170,36 @@ static void leaf_link_after(struct ordered_index *index, uint32_t left, uint32_t
     if (right_node->next != MEMORY_NONE) node_at(index, right_node->next)->previous = right;
 }
 
+/* Gives the leaf for `key` the longest prefix that its separators allow (ORDERED-INDEX-5).
+ * `separator` is one of them, and `other` is the side of the second. */
+static void leaf_extend_prefix(struct ordered_index *index, struct slice key,
+                               struct slice separator, enum fence other) {
+    uint8_t bytes[ORDERED_KEY_BYTES_MAX];
+    const struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
+    const struct ordered_slot *slot = NULL;
+    struct path path;
+    path_find(index, &point, &path);
+    const struct ordered_node *node = path_fence(index, &path, other, &slot);
+    if (node == NULL) return;
+    const struct slice common =
+        common_prefix(separator, ordered_slot_copy_key(index->memory, node, slot, bytes));
+    const uint32_t size = (uint32_t)MIN(common.size, (size_t)ORDERED_PREFIX_BYTES_MAX);
+    struct ordered_node *leaf = node_at(index, path.leaf);
+    if (size + ordered_node_entry_bytes(leaf, size) <= ORDERED_ROOM_BYTES)
+        ordered_node_set_prefix(index->memory, leaf, slice_of(common.data, size));
+}
+
+/* Returns the first slot that a split moves to the new leaf. `place` is the slot of the new
+ * entry. */
+static uint32_t leaf_split_slot(const struct ordered_node *leaf, uint32_t place) {
+    if (leaf->next != MEMORY_NONE) return ordered_node_middle(leaf);
+    /* Entries without tails do not shrink, so they must leave room for the prefix. */
+    if (leaf->slots[0].omits_primary) place = MIN(place, leaf->slot_count - leaf->slot_count / 10u);
+    if (place == leaf->slot_count) return place; /* ORDERED-INDEX-4 */
+    const uint32_t middle = ordered_node_middle(leaf);
+    return MAX(place, middle);
+}
+
 /* Splits the full leaf that is child `at` of `parent`, to make room for `key`. The parent must have
  * room for the separator (ORDERED-INDEX-2). */
 static enum status leaf_split(struct ordered_index *index, struct ordered_node *parent, uint32_t at,
@@ -151,17 +208,19 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     uint32_t leaf = ordered_node_child(parent, at);
     struct ordered_node *node = node_at(index, leaf);
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
-    bool is_append = node->next == MEMORY_NONE &&
-                     ordered_node_search(index->memory, node, &point) == node->slot_count;
-    /* An append starts an empty leaf, so that ascending keys fill leaves completely
-     * (ORDERED-INDEX-4). */
-    uint32_t from = is_append ? node->slot_count : ordered_node_middle(node);
+    const uint32_t place = ordered_node_search(index->memory, node, &point);
+    const uint32_t from = leaf_split_slot(node, place);
+    /* A prefix gains nothing if the abbreviated keys are the whole keys. The space that it saves is
+     * also useless in a leaf that ascending keys have passed. */
+    const bool wants_prefix = key.size > node->prefix_size + ORDERED_ABBREVIATED_BYTES &&
+                              (from < node->slot_count || ordered_node_has_ties(node));
     struct slice left =
         ordered_slot_copy_key(index->memory, node, &node->slots[from - 1], left_bytes);
     struct slice right = key;
-    if (!is_append)
+    if (from != place)
         right = ordered_slot_copy_key(index->memory, node, &node->slots[from], right_bytes);
     struct ordered_entry separator = {.key = separator_between(left, right)};
+    separator.kept_size = (uint32_t)separator.key.size;
     enum status status = entry_take(index, &separator, need);
     if (status != STATUS_OK) return status;
     status = node_take(index, 0, need, &separator.child);
@@ -169,10 +228,15 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
         long_tail_give(index, separator.long_tail, separator.key.size);
         return status;
     }
+    ordered_node_set_prefix(index->memory, node_at(index, separator.child),
+                            ordered_node_prefix(node));
     ordered_node_move_slots(node, from, node->slot_count - from, node_at(index, separator.child));
     ordered_node_cut(node, from);
     leaf_link_after(index, leaf, separator.child);
     ordered_node_insert(parent, at, &separator);
+    if (!wants_prefix) return STATUS_OK;
+    leaf_extend_prefix(index, left, separator.key, FENCE_LOWER);
+    leaf_extend_prefix(index, right, separator.key, FENCE_UPPER);
     return STATUS_OK;
 }
 
@@ -189,6 +253,7 @@ static enum status inner_split(struct ordered_index *index, struct ordered_node 
     const struct ordered_slot *slot = &node->slots[middle];
     struct ordered_entry separator = {
         .key = ordered_slot_copy_key(index->memory, node, slot, key_bytes),
+        .kept_size = slot->key_size,
         .child = right_handle,
         .long_tail = ordered_slot_long_tail(node, slot),
     };
@@ -201,9 +266,9 @@ static enum status inner_split(struct ordered_index *index, struct ordered_node 
     return STATUS_OK;
 }
 
-/* Returns whether an insert of `key` must split the node before it enters it. */
-static bool node_needs_split(const struct ordered_node *node, struct slice key) {
-    if (node->level == 0) return !ordered_node_has_room(node, key.size);
+/* Returns whether an insert of `key_size` bytes must split the node before it enters it. */
+static bool node_needs_split(const struct ordered_node *node, uint32_t key_size) {
+    if (node->level == 0) return !ordered_node_has_room(node, key_size);
     /* An inner node must have room for any separator that a split below may add (ORDERED-INDEX-2).
      */
     return ordered_node_used_bytes(node) + ORDERED_ENTRY_BYTES_MAX > ORDERED_ROOM_BYTES;
@@ -211,7 +276,7 @@ static bool node_needs_split(const struct ordered_node *node, struct slice key) 
 
 static enum status child_split(struct ordered_index *index, struct ordered_node *parent,
                                uint32_t at, struct slice key, enum memory_need need) {
-    CHECK(!node_needs_split(parent, key));
+    CHECK(!node_needs_split(parent, 0));
     if (parent->level == 1) return leaf_split(index, parent, at, key, need);
     return inner_split(index, parent, at, need);
 }
@@ -244,43 +309,54 @@ static void root_shrink(struct ordered_index *index) {
     }
 }
 
-/* Descends to the leaf for `key` and splits full nodes on the way, so that the leaf has room for
- * the key. */
-static enum status insert_descend(struct ordered_index *index, struct slice key,
-                                  enum memory_need need, struct ordered_node **leaf_out) {
-    struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
-    if (index->root == MEMORY_NONE || node_needs_split(node_at(index, index->root), key)) {
+/* Descends to the leaf for an entry at `point`, and splits full nodes on the way, so that the leaf
+ * has room for a key of `key_size` bytes. */
+static enum status insert_descend(struct ordered_index *index, const struct ordered_point *point,
+                                  uint32_t key_size, enum memory_need need,
+                                  struct ordered_node **leaf_out) {
+    if (index->root == MEMORY_NONE || node_needs_split(node_at(index, index->root), key_size)) {
         enum status status = root_grow(index, need);
         if (status != STATUS_OK) return status;
     }
     struct ordered_node *node = node_at(index, index->root);
     while (node->level > 0) {
-        uint32_t at = ordered_node_search_child(index->memory, node, &point);
+        uint32_t at = ordered_node_search_child(index->memory, node, point);
         struct ordered_node *child = node_at(index, ordered_node_child(node, at));
-        if (node_needs_split(child, key)) {
-            enum status status = child_split(index, node, at, key, need);
+        if (node_needs_split(child, key_size)) {
+            enum status status = child_split(index, node, at, point->key, need);
             if (status != STATUS_OK) return status;
             child = node_at(index, ordered_node_child(node, ordered_node_search_child(
-                                                                index->memory, node, &point)));
+                                                                index->memory, node, point)));
         }
         node = child;
     }
-    CHECK(ordered_node_has_room(node, key.size));
     *leaf_out = node;
     return STATUS_OK;
+}
+
+/* Returns the size of the key without a long primary key at its end. An entry ends otherwise if its
+ * index has some columns of the primary key among its own. */
+static uint32_t key_kept_size(const struct ordered_index *index, struct slice key, uint32_t row) {
+    if (key.size <= ORDERED_PRIMARY_INLINE_BYTES_MAX) return (uint32_t)key.size;
+    const struct slice primary = row_key(row_at(index->memory, row));
+    const bool omits = primary.size > ORDERED_PRIMARY_INLINE_BYTES_MAX &&
+                       primary.size <= key.size &&
+                       memcmp(key.data + key.size - primary.size, primary.data, primary.size) == 0;
+    return (uint32_t)(omits ? key.size - primary.size : key.size);
 }
 
 enum status ordered_index_insert(struct ordered_index *index, struct slice key, uint32_t row,
                                  enum memory_need need) {
     CHECK(row != MEMORY_NONE);
     if (key.size > ORDERED_KEY_BYTES_MAX) return STATUS_TOO_LARGE;
-    struct ordered_entry entry = {.key = key, .child = row};
+    struct ordered_entry entry = {
+        .key = key, .kept_size = key_kept_size(index, key, row), .child = row};
     enum status status = entry_take(index, &entry, need);
     if (status != STATUS_OK) return status;
     struct ordered_node *leaf = NULL;
-    status = insert_descend(index, key, need, &leaf);
+    const struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
+    status = insert_descend(index, &point, entry.kept_size, need, &leaf);
     if (status == STATUS_OK) {
-        struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
         uint32_t at = ordered_node_search(index->memory, leaf, &point);
         bool is_there = at < leaf->slot_count &&
                         ordered_slot_equals(index->memory, leaf, &leaf->slots[at], key);
@@ -292,7 +368,7 @@ enum status ordered_index_insert(struct ordered_index *index, struct slice key, 
         }
         status = STATUS_DUPLICATE;
     }
-    long_tail_give(index, entry.long_tail, key.size);
+    long_tail_give(index, entry.long_tail, entry.kept_size);
     root_shrink(index);
     return status;
 }
@@ -308,9 +384,10 @@ static void leaf_unlink(struct ordered_index *index, const struct ordered_node *
 /* Returns the bytes that two siblings would use if merged. Inner nodes also take in the separator
  * between them. */
 static uint32_t merged_bytes(const struct ordered_node *left, const struct ordered_node *right,
-                             const struct ordered_slot *separator) {
-    uint32_t bytes = ordered_node_used_bytes(left) + ordered_node_used_bytes(right);
-    if (left->level > 0) bytes += ORDERED_SLOT_BYTES + ordered_tail_bytes(separator->key_size);
+                             const struct ordered_slot *separator, uint32_t prefix_size) {
+    uint32_t bytes = prefix_size + ordered_node_entry_bytes(left, prefix_size) +
+                     ordered_node_entry_bytes(right, prefix_size);
+    if (left->level > 0) bytes += ORDERED_SLOT_BYTES + ordered_tail_bytes(separator->key_size, 0);
     return bytes;
 }
 
@@ -323,19 +400,18 @@ static bool children_merge(struct ordered_index *index, struct ordered_node *par
     struct ordered_node *right = node_at(index, right_handle);
     const struct ordered_slot *slot = &parent->slots[at];
     bool has_empty = left->slot_count == 0 || right->slot_count == 0;
-    uint32_t bytes = merged_bytes(left, right, slot);
+    const struct slice prefix =
+        common_prefix(ordered_node_prefix(right), ordered_node_prefix(left));
+    uint32_t bytes = merged_bytes(left, right, slot, (uint32_t)prefix.size);
     if (bytes > (has_empty ? (uint32_t)ORDERED_ROOM_BYTES : (uint32_t)ORDERED_MERGED_BYTES_MAX))
         return false;
+    ordered_node_set_prefix(index->memory, left, prefix);
+    ordered_node_set_prefix(index->memory, right, ordered_node_prefix(left));
     ordered_node_compact(left);
     uint32_t long_tail = ordered_slot_long_tail(parent, slot);
     if (left->level > 0) {
-        struct ordered_slot separator = *slot;
-        left->slot_count++;
-        if (ordered_tail_bytes(slot->key_size) > 0)
-            separator.tail = ordered_node_push_heap(left, (const uint8_t *)parent + slot->tail,
-                                                    ordered_tail_bytes(slot->key_size));
-        separator.child = right->first_child;
-        left->slots[left->slot_count - 1] = separator;
+        ordered_node_append_slot(left, parent, slot);
+        left->slots[left->slot_count - 1].child = right->first_child;
     } else {
         long_tail_give(index, long_tail, slot->key_size);
         leaf_unlink(index, right);
@@ -355,7 +431,7 @@ static void path_merge(struct ordered_index *index, const struct path *path) {
         uint32_t at = path->at[depth];
         CHECK(ordered_node_child(parent, at) == node);
         bool merged = at < parent->slot_count && children_merge(index, parent, at);
-        if (!merged && at > 0) merged = children_merge(index, parent, at - 1);
+        if (at > 0) merged |= children_merge(index, parent, at - 1);
         if (!merged) return;
         node = path->nodes[depth];
     }
@@ -372,10 +448,9 @@ enum status ordered_index_remove(struct ordered_index *index, struct slice key) 
     if (at == leaf->slot_count || !ordered_slot_equals(index->memory, leaf, &leaf->slots[at], key))
         return STATUS_NOT_FOUND;
     CHECK(index->entry_count > 0);
-    uint32_t long_tail = ordered_slot_long_tail(leaf, &leaf->slots[at]);
+    long_tail_give(index, ordered_slot_long_tail(leaf, &leaf->slots[at]), leaf->slots[at].key_size);
     ordered_node_remove_slot(leaf, at);
     index->entry_count--;
-    long_tail_give(index, long_tail, key.size);
     path_merge(index, &path);
     return STATUS_OK;
 }
@@ -519,21 +594,25 @@ bool ordered_previous(struct ordered_cursor *cursor) {
 uint32_t ordered_row(const struct ordered_cursor *cursor) { return cursor_slot(cursor)->child; }
 
 bool ordered_is_left(const struct ordered_cursor *cursor, const struct ordered_point *point) {
+    const struct ordered_point rest = ordered_node_point(cursor_leaf(cursor), point);
     return ordered_slot_is_left(cursor->index->memory, cursor_leaf(cursor), cursor_slot(cursor),
-                                point);
+                                &rest);
+}
+
+static void slot_append_key(const struct memory *memory, const struct ordered_node *node,
+                            const struct ordered_slot *slot, struct buffer *out) {
+    buffer_reserve(out, ordered_slot_key_size(memory, slot));
+    out->size += ordered_slot_copy_key(memory, node, slot, out->data + out->size).size;
 }
 
 void ordered_key(const struct ordered_cursor *cursor, struct buffer *out) {
-    const struct ordered_slot *slot = cursor_slot(cursor);
-    buffer_reserve(out, slot->key_size);
-    ordered_slot_copy_key(cursor->index->memory, cursor_leaf(cursor), slot, out->data + out->size);
-    out->size += slot->key_size;
-    CHECK(out->size <= out->capacity);
+    slot_append_key(cursor->index->memory, cursor_leaf(cursor), cursor_slot(cursor), out);
 }
 
 bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key) {
-    return ordered_slot_equals(cursor->index->memory, cursor_leaf(cursor), cursor_slot(cursor),
-                               key);
+    const struct ordered_node *leaf = cursor_leaf(cursor);
+    return slice_has_prefix(key, ordered_node_prefix(leaf)) &&
+           ordered_slot_equals(cursor->index->memory, leaf, cursor_slot(cursor), key);
 }
 
 /* ---- batched reads with prefetching ---- */
@@ -557,12 +636,18 @@ void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
     const bool is_rising = run->step > 0;
     const uint32_t in_leaf = is_rising ? leaf->slot_count - cursor->at : cursor->at + 1;
     const uint32_t wanted = MIN(count_max, in_leaf);
+    const struct ordered_point *end = run->end;
+    struct ordered_point rest;
+    if (end != NULL && leaf->prefix_size > 0) {
+        rest = ordered_node_point(leaf, end);
+        end = &rest;
+        /* This saves a tie with every slot. */
+        if (is_rising && rest.key.size == 0 && rest.side == ORDERED_AFTER_PREFIX) end = NULL;
+    }
     uint32_t count = 0;
     for (; count < wanted; count++) {
         const struct ordered_slot *slot = is_rising ? first + count : first - count;
-        if (run->end != NULL &&
-            ordered_slot_is_left(index->memory, leaf, slot, run->end) != is_rising)
-            break;
+        if (end != NULL && ordered_slot_is_left(index->memory, leaf, slot, end) != is_rising) break;
         run->rows[count] = slot->child;
         prefetch_allocation(index, slot->child, ROW_FETCHED_BYTES);
     }

@@ -4,6 +4,9 @@
  * An entry key consists of the index's key parts followed by the primary key (KEY_WITH_PRIMARY in
  * row/format/key.h). Entries are therefore unique, and each always leads to the same row. A cursor
  * is valid only until the tree changes, so a scan that pauses must resume by key.
+ *
+ * The tree reads long primary keys from the rows, so a row must stay valid as long as it has an
+ * entry. Only ordered_index_empty reads no row.
  */
 #ifndef STORAGE_ROWS_ORDERED_INDEX_H
 #define STORAGE_ROWS_ORDERED_INDEX_H

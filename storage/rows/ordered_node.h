@@ -1,7 +1,7 @@
 /* storage/rows/ordered_node.h: the layout of one B+ tree node, used by ordered_index.c.
  *
- * A key is stored as an abbreviated key, which is its first 8 bytes as a number, and a tail with
- * the remaining bytes. ordered_node.c has a picture.
+ * A key consists of the node's prefix, an abbreviated key with the next 8 bytes as a number, a
+ * tail, and possibly the primary key in the row's anchor. ordered_node.c has a picture.
  */
 #ifndef STORAGE_ROWS_ORDERED_NODE_H
 #define STORAGE_ROWS_ORDERED_NODE_H
@@ -12,6 +12,9 @@ enum {
     ORDERED_NODE_BYTES = 1024,
     ORDERED_ABBREVIATED_BYTES = 8,
     ORDERED_TAIL_INLINE_BYTES_MAX = 88,
+    ORDERED_PREFIX_BYTES_MAX = 88,
+    /* A primary key up to this size is repeated in the leaf, which saves cache misses. */
+    ORDERED_PRIMARY_INLINE_BYTES_MAX = 16,
     ORDERED_SLOT_BYTES = 16,
     ORDERED_ENTRY_BYTES_MAX = ORDERED_SLOT_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX,
     ORDERED_HEADER_BYTES = 32,
@@ -22,20 +25,21 @@ enum {
 
 struct ordered_slot {
     uint64_t abbreviated;
-    uint32_t child; /* handle of the child node, or of the row in a leaf */
-    uint16_t key_size;
-    /* The offset in the node of the key's tail, which is its bytes after the first 8. A long tail
-     * is allocated separately, and its handle is stored at this offset instead. It is 0 if the key
-     * has no tail. */
-    uint16_t tail;
+    uint32_t child;    /* handle of the child node, or of the row in a leaf */
+    uint16_t key_size; /* includes the node's prefix, but not an omitted primary key */
+    /* The offset in the node of the key's tail. A long tail is allocated separately, and its handle
+     * is stored at this offset instead. */
+    uint16_t tail : 14;
+    bool omits_primary : 1; /* the key continues with the primary key of the row `child` */
+    bool is_marked : 1;     /* a spare flag, which stays with the entry when it changes nodes */
 };
 static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots fit in a cache line");
 
 struct ordered_node {
-    uint32_t change_count;
+    uint32_t prefix_size; /* the bytes that all keys share, which lie at the node's end */
     uint16_t slot_count;
     uint16_t level; /* 0 for a leaf */
-    /* The offset of the node's heap, which holds the keys' bytes after the first 8. The heap grows
+    /* The offset of the node's heap, which holds the prefix and the tails. The heap grows
      * downward from the node's end. */
     uint16_t heap_from;
     uint16_t heap_dead; /* heap bytes of removed keys, which compaction reclaims (ORDERED-NODE-1) */
@@ -47,35 +51,48 @@ struct ordered_node {
 static_assert(sizeof(struct ordered_node) == ORDERED_HEADER_BYTES,
               "slots begin at half a cache line");
 static_assert(ORDERED_KEY_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
-static_assert(ORDERED_ROOM_BYTES / 2 - ORDERED_ENTRY_BYTES_MAX >= ORDERED_ENTRY_BYTES_MAX,
+static_assert(ORDERED_ROOM_BYTES / 2 - ORDERED_ENTRY_BYTES_MAX >=
+                  ORDERED_ENTRY_BYTES_MAX + ORDERED_PREFIX_BYTES_MAX,
               "a node has room for an entry after a split");
 
 /* An entry that is about to be inserted into a node. */
 struct ordered_entry {
     struct slice key;
+    uint32_t kept_size; /* the size of `key` without a primary key that the leaf omits */
     uint32_t child;
     /* For a long key, the handle of its separately allocated tail (the bytes after the first 8).
      * Otherwise MEMORY_NONE. */
     uint32_t long_tail;
 };
 
-/* Returns the abbreviated key: the first 8 bytes as a big-endian number. A shorter key is padded
- * with `filler`. */
-uint64_t ordered_abbreviate(struct slice key, uint8_t filler);
-/* Returns how many bytes of a node's heap a key of this size needs. */
-uint32_t ordered_tail_bytes(size_t key_size);
-bool ordered_tail_is_long(size_t key_size);
+static inline bool ordered_tail_is_long(size_t key_size) {
+    return key_size > ORDERED_ABBREVIATED_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX;
+}
+/* Returns how many bytes of the heap a key needs in a node whose prefix has `prefix_size` bytes. */
+static inline uint32_t ordered_tail_bytes(uint32_t key_size, uint32_t prefix_size) {
+    const uint32_t from = prefix_size + ORDERED_ABBREVIATED_BYTES;
+    if (key_size <= from) return 0;
+    return ordered_tail_is_long(key_size) ? (uint32_t)sizeof(uint32_t) : key_size - from;
+}
+static_assert(ORDERED_PREFIX_BYTES_MAX <= ORDERED_TAIL_INLINE_BYTES_MAX,
+              "a long key always has a tail");
+static inline struct slice ordered_node_prefix(const struct ordered_node *node) {
+    return (struct slice){(const uint8_t *)node + ORDERED_NODE_BYTES - node->prefix_size,
+                          node->prefix_size};
+}
+/* Returns `point` without the node's prefix, so that it compares with the node's slots. The point
+ * may lie outside of the node's range. */
+struct ordered_point ordered_node_point(const struct ordered_node *node,
+                                        const struct ordered_point *point);
 /* Returns the handle of the separate allocation that holds a long key's tail (its bytes after the
  * first 8), or MEMORY_NONE if the slot's key is short. */
 uint32_t ordered_slot_long_tail(const struct ordered_node *node, const struct ordered_slot *slot);
-struct slice ordered_slot_tail(const struct memory *memory, const struct ordered_node *node,
-                               const struct ordered_slot *slot);
-/* Copies the slot's whole key into `bytes`, which must have room for ORDERED_KEY_BYTES_MAX, and
- * returns it. */
+size_t ordered_slot_key_size(const struct memory *memory, const struct ordered_slot *slot);
+/* Copies the slot's whole key into `bytes`, which must have room for it, and returns it. */
 struct slice ordered_slot_copy_key(const struct memory *memory, const struct ordered_node *node,
                                    const struct ordered_slot *slot, uint8_t *bytes);
-/* Returns whether the slot's key lies before the search position `point`, in the case that their
- * first 8 bytes (the abbreviated keys) do not decide it. */
+/* These return whether the slot's key lies before `point`, which comes from ordered_node_point. The
+ * first is for the case that the abbreviated keys do not decide it. */
 bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct ordered_node *node,
                                   const struct ordered_slot *slot,
                                   const struct ordered_point *point);
@@ -87,7 +104,7 @@ static inline bool ordered_slot_is_left(const struct memory *memory,
     if (slot->abbreviated > point->abbreviated_high) return false;
     return ordered_slot_is_left_by_tail(memory, node, slot, point);
 }
-/* Returns the number of slots whose key lies before the search position `point`. */
+/* Returns the number of slots whose key lies before `point`, which must be in the node's range. */
 uint32_t ordered_node_search(const struct memory *memory, const struct ordered_node *node,
                              const struct ordered_point *point);
 /* Returns the number of the inner node's child that contains the point. Child 0 is first_child. */
@@ -97,10 +114,15 @@ uint32_t ordered_node_child(const struct ordered_node *node, uint32_t at);
 /* Returns the bytes that the node's slots and keys use, not counting removed keys. It is at most
  * ORDERED_ROOM_BYTES. */
 uint32_t ordered_node_used_bytes(const struct ordered_node *node);
-bool ordered_node_has_room(const struct ordered_node *node, size_t key_size);
-/* Copies bytes onto the node's heap and returns their offset. The node must have that much
- * contiguous free space. */
-uint16_t ordered_node_push_heap(struct ordered_node *node, const void *bytes, size_t size);
+bool ordered_node_has_room(const struct ordered_node *node, uint32_t key_size);
+/* Returns the bytes that the slots and tails would use with a prefix of this size. */
+uint32_t ordered_node_entry_bytes(const struct ordered_node *node, uint32_t prefix_size);
+/* Returns whether two slots have the same abbreviated key. */
+bool ordered_node_has_ties(const struct ordered_node *node);
+/* Encodes a leaf anew for a prefix that all of its keys have. The result must fit. */
+void ordered_node_set_prefix(const struct memory *memory, struct ordered_node *node,
+                             struct slice prefix);
+/* Appends a copy of a slot of `from`. Both nodes must have the same prefix. */
 void ordered_node_append_slot(struct ordered_node *to, const struct ordered_node *from,
                               const struct ordered_slot *slot);
 void ordered_node_compact(struct ordered_node *node);
@@ -113,13 +135,14 @@ void ordered_node_remove_slot(struct ordered_node *node, uint32_t at);
 /* Truncates the node to its first `count` slots. It does not free the separate allocations of long
  * keys. */
 void ordered_node_cut(struct ordered_node *node, uint32_t count);
+/* Returns whether the slot has this key, which must begin with the node's prefix. */
 bool ordered_slot_equals(const struct memory *memory, const struct ordered_node *node,
                          const struct ordered_slot *slot, struct slice key);
 /* Returns the slot at which to split the node into halves of about equal bytes. Neither half is
  * empty. */
 uint32_t ordered_node_middle(const struct ordered_node *node);
-/* Appends `count` slots of `from`, starting at `at`, to a node of the same level. The caller must
- * then remove them from `from`. */
+/* Appends `count` slots of `from`, starting at `at`, to a node with the same prefix. The caller
+ * must then remove them from `from`. */
 void ordered_node_move_slots(struct ordered_node *from, uint32_t at, uint32_t count,
                              struct ordered_node *to);
 

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "storage/rows/ordered_index.h"
+#include "storage/rows/version.h"
 #include "tests/storage/test_region.h"
 
 struct model_entry {
@@ -63,6 +64,34 @@ static struct slice random_key(struct random *random, uint8_t *bytes) {
     return slice_of(bytes, size);
 }
 
+/* Returns a new row with this primary key, or MEMORY_NONE if memory is full. */
+static uint32_t row_take(struct memory *memory, struct slice key) {
+    uint32_t row;
+    if (memory_take(memory, sizeof(struct row_anchor) + key.size, MEMORY_GROW, &row) != STATUS_OK)
+        return MEMORY_NONE;
+    *row_at(memory, row) = (struct row_anchor){.key_size = key.size & 0xfff};
+    if (key.size > 0) memcpy(row_at(memory, row)->key, key.data, key.size);
+    return row;
+}
+
+static void row_give(struct memory *memory, uint32_t row) {
+    memory_give(memory, row, sizeof(struct row_anchor) + row_at(memory, row)->key_size);
+}
+
+/* Inserts a new entry, whose primary key is all of it, a long end of it, or a short end. */
+static void insert_new(struct ordered_index *index, struct model *model, struct slice key,
+                       uint32_t step) {
+    const size_t sizes[] = {key.size, key.size, 18, 4}, size = MIN(key.size, sizes[step % 4]);
+    const uint32_t row = row_take(index->memory, slice_of(key.data + key.size - size, size));
+    if (row == MEMORY_NONE) return;
+    const enum status status = ordered_index_insert(index, key, row, MEMORY_GROW);
+    cr_assert(status == STATUS_OK || status == STATUS_FULL);
+    if (status == STATUS_OK)
+        model_insert(model, model_search(model, key), key, row);
+    else
+        row_give(index->memory, row);
+}
+
 static void check_same(const struct ordered_index *index, const struct model *model,
                        struct arena *arena) {
     struct ordered_cursor cursor;
@@ -103,6 +132,14 @@ static void check_seek(const struct ordered_index *index, const struct model *mo
     if (left) cr_assert_eq(ordered_row(&cursor), model->entries[at - 1].row);
     if (left) cr_assert(ordered_is_left(&cursor, &point));
     if (left) cr_assert_eq(ordered_previous(&cursor), at > 1);
+    if (model->count == 0) return;
+    /* The point must also compare with the entries of a distant leaf, which has another prefix. */
+    const uint32_t far = (at * 31 + 7) % model->count;
+    const struct ordered_point other = ordered_point_of(model_key(model, far), ORDERED_BEFORE);
+    struct ordered_run run = {.step = 1, .end = &point};
+    CHECK(ordered_seek_right(index, &other, &cursor));
+    ordered_run_read(&cursor, 1, &run);
+    cr_assert(ordered_is_left(&cursor, &point) == (far < at) && run.has_ended == (far >= at));
 }
 
 static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
@@ -122,11 +159,11 @@ static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
         uint32_t at = model_search(&model, key);
         bool holds = model_holds(&model, at, key), growing = step / 1500 % 2 == 0;
         if (random_chance(&random, growing ? 0.8 : 0.2)) {
-            uint32_t row = holds ? model.entries[at].row : step + 1;
-            enum status status = ordered_index_insert(&index, key, row, MEMORY_GROW);
-            if (holds) cr_assert(status == STATUS_DUPLICATE || status == STATUS_FULL);
-            if (!holds && status == STATUS_OK) model_insert(&model, at, key, row);
-            if (!holds && status != STATUS_OK) cr_assert_eq(status, STATUS_FULL);
+            if (holds)
+                cr_assert_neq(ordered_index_insert(&index, key, model.entries[at].row, MEMORY_GROW),
+                              STATUS_OK);
+            else
+                insert_new(&index, &model, key, step);
         } else {
             if (!holds && model.count > 0) {
                 at = (uint32_t)random_below(&random, model.count);
@@ -134,6 +171,7 @@ static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
                 holds = true;
             }
             cr_assert_eq(ordered_index_remove(&index, key), holds ? STATUS_OK : STATUS_NOT_FOUND);
+            if (holds) row_give(&region.memory, model.entries[at].row);
             if (holds) model_remove(&model, at);
         }
         key = random_key(&random, bytes);
@@ -144,6 +182,7 @@ static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
     while (model.count > 0) {
         uint32_t at = (uint32_t)random_below(&random, model.count);
         cr_assert_eq(ordered_index_remove(&index, model_key(&model, at)), STATUS_OK);
+        row_give(&region.memory, model.entries[at].row);
         model_remove(&model, at);
     }
     cr_assert(index.node_count <= 3, "merges gave the nodes back: %zu", (size_t)index.node_count);
@@ -187,9 +226,10 @@ Test(ordered_index, keys_beyond_the_limit_are_refused) {
     static uint8_t key[ORDERED_KEY_BYTES_MAX + 1];
     cr_assert_eq(ordered_index_insert(&index, slice_of(key, sizeof(key)), 1, MEMORY_GROW),
                  STATUS_TOO_LARGE);
-    cr_assert_eq(ordered_index_insert(&index, slice_of(key, sizeof(key) - 1), 1, MEMORY_GROW),
+    const uint32_t row = row_take(&region.memory, SLICE_EMPTY);
+    cr_assert_eq(ordered_index_insert(&index, slice_of(key, sizeof(key) - 1), row, MEMORY_GROW),
                  STATUS_OK);
-    cr_assert_eq(ordered_index_find(&index, slice_of(key, sizeof(key) - 1)), 1);
+    cr_assert_eq(ordered_index_find(&index, slice_of(key, sizeof(key) - 1)), row);
     region_close(&region);
 }
 
@@ -203,7 +243,9 @@ Test(ordered_index, a_point_may_be_longer_than_any_key) {
     static uint8_t key[ORDERED_KEY_BYTES_MAX + 1000];
     memset(key, 'a', sizeof key);
     for (uint32_t i = 1; i <= 300; i++) /* "a", "aa", ... are all prefixes of the search key */
-        cr_assert_eq(ordered_index_insert(&index, slice_of(key, i), i, MEMORY_GROW), STATUS_OK);
+        cr_assert_eq(ordered_index_insert(&index, slice_of(key, i),
+                                          row_take(&region.memory, slice_of(key, i)), MEMORY_GROW),
+                     STATUS_OK);
     uint8_t last = 'b';
     cr_assert_eq(ordered_index_insert(&index, slice_of(&last, 1), 301, MEMORY_GROW), STATUS_OK);
     for (uint32_t side = ORDERED_BEFORE; side <= ORDERED_AFTER_PREFIX; side++) {
@@ -213,7 +255,7 @@ Test(ordered_index, a_point_may_be_longer_than_any_key) {
         cr_assert(ordered_seek_right(&index, &point, &cursor));
         cr_assert_eq(ordered_row(&cursor), 301);
         cr_assert(ordered_seek_left(&index, &point, &cursor));
-        cr_assert_eq(ordered_row(&cursor), 300);
+        cr_assert(ordered_key_equals(&cursor, slice_of(key, 300)));
     }
     while (!ordered_index_empty(&index, 100)) {}
     region_close(&region);
@@ -241,4 +283,32 @@ Test(ordered_index, entries_are_found_by_relative_position) {
         cr_expect(llabs(found - expected) < 50000, "part %u: %lld", part, (long long)found);
     }
     region_close(&region);
+}
+
+/* Returns the tree's bytes for each key of 60 bytes. Keys differ in the 4 bytes at `offset`. */
+static uint64_t bytes_per_entry(uint32_t offset, size_t primary_size, uint32_t factor) {
+    enum { COUNT = 10000 };
+    struct region region;
+    struct ordered_index index;
+    uint8_t key[60] = {0};
+    region_open(&region, 4 << 20, 0);
+    ordered_index_open(&index, &region.memory);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        store_be32(key + offset, (i ^ 3) * factor);
+        const uint32_t row =
+            row_take(&region.memory, slice_of(key + sizeof key - primary_size, primary_size));
+        CHECK(ordered_index_insert(&index, slice_of(key, sizeof key), row, MEMORY_GROW) ==
+              STATUS_OK);
+    }
+    ordered_index_verify(&index);
+    region_close(&region);
+    return ordered_index_bytes(&index) / COUNT;
+}
+
+Test(ordered_index, common_prefixes_and_long_primary_keys_take_no_space) {
+    const uint32_t scatter = 2654435761u;
+    cr_expect_gt(bytes_per_entry(0, 4, scatter), 68);
+    cr_expect_lt(bytes_per_entry(56, 4, scatter), 36);
+    cr_expect_lt(bytes_per_entry(0, 56, scatter), 32);
+    cr_expect_lt(bytes_per_entry(56, 60, 1), 24);
 }
