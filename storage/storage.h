@@ -63,6 +63,7 @@ struct store_options {
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
+    bool compacts_always;        /* Tests set this to move rows in memory all the time. */
 };
 
 /* Returns the reserve that the caller should map after `memory_bytes`. It stays untouched until

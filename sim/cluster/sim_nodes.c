@@ -69,6 +69,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .log_held_bytes = sim_cluster->log_held_bytes,
         .log_gap_bytes = sim_cluster->log_gap_bytes,
         .pace_look_us = sim_cluster->pace_look_us,
+        .compacts_always = seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,
         .seed = sim_cluster->seed + node->node,

@@ -54,8 +54,9 @@ size_t store_spare_bytes(size_t memory_bytes) {
 }
 
 static bool store_make_room(struct shard *shard) {
-    if (shard_make_room(shard)) return true;
     struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    /* Compaction comes first, because the other ways give up snapshots. */
+    if (defragment_make_room(store) || shard_make_room(shard)) return true;
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *other = store->shards[i];
@@ -64,7 +65,7 @@ static bool store_make_room(struct shard *shard) {
         bool may_collect = !store->common.is_recovered || backup_replica_follows_log(other);
         if (other != shard && may_collect && shard_make_room(other)) return true;
     }
-    return false;
+    return defragment_insist(store);
 }
 
 struct store *store_open(const struct store_options *options, uint64_t now_us,
@@ -85,6 +86,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.options.node_host = arena_copy(&store->common.store_arena, options->node_host);
     store->common.options.directory = arena_copy(&store->common.store_arena, options->directory);
     disk_watch_open(store);
+    store->defragment.progress.resume = buffer_of(&store->common.store_arena);
     uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
     if (region_bytes > MEMORY_REGION_BYTES_MAX)
         effects_log(out, LOG_LEVEL_WARNING,
@@ -554,6 +556,7 @@ static void store_on_disk_done(struct store *store, const struct event *event,
 
 /* Runs the due timers, and flushes the log at the end of an event loop iteration (STORE-1). */
 static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
+    defragment_on_deadline(store);
     bool is_turn_end = store->schedule.is_turn_end_due;
     agent_on_deadline(store, out);
     drain_on_deadline(store, out);
@@ -569,6 +572,7 @@ static void store_end_step(struct store *store, struct effects *out) {
     schedule_end_step(store, out);
     effects_deadline(out, agent_deadline(store));
     effects_deadline(out, redo_deadline_us(store->common.redo));
+    effects_deadline(out, defragment_deadline(store));
     effects_deadline(out, drain_deadline(store));
     effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));
 }

@@ -3,6 +3,7 @@
 #define STORAGE_NODE_STORE_PRIVATE_H
 
 #include "storage/node/agent.h"
+#include "storage/node/defragment.h"
 #include "storage/node/directory.h"
 #include "storage/node/disk_watch.h"
 #include "storage/node/drain.h"
@@ -16,6 +17,7 @@ struct space;
 struct store {
     struct store_common common; /* the part of the store that its shards can see */
     struct agent agent;
+    struct defragment defragment;
     struct directory directory;
     struct disk_watch disk_watch;
     struct drain drain;

@@ -154,6 +154,17 @@ struct slice fragment_newest_form(const struct fragment *fragment, struct slice 
  * row, OK if rows remain, or FULL. After FULL, retry when there is memory. */
 MUST_USE enum status fragment_reclaim(struct fragment *fragment, uint32_t budget,
                                       struct buffer *resume);
+/* The progress of compaction in one fragment. It begins with zeros and an empty key. */
+struct fragment_compaction {
+    uint32_t segment;     /* the next segment of the hash index */
+    uint32_t index;       /* the position of the current tree; the rows follow the last one */
+    struct buffer resume; /* the key at which that tree or the rows continue */
+};
+/* Moves the fragment's allocations out of the closed pages (memory_compact.h), and subtracts its
+ * work in rows from *budget_io. Returns true when all are visited. A fragment with rows needs its
+ * schema. */
+MUST_USE bool fragment_compact(struct fragment *fragment, struct fragment_compaction *progress,
+                               uint32_t *budget_io);
 /* Frees up to `budget` nodes of the trees of dropped indexes. Returns true if none is left. */
 MUST_USE bool fragments_empty(struct fragments *fragments, uint32_t budget);
 

@@ -335,7 +335,9 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
         entry_requeue(fragments, fragment, handle, &leftover);
     else
         entry_finish(fragments, fragment, handle);
-    return is_due ? work + row_reclaim_due(fragment, row) : work;
+    if (is_due) return work + row_reclaim_due(fragment, row);
+    if (leftover.is_gone || !memory_is_compacting(fragments->memory)) return work;
+    return work + row_compact(fragment, row); /* FRAGMENT-RECLAIM-5 */
 }
 
 static bool horizon_holds(const struct fragment_horizon *horizon, uint64_t snapshot) {

@@ -7,6 +7,7 @@
 #include "storage/rows/fragment.h"
 #include "storage/rows/hash_index.h"
 #include "storage/rows/lock.h"
+#include "storage/rows/memory_compact.h"
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version_private.h"
 
@@ -276,11 +277,14 @@ bool inverted_is_same(const struct fragment *fragment, uint32_t index, const str
 bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct slice row,
                         struct slice entry);
 
-/* ---- fragment_reclaim.c: the space of dropped columns ---- */
+/* ---- fragment_reclaim.c: the space of dropped columns and of sparse pages ---- */
 
 /* Removes the dropped columns from a row that the background scan had to skip, unless it is still
  * in use. The row may move or disappear. Returns the work done, in rows. */
 uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);
+/* Moves a row's own allocation out of a closed page, unless the row is in use. Returns the work
+ * done, in rows. */
+uint32_t row_compact(struct fragment *fragment, uint32_t row);
 /* Strips dropped columns from a row or a piece of a long row. Returns a shorter form in `scratch`,
  * the same bytes, or nothing for a piece of a dropped column's value. */
 struct slice row_without_dropped(const struct fragment *fragment, struct slice key,

@@ -28,7 +28,7 @@ static_assert(INLINE_BYTES_MAX + VERSION_HEADER_BYTES + KEY_ENCODED_BYTES_MAX + 
               "a row's allocation has a size class");
 static_assert(MEMORY_PAGE_BYTES / 2 / MEMORY_UNIT_BYTES <= ROW_INLINE_UNITS_MASK,
               "the inline capacity fits its bit field");
-static_assert(KEY_ENCODED_BYTES_MAX <= UINT16_MAX, "key sizes are 16 bits");
+static_assert(KEY_ENCODED_BYTES_MAX < 1 << ROW_KEY_SIZE_BITS, "a key size fits its bit field");
 
 /* ---- deferred freeing ---- */
 
@@ -93,7 +93,7 @@ enum status row_allocate(struct fragment *fragment, struct slice key, size_t siz
     if (status != STATUS_OK) return status;
     struct row_anchor *anchor = row_at(memory, *row_out);
     *anchor = (struct row_anchor){
-        .key_size = (uint16_t)key.size,
+        .key_size = key.size & ((1u << ROW_KEY_SIZE_BITS) - 1),
         .inline_units = (uint16_t)memory_units(bytes - anchor_bytes),
     };
     if (key.size > 0) memcpy(anchor->key, key.data, key.size);

@@ -30,6 +30,7 @@
 #include "storage/rows/hash_index.h"
 
 #include "base/hash.h"
+#include "storage/rows/memory_compact.h"
 
 enum {
     GROUP_ENTRIES = 12,
@@ -427,4 +428,20 @@ void hash_index_move(struct row_hash_index *index, uint64_t hash, uint32_t row, 
         }
     }
     UNREACHABLE(); /* the caller guarantees that the entry exists */
+}
+
+void hash_index_compact(struct row_hash_index *index, uint32_t segment) {
+    CHECK(segment < index->segment_count);
+    struct memory *memory = index->memory;
+    if (segment == 0)
+        index->root = memory_move(memory, index->root, index->root_capacity * sizeof(uint32_t));
+    uint32_t *directory = (uint32_t *)memory_at(memory, index->root) + segment / DIRECTORY_SEGMENTS;
+    *directory = memory_move(memory, *directory, DIRECTORY_BYTES);
+    uint32_t *slot = directory_slot(index, segment);
+    *slot = memory_move(memory, *slot, SEGMENT_BYTES);
+    struct hash_group *groups = memory_at(memory, *slot);
+    for (uint32_t i = 0; i < SEGMENT_GROUPS && index->overflow_count > 0; i++)
+        for (struct hash_group *group = &groups[i]; group->overflow != MEMORY_NONE;
+             group = memory_at(memory, group->overflow))
+            group->overflow = memory_move(memory, group->overflow, sizeof(*group));
 }

@@ -45,6 +45,8 @@ MUST_USE enum status hash_index_insert(struct row_hash_index *index, uint64_t ha
 void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row);
 /* Makes the entry of `row`, which must be in the index, lead to `moved` instead. */
 void hash_index_move(struct row_hash_index *index, uint64_t hash, uint32_t row, uint32_t moved);
+/* Applies memory_move to one segment, its overflow buckets and the directory above it. */
+void hash_index_compact(struct row_hash_index *index, uint32_t segment);
 
 /* Removes and returns an arbitrary row, to drain an index that is being dropped. Each emptied hash
  * bucket uses one unit of *budget. Returns MEMORY_NONE if the budget or the index is exhausted, and

@@ -24,11 +24,13 @@
  *       over that list can therefore pause while other owners request the same locks.
  */
 #include "storage/rows/lock_private.h"
+#include "storage/rows/memory_compact.h"
 
 enum {
     BUCKETS_FIRST = 256,
     BUCKETS_MAX = 1 << 24,
     BUCKETS_MOVED_PER_ACQUIRE = 2,
+    BUCKETS_COMPACTED_BYTES_MAX = 1 << 20, /* a larger array would take too long to move */
     RELEASES_AHEAD = 8,
 };
 static_assert(BUCKETS_MAX * sizeof(uint32_t) <= MEMORY_ALLOCATION_BYTES_MAX,
@@ -48,7 +50,6 @@ static enum status buckets_take(struct lock_table *table, uint32_t count,
         memory_take(table->memory, count * sizeof(uint32_t), MEMORY_GROW, &buckets_out->allocation);
     if (status != STATUS_OK) return status;
     buckets_out->array = memory_at(table->memory, buckets_out->allocation);
-    memset(buckets_out->array, 0, count * sizeof(uint32_t));
     return STATUS_OK;
 }
 
@@ -62,6 +63,9 @@ static void buckets_give(struct lock_table *table, struct lock_buckets *buckets)
 static void bucket_move(struct lock_table *table) {
     CHECK(table->moved_count < table->old.count);
     uint32_t at = table->old.array[table->moved_count];
+    /* The new array is cleared here, because it may be too large to clear in one step. */
+    table->buckets.array[table->moved_count] = MEMORY_NONE;
+    table->buckets.array[table->moved_count + table->old.count] = MEMORY_NONE;
     table->old.array[table->moved_count++] = MEMORY_NONE;
     while (at != MEMORY_NONE) {
         struct lock *lock = lock_at(table, at);
@@ -85,6 +89,18 @@ static void buckets_grow(struct lock_table *table) {
     table->old = table->buckets;
     table->buckets = grown;
     CHECK(table->moved_count == 0);
+}
+
+static void buckets_compact(struct lock_table *table, struct lock_buckets *buckets) {
+    const size_t bytes = buckets->count * sizeof(uint32_t);
+    if (buckets->allocation == MEMORY_NONE || bytes > BUCKETS_COMPACTED_BYTES_MAX) return;
+    buckets->allocation = memory_move(table->memory, buckets->allocation, bytes);
+    buckets->array = memory_at(table->memory, buckets->allocation);
+}
+
+void lock_table_compact(struct lock_table *table) {
+    buckets_compact(table, &table->old);
+    buckets_compact(table, &table->buckets);
 }
 
 /* ---- open and close ---- */

@@ -71,6 +71,8 @@ struct lock_table *lock_table_open(struct arena *arena, struct memory *memory,
                                    uint32_t owner_count);
 /* Makes room for `owner_count` transactions. Locks and waits stay as they are. */
 void lock_table_grow(struct lock_table *table, struct arena *arena, uint32_t owner_count);
+/* Applies memory_move to the hash buckets. Locks are short-lived, and stay where they are. */
+void lock_table_compact(struct lock_table *table);
 /* Releases all locks and frees their memory. */
 void lock_table_close(struct lock_table *table);
 /* Returns the status of a request with this outcome. A queued request has not failed. */

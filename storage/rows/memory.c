@@ -14,7 +14,7 @@
  * compact and makes handles deterministic.
  *
  *   (ROWS-MEMORY-2) A page is in its class's partial list if and only if it has a free or never
- *       used slot.
+ *       used slot, and compaction has not closed it.
  *   - A page table entry is valid only while the page's free bit is clear.
  *   (ROWS-MEMORY-3) A page is poisoned for AddressSanitizer when a class takes it, and stays
  *       poisoned when it is freed. Pages that were never used thus need no shadow memory.
@@ -24,38 +24,23 @@
  *   (ROWS-MEMORY-5) MEMORY_SHRINK allocations, which are short-lived, use separate pages. Rows
  *       therefore never fill the pages that those took from the reserve, and a lock never pins a
  *       page of rows.
- *   (ROWS-MEMORY-7) Deletes leave holes, and a page with one remaining row cannot serve another
- *       class. When no page is left, an allocation may therefore use a free slot of a larger class.
- *       While there are holes, MEMORY_GROW may also use up to an eighth of the reserve, because the
- *       rows that fill the holes need new index nodes.
+ *   (ROWS-MEMORY-7) MEMORY_GROW may take as much from the reserve as the used pages have holes, up
+ *       to an eighth of it. This covers the holes that compaction leaves: one partly used page of
+ *       each class, and those that are too few to be worth a pass.
  *   (ROWS-MEMORY-9) Beyond its limit, MEMORY_GROW gets only slots that have been freed. Two nodes
  *       that are each other's backups would otherwise never stop: each would fill the pages that it
  *       has opened for the other's rows, and so make the other open more.
  */
-#include "storage/rows/memory.h"
+#include "storage/rows/memory_private.h"
 
 #include "base/sanitize.h"
 
-struct memory_page {
-    uint16_t list;       /* index in memory.partial, or LIST_RUN for a run of pages */
-    uint16_t used_count; /* slots in use */
-    uint16_t touched;    /* slots that were ever used */
-    uint16_t free_first; /* number of the first free slot plus 1, or 0 */
-    uint32_t next;       /* next page in the partial list, or the length of a run */
-    uint32_t previous;
-};
-static_assert(sizeof(struct memory_page) == 16, "0.05% of the region");
-
 enum {
-    CLASS_COUNT = 62,
-    LIST_RUN = 0xffff,
     SMALL_BYTES_MAX = 512,
     OCTAVE_BYTES_MAX = 4096,
     SLOT_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
     PAGE_COUNT_MIN = 16,
-    /* While used pages have free slots (holes), new rows may use up to 1/8 of the reserve, because
-     * the rows that fill the holes need new index nodes (ROWS-MEMORY-7). */
-    HOLES_PART = 8,
+    HOLES_PART = 8, /* ROWS-MEMORY-7 */
 };
 
 static const uint16_t class_bytes[CLASS_COUNT] = {
@@ -96,12 +81,12 @@ size_t memory_class_bytes(size_t size) {
 
 /* ---- pages ---- */
 
-static uint8_t *page_address(const struct memory *memory, uint32_t page) {
-    return memory->base + (size_t)page * MEMORY_PAGE_BYTES;
+uint32_t memory_page_slots(uint32_t list) {
+    return (uint32_t)MEMORY_PAGE_BYTES / class_bytes[list % MEMORY_CLASS_MAX];
 }
 
-static bool page_is_free(const struct memory *memory, uint32_t page) {
-    return (memory->free_words[page / 64] >> page % 64 & 1) != 0;
+static uint8_t *page_address(const struct memory *memory, uint32_t page) {
+    return memory->base + (size_t)page * MEMORY_PAGE_BYTES;
 }
 
 static void page_mark_free(struct memory *memory, uint32_t page) {
@@ -109,6 +94,7 @@ static void page_mark_free(struct memory *memory, uint32_t page) {
     memory->free_words[page / 64] |= (uint64_t)1 << page % 64;
     memory->page_free_count++;
     memory->page_free_hint = MIN(memory->page_free_hint, page);
+    memory->page_freed_min = MIN(memory->page_freed_min, page);
 }
 
 static void page_mark_taken(struct memory *memory, uint32_t page) {
@@ -119,8 +105,7 @@ static void page_mark_taken(struct memory *memory, uint32_t page) {
     memory->page_top = MAX(memory->page_top, page + 1);
 }
 
-/* Returns the lowest free page at or after `from`, or page_count if there is none. */
-static uint32_t page_find_free(const struct memory *memory, uint32_t from) {
+uint32_t memory_find_free_page(const struct memory *memory, uint32_t from) {
     uint32_t word_count = (memory->page_count + 63) / 64;
     for (uint32_t word = from / 64; word < word_count; word++) {
         uint64_t bits = memory->free_words[word];
@@ -128,12 +113,6 @@ static uint32_t page_find_free(const struct memory *memory, uint32_t from) {
         if (bits != 0) return word * 64 + (uint32_t)__builtin_ctzll(bits);
     }
     return memory->page_count;
-}
-
-/* Returns the free space inside the used pages, in pages. */
-static uint32_t hole_pages(const struct memory *memory) {
-    uint32_t taken = memory->page_count - memory->own_page_count - memory->page_free_count;
-    return taken - (uint32_t)(memory->used_bytes / MEMORY_PAGE_BYTES);
 }
 
 bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need) {
@@ -165,19 +144,33 @@ bool memory_is_filled(const struct memory *memory, uint32_t percent) {
     return !memory_has_pages(memory, left_count, MEMORY_GROW);
 }
 
-/* Returns the first page of a run of `count` free pages, or page_count if there is none. */
-static uint32_t page_find_run(const struct memory *memory, uint32_t count) {
-    uint32_t start = page_find_free(memory, memory->page_free_hint), length = 0;
+static uint32_t page_find_run_from(const struct memory *memory, uint32_t from, uint32_t count) {
+    uint32_t start = memory_find_free_page(memory, from), length = 0;
     for (uint32_t page = start; page < memory->page_count; page++) {
         if (page_is_free(memory, page)) {
             if (++length == count) return start;
             continue;
         }
-        start = page = page_find_free(memory, page);
+        start = page = memory_find_free_page(memory, page);
         length = start < memory->page_count;
         if (length == count) return start;
     }
     return memory->page_count;
+}
+
+/* Returns the first page of the lowest run of `count` free pages, or page_count if there is none.
+ * The hints keep it from passing the same short gaps again and again. */
+static uint32_t page_find_run(struct memory *memory, uint32_t count) {
+    uint32_t *hints = memory->run_hints;
+    for (uint32_t i = 0; i < MEMORY_RUN_HINT_COUNT; i++) {
+        const uint32_t reach = memory->page_freed_min > i ? memory->page_freed_min - i : 0;
+        hints[i] = MIN(hints[i], reach);
+    }
+    memory->page_freed_min = UINT32_MAX;
+    const uint32_t hint = hints[MIN(count, (uint32_t)MEMORY_RUN_HINT_COUNT) - 1];
+    const uint32_t first = page_find_run_from(memory, MAX(hint, memory->page_free_hint), count);
+    for (uint32_t i = count - 1; i < MEMORY_RUN_HINT_COUNT; i++) hints[i] = MAX(hints[i], first);
+    return first;
 }
 
 enum status memory_open(struct memory *memory, void *region, uint64_t region_bytes,
@@ -244,12 +237,17 @@ static void partial_remove(struct memory *memory, uint32_t list, uint32_t page) 
 static void class_give_page(struct memory *memory, uint32_t page) {
     const struct memory_page *entry = &memory->pages[page];
     CHECK(entry->used_count == 0);
-    partial_remove(memory, entry->list, page);
+    if (entry->state == PAGE_CLOSED) {
+        memory->compaction.freed_count++;
+        memory->compaction.room_count++;
+    } else {
+        partial_remove(memory, entry->list, page);
+    }
+    memory->list_page_count[entry->list]--;
     page_mark_free(memory, page);
 }
 
-/* Frees the empty pages that size classes have kept (ROWS-MEMORY-4). */
-static void memory_reclaim(struct memory *memory) {
+void memory_reclaim(struct memory *memory) {
     for (uint32_t list = 0; list < MEMORY_LIST_COUNT && memory->page_empty_count > 0; list++) {
         uint32_t page = memory->partial[list];
         if (page == 0 || memory->pages[page].used_count > 0) continue;
@@ -264,11 +262,12 @@ static void memory_reclaim(struct memory *memory) {
 static enum status list_add_page(struct memory *memory, uint32_t list, enum memory_need need) {
     if (!memory_has_pages(memory, 1, need)) return STATUS_FULL;
     if (memory->page_free_count == 0) memory_reclaim(memory);
-    uint32_t page = page_find_free(memory, memory->page_free_hint);
+    uint32_t page = memory_find_free_page(memory, memory->page_free_hint);
     CHECK(page < memory->page_count);
     page_mark_taken(memory, page);
     memory->page_free_hint = page + 1;
-    memory->pages[page] = (struct memory_page){.list = (uint16_t)list};
+    memory->pages[page] = (struct memory_page){.list = (uint8_t)list};
+    memory->list_page_count[list]++;
     /* Poison the page for AddressSanitizer. Each slot is unpoisoned when it is allocated
      * (ROWS-MEMORY-3). */
     sanitize_poison(page_address(memory, page), MEMORY_PAGE_BYTES);
@@ -301,6 +300,15 @@ static uint8_t *page_take_slot(struct memory *memory, uint32_t page, size_t size
     return slot;
 }
 
+static void run_mark_taken(struct memory *memory, uint32_t first, uint32_t count) {
+    for (uint32_t page = first; page < first + count; page++) {
+        page_mark_taken(memory, page);
+        memory->pages[page] = (struct memory_page){.list = LIST_RUN};
+    }
+    if (first == memory->page_free_hint) memory->page_free_hint = first + count;
+    memory->pages[first].next = count;
+}
+
 static enum status memory_take_run(struct memory *memory, size_t size, enum memory_need need,
                                    uint32_t *handle_out) {
     uint32_t count = run_pages(size);
@@ -310,17 +318,19 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
         memory_reclaim(memory);
         first = page_find_run(memory, count);
     }
-    if (first == memory->page_count) return STATUS_FULL;
-    for (uint32_t page = first; page < first + count; page++) page_mark_taken(memory, page);
-    if (first == memory->page_free_hint) memory->page_free_hint = first + count;
-    memory->pages[first] = (struct memory_page){.list = LIST_RUN, .next = count};
+    if (first == memory->page_count) {
+        memory->compaction.is_run_refused = true;
+        memory->compaction.run_need = need;
+        return STATUS_FULL;
+    }
+    run_mark_taken(memory, first, count);
     uint8_t *slot = page_address(memory, first);
     sanitize_unpoison(slot, size);
     sanitize_poison(slot + size, (size_t)count * MEMORY_PAGE_BYTES - size);
     memory->used_bytes += (uint64_t)count * MEMORY_PAGE_BYTES;
     memory->allocation_count++;
     memory->touch_count++;
-    *handle_out = first * (MEMORY_PAGE_BYTES / MEMORY_UNIT_BYTES);
+    *handle_out = first * PAGE_UNITS;
     return STATUS_OK;
 }
 
@@ -333,22 +343,6 @@ static bool list_has_slot(const struct memory *memory, uint32_t list, enum memor
            memory_has_pages(memory, 0, need);
 }
 
-/* Returns the list of the next larger size class that has a free slot with sufficient alignment, or
- * LIST_RUN if there is none (ROWS-MEMORY-7). It skips empty pages, because they count as free
- * (ROWS-MEMORY-4). */
-static uint32_t list_with_hole(const struct memory *memory, uint32_t list, enum memory_need need) {
-    uint32_t bytes = class_bytes[list % MEMORY_CLASS_MAX];
-    uint32_t alignment = MIN(bytes & -bytes, 64u);
-    uint32_t end = list - list % MEMORY_CLASS_MAX + CLASS_COUNT;
-    for (uint32_t larger = list + 1; larger < end; larger++) {
-        uint32_t page = memory->partial[larger];
-        bool is_aligned = class_bytes[larger % MEMORY_CLASS_MAX] % alignment == 0;
-        if (is_aligned && list_has_slot(memory, larger, need) && memory->pages[page].used_count > 0)
-            return larger;
-    }
-    return LIST_RUN;
-}
-
 enum status memory_take(struct memory *memory, size_t size, enum memory_need need,
                         uint32_t *handle_out) {
     CHECK(size > 0);
@@ -358,10 +352,9 @@ enum status memory_take(struct memory *memory, size_t size, enum memory_need nee
     uint32_t list =
         /* Short-lived allocations use separate pages (ROWS-MEMORY-5). */
         need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number;
-    if (!list_has_slot(memory, list, need) && list_add_page(memory, list, need) != STATUS_OK) {
-        list = list_with_hole(memory, list, need);
-        if (list == LIST_RUN) return STATUS_FULL;
-    }
+    if (!list_has_slot(memory, list, need) && list_add_page(memory, list, need) != STATUS_OK)
+        return STATUS_FULL;
+    memory->list_slot_count[list]++;
     uint8_t *slot = page_take_slot(memory, memory->partial[list], size);
     memory->used_bytes += class_bytes[list % MEMORY_CLASS_MAX];
     memory->allocation_count++;
@@ -397,7 +390,7 @@ static void page_has_room_again(struct memory *memory, uint32_t page) {
 
 void memory_give(struct memory *memory, uint32_t handle, size_t size) {
     CHECK(memory->allocation_count > 0);
-    uint32_t page = handle / (MEMORY_PAGE_BYTES / MEMORY_UNIT_BYTES);
+    uint32_t page = handle / PAGE_UNITS;
     CHECK(page < memory->page_count && !page_is_free(memory, page));
     struct memory_page *entry = &memory->pages[page];
     if (entry->list == LIST_RUN) {
@@ -407,19 +400,20 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
     uint32_t bytes = class_bytes[entry->list % MEMORY_CLASS_MAX];
     uint8_t *slot = memory_at(memory, handle);
     uint32_t offset = (uint32_t)(slot - page_address(memory, page));
-    CHECK(size > 0 && class_of(size) <= entry->list % MEMORY_CLASS_MAX);
+    CHECK(size > 0 && class_of(size) == entry->list % MEMORY_CLASS_MAX);
     CHECK(offset % bytes == 0 && entry->used_count > 0);
     bool was_full = page_is_full(entry, bytes);
     memory->used_bytes -= bytes;
     memory->freed_bytes += bytes;
     memory->allocation_count--;
     memory->touch_count++;
+    memory->list_slot_count[entry->list]--;
     entry->used_count--;
     sanitize_unpoison(slot, sizeof(entry->free_first));
     store_le16(slot, entry->free_first);
     entry->free_first = (uint16_t)(offset / bytes + 1);
     sanitize_poison(slot, bytes);
-    if (was_full) page_has_room_again(memory, page);
+    if (was_full && entry->state != PAGE_CLOSED) page_has_room_again(memory, page);
     if (entry->used_count > 0) return;
     bool is_only = memory->partial[entry->list] == page && entry->next == 0;
     /* The size class keeps this empty page, because it has no other page with a free slot
@@ -428,4 +422,36 @@ void memory_give(struct memory *memory, uint32_t handle, size_t size) {
         memory->page_empty_count++;
     else
         class_give_page(memory, page);
+}
+
+/* ---- the operations of compaction ---- */
+
+void memory_close_page(struct memory *memory, uint32_t page) {
+    struct memory_page *entry = &memory->pages[page];
+    CHECK(entry->used_count > 0 && entry->state != PAGE_CLOSED);
+    if (entry->used_count < memory_page_slots(entry->list))
+        partial_remove(memory, entry->list, page);
+    entry->state = PAGE_CLOSED;
+}
+
+void memory_reopen_page(struct memory *memory, uint32_t page) {
+    struct memory_page *entry = &memory->pages[page];
+    CHECK(entry->used_count > 0 && entry->state == PAGE_CLOSED);
+    if (entry->used_count < memory_page_slots(entry->list)) page_has_room_again(memory, page);
+    entry->state = PAGE_PINNED;
+}
+
+uint32_t memory_lower_run(struct memory *memory, uint32_t handle, size_t size) {
+    const uint32_t from = handle / PAGE_UNITS, count = memory->pages[from].next;
+    CHECK(count == run_pages(size));
+    for (uint32_t page = from; page < from + count; page++) page_mark_free(memory, page);
+    const uint32_t to = page_find_run(memory, count);
+    CHECK(to <= from);
+    run_mark_taken(memory, to, count);
+    if (to == from) return handle;
+    sanitize_unpoison(page_address(memory, to), size);
+    memmove(page_address(memory, to), page_address(memory, from), size);
+    sanitize_poison(page_address(memory, from), (size_t)count * MEMORY_PAGE_BYTES);
+    sanitize_unpoison(page_address(memory, to), size);
+    return to * PAGE_UNITS;
 }

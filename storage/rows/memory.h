@@ -8,7 +8,7 @@
  *   - A handle is an offset in units of 16 bytes, which limits the region to 64 GiB. Handle 0 is
  *     invalid. Allocations are aligned to 16 bytes. Those of 32 or 64 bytes are aligned to their
  *     size, and B+ tree nodes to 64 bytes.
- *   - An allocation never moves.
+ *   - An allocation moves only when its owner asks for that during a compaction (memory_compact.h).
  *   (ROWS-MEMORY-1) A part of the region is a reserve, and each request states its need.
  *       MEMORY_GROW fails with FULL instead of using the reserve. MEMORY_SHRINK, for operations
  *       that free memory in the end or hold it only until their transaction ends, may use three
@@ -32,6 +32,7 @@
 #define MEMORY_CLASS_MAX            64 /* upper bound on the number of size classes */
 #define MEMORY_LIST_COUNT           (2 * MEMORY_CLASS_MAX)
 #define MEMORY_NEED_COUNT           3
+#define MEMORY_RUN_HINT_COUNT       32
 #define MEMORY_NONE                 0           /* the null handle */
 #define MEMORY_ALLOCATION_BYTES_MAX (64u << 20) /* the largest allocation */
 #define MEMORY_REGION_BYTES_MAX     ((uint64_t)UINT32_MAX * MEMORY_UNIT_BYTES)
@@ -45,6 +46,40 @@ enum memory_need {
 };
 
 struct memory_page;
+
+enum compaction_stage {
+    COMPACTION_IDLE,
+    COMPACTION_CLOSING,
+    COMPACTION_MOVING,
+    COMPACTION_REOPENING
+};
+enum compaction_goal {
+    COMPACTION_PAGES,    /* empty the sparsest pages */
+    COMPACTION_RUNS,     /* make the free pages consecutive */
+    COMPACTION_EXERCISE, /* move allocations without need, for the simulator */
+};
+
+/* The state of memory_compact.c. */
+struct memory_compaction {
+    enum compaction_stage stage;
+    enum compaction_goal goal;
+    uint32_t page;     /* the cursor in the page table, which descends */
+    uint32_t sweep;    /* how often this stage has passed over the page table */
+    uint32_t low_page; /* for COMPACTION_RUNS: the free pages below it are spoken for */
+    uint32_t quota, class_quotas[MEMORY_CLASS_MAX]; /* the pages that remain to be closed */
+    uint32_t closed_count,
+        freed_count; /* the pages that this pass has closed, and of those freed */
+    bool has_moved_run;
+    bool is_wanted; /* a request waits for memory */
+    /* Whether a run was refused although enough pages were free, and its need. */
+    bool is_run_refused;
+    enum memory_need run_need;
+    uint32_t futile_count; /* the latest passes that have gained almost nothing */
+    uint32_t pinned_gain;  /* the pages that the last futile pass could not gain */
+    uint64_t begin_used_bytes;
+    uint64_t pass_count, moved_bytes;
+    uint64_t room_count; /* grows whenever compaction has made memory available */
+};
 
 struct memory {
     uint8_t *base;             /* start of the region, aligned to a page */
@@ -61,6 +96,8 @@ struct memory {
     /* For each size class, its first page with a free slot, or 0. Each class has two such lists,
      * because short-lived allocations use separate pages (ROWS-MEMORY-5). */
     uint32_t partial[MEMORY_LIST_COUNT];
+    uint32_t list_page_count[MEMORY_LIST_COUNT]; /* the pages of each class, including full ones */
+    uint32_t list_slot_count[MEMORY_LIST_COUNT]; /* the slots in use */
     uint64_t used_bytes;       /* allocated bytes, rounded up to the size classes */
     uint64_t freed_bytes;      /* the bytes of all allocations that have been freed so far */
     uint64_t allocation_count; /* live allocations */
@@ -71,6 +108,10 @@ struct memory {
     uint32_t peer_count; /* other nodes that replicate these shards and may be primaries */
     /* The bytes that rows may use on the smallest peer, or 0 if none is smaller (ROWS-MEMORY-8). */
     uint64_t peer_bytes_max;
+    /* No run of more than i free pages began below run_hints[i] at the last search for a run. Since
+     * then, no page below page_freed_min was freed. */
+    uint32_t run_hints[MEMORY_RUN_HINT_COUNT], page_freed_min;
+    struct memory_compaction compaction;
 };
 
 /* Initializes the allocator over `region`, which must be aligned to MEMORY_PAGE_BYTES and be zeroed

@@ -17,6 +17,7 @@ sources = files(
     'lock_queue.c',
     'lock_view.c',
     'memory.c',
+    'memory_compact.c',
     'ordered_index.c',
     'ordered_node.c',
     'outcome.c',

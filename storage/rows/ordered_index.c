@@ -22,6 +22,7 @@
  *       all keys that it can ever get. Only splits and merges change it, and a search need not
  *       compare it. Inner nodes are too few to need a prefix.
  */
+#include "storage/rows/memory_compact.h"
 #include "storage/rows/ordered_node.h"
 #include "storage/rows/version.h"
 
@@ -613,6 +614,43 @@ bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key) {
     const struct ordered_node *leaf = cursor_leaf(cursor);
     return slice_has_prefix(key, ordered_node_prefix(leaf)) &&
            ordered_slot_equals(cursor->index->memory, leaf, cursor_slot(cursor), key);
+}
+
+/* ---- compaction of memory ---- */
+
+static void long_tail_move(struct ordered_index *index, struct ordered_node *node,
+                           const struct ordered_slot *slot) {
+    if (!ordered_tail_is_long(slot->key_size)) return;
+    store_le32((uint8_t *)node + slot->tail,
+               memory_move(index->memory, ordered_slot_long_tail(node, slot),
+                           slot->key_size - (size_t)ORDERED_ABBREVIATED_BYTES));
+}
+
+bool ordered_index_compact(struct ordered_index *index, struct buffer *resume) {
+    if (index->root == MEMORY_NONE) return false;
+    const struct ordered_point point = ordered_point_of(buffer_slice(resume), ORDERED_BEFORE);
+    struct path path;
+    path_find(index, &point, &path);
+    uint32_t *link = &index->root;
+    for (uint32_t depth = 0; depth < path.depth; depth++) {
+        path.nodes[depth] = *link = memory_move(index->memory, *link, ORDERED_NODE_BYTES);
+        struct ordered_node *node = node_at(index, *link);
+        link = path.at[depth] == 0 ? &node->first_child : &node->slots[path.at[depth] - 1].child;
+    }
+    *link = memory_move(index->memory, *link, ORDERED_NODE_BYTES);
+    struct ordered_node *leaf = node_at(index, *link);
+    if (leaf->previous != MEMORY_NONE) node_at(index, leaf->previous)->next = *link;
+    if (leaf->next != MEMORY_NONE) node_at(index, leaf->next)->previous = *link;
+    for (uint32_t i = 0; index->long_key_bytes > 0 && i < leaf->slot_count; i++)
+        long_tail_move(index, leaf, &leaf->slots[i]);
+    /* Each separator is the upper bound of exactly one leaf. */
+    const struct ordered_slot *fence = NULL;
+    struct ordered_node *above = path_fence(index, &path, FENCE_UPPER, &fence);
+    if (above == NULL) return false;
+    long_tail_move(index, above, fence);
+    resume->size = 0;
+    slot_append_key(index->memory, above, fence, resume);
+    return true;
 }
 
 /* ---- batched reads with prefetching ---- */

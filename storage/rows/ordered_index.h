@@ -68,6 +68,9 @@ MUST_USE enum status ordered_index_remove(struct ordered_index *index, struct sl
 uint32_t ordered_index_find(const struct ordered_index *index, struct slice key);
 /* Makes the entry with exactly this key lead to `row`, if there is one. Cursors stay valid. */
 void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t row);
+/* Applies memory_move to the leaf for the key in `resume`, which is empty at first, and to the
+ * nodes above it. Sets `resume` for the next leaf, or returns false after the last one. */
+bool ordered_index_compact(struct ordered_index *index, struct buffer *resume);
 
 /* These position the cursor on the first entry after the point, or on the last entry before it.
  * They return false if there is none. */

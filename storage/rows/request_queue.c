@@ -35,6 +35,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->writer_slot = WRITER_NONE;
     request->queued_slot = WRITER_NONE;
     request->is_last_try = request->is_counted = false;
+    request->renewal_count = 0;
     request->since_us = request->held_us = 0;
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);

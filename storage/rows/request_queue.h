@@ -47,7 +47,8 @@ struct request {
     /* Whether this queued unlock may run although a rollback has skipped its sequence number
      * (X2). */
     bool is_counted;
-    uint64_t since_us;       /* when it first waited for memory */
+    uint8_t renewal_count;   /* how often compaction has renewed its wait for memory */
+    uint64_t since_us;       /* when its wait for memory began or was renewed */
     uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
     struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME or REQUEST_BUCKET */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),

@@ -20,11 +20,13 @@
 
 #include "base/hash.h"
 #include "base/machine.h"
+#include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
 
 #define TABLES_LOADED_MAX       1024 /* per shard; tables that are in use may exceed it */
 #define EVICTION_CANDIDATES_MAX 64   /* tables that one eviction pass examines */
 #define WORK_TABLES_MAX         64   /* tables that one schema_work call advances */
+#define LOAD_WORK_ROWS          16u  /* the cost of loading a table, in rows */
 
 void schema_open(struct shard_schema *schema, struct chunk_source *source, struct memory *memory,
                  struct fragments *fragments) {
@@ -92,6 +94,19 @@ void schema_evict(struct shard_schema *schema) {
         list_remove(&table->loaded_link);
         list_push_last(&schema->loaded, &table->loaded_link);
     }
+}
+
+bool schema_compact(struct shard_schema *schema, struct shard_table *table,
+                    struct fragment_compaction *progress, uint32_t *budget_io) {
+    const bool loads = table->layout == NULL && !fragment_is_empty(table->fragment);
+    table->definition_handle =
+        memory_move(schema->memory, table->definition_handle, table->definition_bytes);
+    if (loads) table_load(schema, table);
+    const bool is_done = fragment_compact(table->fragment, progress, budget_io);
+    if (!loads) return is_done;
+    table_unload(schema, table); /* a pass must not displace the tables in use */
+    *budget_io -= MIN(*budget_io, LOAD_WORK_ROWS);
+    return is_done;
 }
 
 /* ---- tables ---- */
@@ -630,8 +645,10 @@ static bool table_work(struct shard_schema *schema, struct shard_table *table, u
         if (status == STATUS_END) table_reclaim_end(schema, table);
         return status == STATUS_OK;
     }
-    if (table_backfill_work(table, budget, MEMORY_GROW) != STATUS_END)
+    if (table_backfill_work(table, budget, MEMORY_GROW) != STATUS_END) {
+        if (table->is_backfill_stuck) table->is_backfill_stuck = !memory_want_room(schema->memory);
         return !table->is_backfill_stuck;
+    }
     table_backfill_end(schema, table);
     return table->is_reclaiming;
 }

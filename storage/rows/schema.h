@@ -11,9 +11,9 @@
  *   (ROWS-SCHEMA-3) A request that was planned while an index was public may still read it after
  *       DROP INDEX has begun. The index is maintained until no request uses the earlier version.
  *       A unique one refuses writes for as long, so writers may search it for expired rows (X17).
- *   (ROWS-SCHEMA-4) An index backfill that runs out of memory is stuck. It schedules no further
- *       work, and requests that wait for it get FULL. It continues when a later call of schema_work
- *       finds memory, or ends when the index is dropped.
+ *   (ROWS-SCHEMA-4) An index backfill that runs out of memory is stuck, unless compaction can help.
+ *       It schedules no further work, and requests that wait for it get FULL. It continues when a
+ *       later call of schema_work finds memory, or ends when the index is dropped.
  *   (ROWS-SCHEMA-5) An unused table is unloaded, which leaves only its encoded definition and its
  *       fragment. A lookup computes its layouts again, and only a bounded number of tables stay
  *       loaded. A table with pending versions or garbage stays loaded, because commit and garbage
@@ -147,6 +147,9 @@ MUST_USE enum status schema_restore(struct shard_schema *schema, uint32_t table_
 bool schema_work(struct shard_schema *schema, uint32_t budget);
 /* Like schema_work, but continues no backfill, because that would consume memory. */
 bool schema_make_room(struct shard_schema *schema, uint32_t budget);
+/* Applies fragment_compact to a table that need not be loaded, and moves its definition too. */
+MUST_USE bool schema_compact(struct shard_schema *schema, struct shard_table *table,
+                             struct fragment_compaction *progress, uint32_t *budget_io);
 /* Drops all tables incrementally, about `budget` rows per call. Returns true when none is left. */
 bool schema_empty(struct shard_schema *schema, uint32_t budget);
 /* Frees the decoded definitions and layouts of tables that were not looked up recently, while too

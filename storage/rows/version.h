@@ -2,7 +2,7 @@
  * the table of writing transactions.
  *
  * A row is an anchor, which holds the primary key and the handle of the newest version. Indexes
- * point to the anchor, which moves only after a DROP COLUMN (fragment_reclaim.c). The versions form
+ * point to the anchor, which moves only to free memory (fragment_reclaim.c). The versions form
  * a chain from newest to oldest. A pending version belongs to a transaction that has not yet been
  * stamped as committed. A writer is such a transaction's slot in this shard. version.c describes
  * the memory layout.
@@ -13,8 +13,8 @@
  *       and lie above all committed versions. There is at most one per statement, and statement
  *       numbers decrease from newest to oldest.
  *   (VERSION-3) A version's bytes never change. A slice of them is valid until the current step
- *       (the handling of one event) ends, or until fragment_collect, fragment_undo or
- *       fragment_commit runs, whichever comes first.
+ *       (the handling of one event) ends, or until fragment_collect, fragment_compact,
+ *       fragment_undo or fragment_commit runs, whichever comes first.
  *   (VERSION-4) The writer's state decides whether a pending version is visible. A transaction sees
  *       its own versions. Readers skip those of ACTIVE and ABORTED writers. They wait for a
  *       PREPARED writer if its timestamp is at or below their snapshot, or if they have no snapshot
@@ -161,9 +161,11 @@ static_assert(offsetof(struct version, bytes) == VERSION_HEADER_BYTES, "bytes fo
 static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES,
               "it fits the smallest allocation");
 
+#define ROW_KEY_SIZE_BITS 13
 struct row_anchor {
-    uint32_t newest;   /* memory handle of the row's newest version */
-    uint16_t key_size; /* length of `key`, the primary key */
+    uint32_t newest;                       /* memory handle of the row's newest version */
+    uint16_t key_size : ROW_KEY_SIZE_BITS; /* length of `key`, the primary key */
+    uint16_t marks : 3;                    /* spare flags, which stay with the row when it moves */
     /* The space after the key that can hold one row version, in units of 16 bytes. The top bits
      * hold the ROW_ flags of fragment_private.h. */
     uint16_t inline_units;

@@ -51,9 +51,13 @@ static void log_waiter_notify(struct shard *shard, struct log_waiter *waiter, st
 static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes) {
     struct record record;
     if (record_decode(bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
+    const bool had_retired = !fragments_step_end(shard->fragments, 0);
     enum status status = shard_apply_record(shard, &record, bytes);
-    bool lacks_room = status == STATUS_FULL || status == STATUS_BUSY;
-    return lacks_room && shard->store->make_room(shard) ? STATUS_END : status;
+    if (status != STATUS_FULL && status != STATUS_BUSY) return status;
+    /* Freeing the remains of this attempt must not count as progress, or it would repeat
+     * forever. */
+    fragments_free_retired(shard->fragments);
+    return had_retired || shard->store->make_room(shard) ? STATUS_END : status;
 }
 
 /* Applies the record at the next position and notifies its waiter. Returns false if the record

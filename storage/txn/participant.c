@@ -19,6 +19,7 @@
 
 #include "base/grow.h"
 #include "base/planted.h"
+#include "storage/rows/memory_compact.h"
 
 #define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
 #define VICTIMS_AT_ONCE 4
@@ -117,7 +118,8 @@ void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t reque
 bool txn_may_wait_for_memory(const struct run *run) {
     const struct shard *shard = run->shard;
     if (run->txn == NULL || (run->request != NULL && run->request->is_last_try)) return false;
-    return !list_is_empty(&shard->participants->stamping) || shard->schema.work_count > 0 ||
+    return memory_want_room(&shard->store->memory) ||
+           !list_is_empty(&shard->participants->stamping) || shard->schema.work_count > 0 ||
            fragments_is_freeing(shard->fragments);
 }
 
@@ -125,7 +127,10 @@ void participant_on_freed(struct shard *shard) {
     struct participants *participants = shard->participants;
     if (list_is_empty(&participants->memory_waiting)) return;
     fragments_free_retired(shard->fragments);
-    if (shard->store->memory.used_bytes >= participants->memory_used_bytes) return;
+    const struct memory *memory = &shard->store->memory;
+    if (memory->used_bytes >= participants->memory_used_bytes &&
+        memory->compaction.room_count == participants->memory_room_count)
+        return;
     store_want_turn_end(shard->store);
     LIST_EACH(link, &participants->memory_waiting)
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
@@ -520,6 +525,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
          * Otherwise freeing it later would wake the request for nothing. */
         fragments_free_retired(run->shard->fragments);
         participants->memory_used_bytes = run->shard->store->memory.used_bytes;
+        participants->memory_room_count = run->shard->store->memory.compaction.room_count;
         return;
     case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;

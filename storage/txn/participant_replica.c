@@ -18,6 +18,7 @@
 #include "base/deadline.h"
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
+#include "storage/rows/memory_compact.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
@@ -26,9 +27,10 @@
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
-#define FLOOR_RETRY_US    20000
-#define MEMORY_WAIT_US    1000000
-#define TIME_OUTS_AT_ONCE 128
+#define FLOOR_RETRY_US      20000
+#define MEMORY_RENEWALS_MAX 50 /* of the wait for memory, while compaction goes on */
+#define MEMORY_WAIT_US      1000000
+#define TIME_OUTS_AT_ONCE   128
 
 /* ---- applying the log ---- */
 
@@ -491,7 +493,9 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     while (memory_deadline(participants) <= now_us) {
         struct request *request =
             CONTAINER_OF(list_first(&participants->memory_waiting), struct request, link);
-        request->is_last_try = true;
+        request->is_last_try = request->renewal_count++ == MEMORY_RENEWALS_MAX ||
+                               !memory_want_room(&shard->store->memory);
+        request->since_us = now_us;
         request_make_ready(&participants->requests, request);
         store_want_turn_end(shard->store);
     }

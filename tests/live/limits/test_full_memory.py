@@ -3,6 +3,8 @@
 A write that needs more memory must fail with ER_RECORD_FILE_FULL (1114). Reads and deletes must
 still work, and a restart must recover all rows within the same memory.
 """
+import pymysql
+import pytest
 from commands import sql, sql_error
 from live import EMBEDDED, Cluster, Stopwatch, promptly
 
@@ -35,3 +37,25 @@ def test_a_full_server_refuses_writes_and_recovers(check):
         cluster.tool("kill", "sql1")
         cluster.tool("start", "sql1")
         check("a restart recovers all rows", int(sql(port, COUNT)) == rest)
+
+
+def test_deleted_rows_make_room_for_rows_of_another_size(check):
+    with Cluster(*EMBEDDED, "--memory", "128M") as cluster:
+        cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True).cursor()
+        cursor.execute("CREATE DATABASE d")
+        cursor.execute("CREATE TABLE d.t (a INT AUTO_INCREMENT PRIMARY KEY, b LONGBLOB, c DOUBLE, KEY (c))")
+
+        def fill(size):
+            """Inserts rows until the first refusal, and returns the bytes of all values."""
+            rows = ", ".join([f"(REPEAT('x', {size}), RAND())"] * (400000 // size))
+            with pytest.raises(pymysql.Error, match=str(ER_RECORD_FILE_FULL)):
+                for _ in range(1000):
+                    cursor.execute(f"INSERT INTO d.t (b, c) VALUES {rows}")
+            cursor.execute("SELECT SUM(LENGTH(b)) FROM d.t")
+            return int(cursor.fetchone()[0])
+
+        first = fill(1000)
+        for size, kept in (2200, 10), (390000, 20):
+            cursor.execute(f"DELETE FROM d.t WHERE a % {kept} > 0")
+            total = fill(size)
+            check(f"rows of {size} bytes fill the memory again", total > 0.95 * first, (total, first))

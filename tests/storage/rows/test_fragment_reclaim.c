@@ -1,7 +1,8 @@
-/* test_fragment_reclaim.c: tests that a fragment frees the space of a dropped column, by counting
- * bytes. The table loses its column `note`, and keeps its index on `k`. */
+/* test_fragment_reclaim.c: tests that a fragment frees the space of a dropped column and of sparse
+ * pages, by counting bytes. The table loses its column `note`, and keeps its index on `k`. */
 #include <criterion/criterion.h>
 
+#include "storage/rows/memory_compact.h"
 #include "tests/storage/test_table.h"
 
 enum { ROWS = 500, NOTE_BYTES = 200, BUDGET = 16 };
@@ -128,5 +129,108 @@ Test(fragment_reclaim, an_old_row_from_a_checkpoint_is_stored_without_the_column
     cr_assert_eq(test_read(&table, 1, version_view_snapshot(5), &read), VERSION_VISIBLE);
     cr_assert_lt(version_row(read.version).size, old.size - NOTE_BYTES);
     cr_assert_eq(test_k(&table, version_row(read.version)), 42);
+    test_table_close(&table);
+}
+
+/* ---- sparse pages (V13) ---- */
+
+enum { REGION_BYTES = 8 << 20 };
+
+/* Runs the pass that has begun, as a store does. */
+static void compact(struct test_table *table) {
+    struct memory *memory = &table->region.memory;
+    struct fragment_compaction progress = {.resume = buffer_of(&table->arena)};
+    while (memory_is_compacting(memory)) {
+        uint32_t budget = BUDGET;
+        const uint64_t touch_count = memory->touch_count;
+        if (memory->compaction.stage != COMPACTION_MOVING)
+            memory_compact_sweep(memory, 1);
+        else if (fragment_compact(table->fragment, &progress, &budget))
+            memory_compact_on_visited(memory);
+        CHECK(memory->touch_count - touch_count < 16 * BUDGET);
+    }
+}
+
+/* Commits one write, and compacts for as long as the allocator expects that to help. */
+static enum status write_row(struct test_table *table, enum write_kind kind, uint32_t id,
+                             size_t size) {
+    static uint8_t bytes[200000];
+    struct memory *memory = &table->region.memory;
+    struct buffer row = buffer_of(&table->scratch);
+    /* The padding makes rows that are larger than the column allows. */
+    buffer_append(&row, test_row(table, id, (int32_t)(id % 1000), slice_of(&id, sizeof id)));
+    buffer_append(&row, slice_of(memset(bytes, (uint8_t)id, size), size));
+    const struct fragment_write write = {.key = test_key(table, id),
+                                         .kind = kind,
+                                         .row = buffer_slice(&row),
+                                         .writer = test_writer(table, 1),
+                                         .statement = 1};
+    enum status status;
+    while ((status = fragment_write(table->fragment, &write)) == STATUS_FULL &&
+           memory_want_room(memory)) {
+        fragments_free_retired(table->fragments);
+        const uint64_t digest = inspect_fragment_digest(table->fragment);
+        cr_assert(memory_compact_begin(memory));
+        compact(table);
+        cr_assert_eq(inspect_fragment_digest(table->fragment), digest);
+        cr_assert_lt(memory->compaction.pass_count, 40);
+    }
+    test_commit(table, write.writer, kind == WRITE_INSERT ? 5 : 6, 1);
+    (void)fragment_collect(table->fragments, &(struct fragment_horizon){.complete_below = 9},
+                           BUDGET);
+    arena_reset(&table->scratch);
+    return status;
+}
+
+/* Inserts rows from the number `next` on until memory is full. Returns the first unused number. */
+static uint32_t fill(struct test_table *table, uint32_t next, uint32_t factor, size_t size) {
+    while (write_row(table, WRITE_INSERT, next * factor, size) == STATUS_OK) next++;
+    return next;
+}
+
+static void thin_out(struct test_table *table, uint32_t count, uint32_t factor,
+                     uint32_t kept_part) {
+    for (uint32_t i = 0; i < count; i++)
+        if (i % kept_part != 0) CHECK(write_row(table, WRITE_DELETE, i * factor, 0) == STATUS_OK);
+    fragments_free_retired(table->fragments);
+}
+
+Test(fragment_reclaim, deleted_rows_make_room_for_rows_of_any_size) {
+    static const uint32_t cases[][3] = {{1000, 10, 2000},  {150, 40, 100000},  {9000, 3, 700},
+                                        {20000, 2, 70000}, {70000, 2, 190000}, {3000, 2, 190000}};
+    static const uint32_t factors[] = {1, UINT32_MAX, 2654435761u}; /* the order of the keys */
+    for (uint32_t i = 0; i < ARRAY_COUNT(cases) * ARRAY_COUNT(factors); i++) {
+        const uint32_t *sizes = cases[i / ARRAY_COUNT(factors)],
+                       factor = factors[i % ARRAY_COUNT(factors)];
+        struct test_table table;
+        test_table_open(&table, REGION_BYTES, 2);
+        const uint32_t count = fill(&table, 0, factor, sizes[0]);
+        cr_expect_eq(table.region.memory.compaction.pass_count, 0, "case %u", i);
+        thin_out(&table, count, factor, sizes[1]);
+        fill(&table, count, factor, sizes[2]);
+        const uint32_t percent = (uint32_t)(used_bytes(&table) * 100 / REGION_BYTES);
+        cr_expect_geq(percent, 85, "case %u is full at %u%%", i, percent);
+        inspect_fragment_verify(table.fragment, &table.scratch);
+        test_table_close(&table);
+    }
+}
+
+/* MEMORY-COMPACT-2 */
+Test(fragment_reclaim, compaction_gives_up_while_a_transaction_pins_all_pages) {
+    struct test_table table;
+    struct memory *memory = &table.region.memory;
+    test_table_open(&table, REGION_BYTES, 1);
+    const uint32_t count = fill(&table, 0, 1, 1000), writer = test_writer(&table, 2);
+    thin_out(&table, count, 1, 10);
+    for (uint32_t id = 0; id < count; id += 10)
+        CHECK(test_write(&table, (struct test_write){writer, 1, WRITE_DELETE, .id = id}) ==
+              STATUS_OK);
+    const uint32_t next = fill(&table, count, 1, 2000);
+    cr_assert_leq(memory->compaction.pass_count, 2);
+    cr_assert(!memory_compact_begin(memory));
+    test_abort(&table, writer);
+    memory_compact_retry(memory);
+    fill(&table, next, 1, 2000);
+    cr_assert_geq(used_bytes(&table), REGION_BYTES / 100 * 85);
     test_table_close(&table);
 }

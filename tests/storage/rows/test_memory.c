@@ -131,7 +131,7 @@ static uint32_t fill(struct memory *memory, size_t size, uint32_t *handles, uint
 }
 
 /* After every fourth row of a full memory is freed, new rows and their index nodes must fit. */
-Test(memory, holes_serve_smaller_allocations_and_let_indexes_grow) {
+Test(memory, holes_let_indexes_grow) {
     static uint32_t rows[70000], nodes[1000];
     static const size_t row_bytes[] = {2000, 100};
     for (uint32_t i = 0; i < ARRAY_COUNT(row_bytes); i++) {

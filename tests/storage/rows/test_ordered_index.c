@@ -2,6 +2,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "storage/rows/memory_compact.h"
 #include "storage/rows/ordered_index.h"
 #include "storage/rows/version.h"
 #include "tests/storage/test_region.h"
@@ -142,6 +143,16 @@ static void check_seek(const struct ordered_index *index, const struct model *mo
     cr_assert(ordered_is_left(&cursor, &point) == (far < at) && run.has_ended == (far >= at));
 }
 
+/* Moves about half of the tree's nodes and long keys. */
+static void compact(struct ordered_index *index, struct arena *arena) {
+    struct buffer resume = buffer_of(arena);
+    memory_compact_exercise(index->memory);
+    memory_compact_sweep(index->memory, UINT32_MAX);
+    while (ordered_index_compact(index, &resume)) {}
+    memory_compact_on_visited(index->memory);
+    memory_compact_sweep(index->memory, UINT32_MAX);
+}
+
 static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
     struct region region;
     struct random random;
@@ -176,6 +187,7 @@ static void random_work(uint64_t seed, uint32_t steps, size_t region_bytes) {
         }
         key = random_key(&random, bytes);
         check_seek(&index, &model, key, (enum ordered_side)random_below(&random, 3));
+        if (step % 250 == 0) compact(&index, &arena);
         if (step % 500 == 0) check_same(&index, &model, &arena);
     }
     check_same(&index, &model, &arena);

@@ -1,0 +1,26 @@
+/* storage/node/defragment.h: runs the compaction of row memory over all shards of a store (V13). */
+#ifndef STORAGE_NODE_DEFRAGMENT_H
+#define STORAGE_NODE_DEFRAGMENT_H
+
+#include "storage/rows/fragment.h"
+
+struct store;
+
+struct defragment {
+    uint32_t shard_index, table_id; /* the table that the pass is visiting */
+    struct fragment_compaction progress;
+    uint64_t begin_us; /* when the last pass began */
+    /* When the running pass continues. Between passes, it is the end of the backoff after the last
+     * one. */
+    uint64_t resume_us;
+};
+
+/* Begins or continues a pass if that is due. No request may be running. */
+void defragment_on_deadline(struct store *store);
+/* Compacts a little for a log record that lacks memory. Returns false if compaction cannot help. */
+bool defragment_make_room(struct store *store);
+/* Does the same even after futile passes, if memory has changed since. It is the last resort. */
+bool defragment_insist(struct store *store);
+uint64_t defragment_deadline(const struct store *store);
+
+#endif
