@@ -213,8 +213,8 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     const uint32_t from = leaf_split_slot(node, place);
     /* A prefix gains nothing if the abbreviated keys are the whole keys. The space that it saves is
      * also useless in a leaf that ascending keys have passed. */
-    const bool wants_prefix = key.size > node->prefix_size + ORDERED_ABBREVIATED_BYTES &&
-                              (from < node->slot_count || ordered_node_has_ties(node));
+    const bool wants_prefix =
+        key.size > node->prefix_size + ORDERED_ABBREVIATED_BYTES && from < node->slot_count;
     struct slice left =
         ordered_slot_copy_key(index->memory, node, &node->slots[from - 1], left_bytes);
     struct slice right = key;

@@ -59,14 +59,6 @@ static inline struct slice slot_tail(const struct memory *memory, const struct o
     return (struct slice){bytes, slot->key_size - from};
 }
 
-/* Returns the bytes after the tail, for a slot that omits the primary key. */
-static struct slice slot_omitted(const struct memory *memory, const struct ordered_node *node,
-                                 const struct ordered_slot *slot) {
-    const size_t from = node->prefix_size + ORDERED_ABBREVIATED_BYTES;
-    return key_after(row_key(row_at(memory, slot->child)),
-                     from - MIN(from, (size_t)slot->key_size));
-}
-
 size_t ordered_slot_key_size(const struct memory *memory, const struct ordered_slot *slot) {
     return slot->key_size + (slot->omits_primary ? row_key(row_at(memory, slot->child)).size : 0);
 }
@@ -87,20 +79,36 @@ struct slice ordered_slot_copy_key(const struct memory *memory, const struct ord
     return slice_of(bytes, slot->key_size + primary.size);
 }
 
-static inline int compare_common(struct slice a, struct slice b) {
+__attribute__((always_inline)) static inline int compare_common(struct slice a, struct slice b) {
     const size_t size = MIN(a.size, b.size);
-    return size == 0 ? 0 : memcmp(a.data, b.data, size);
+    if (size > sizeof(uint64_t)) return memcmp(a.data, b.data, size);
+    const uint64_t left = slice_abbreviate((struct slice){a.data, size}),
+                   right = slice_abbreviate((struct slice){b.data, size});
+    return left == right ? 0 : left < right ? -1 : 1;
+}
+
+/* Compares the omitted bytes with the end of a key. It is not inlined, so that short keys do not
+ * pay for it. */
+__attribute__((noinline)) static int slot_compare_omitted(const struct memory *memory,
+                                                          const struct ordered_node *node,
+                                                          const struct ordered_slot *slot,
+                                                          struct slice rest) {
+    const size_t from = node->prefix_size + ORDERED_ABBREVIATED_BYTES;
+    const size_t repeated_size = from - MIN(from, (size_t)slot->key_size);
+    return compare_common(key_after(row_key(row_at(memory, slot->child)), repeated_size), rest);
 }
 
 /* Compares the bytes after the abbreviated keys, as far as both keys reach. `key` has no prefix. */
-static inline int slot_compare_rest(const struct memory *memory, const struct ordered_node *node,
-                                    const struct ordered_slot *slot, struct slice key) {
+__attribute__((always_inline)) static inline int slot_compare_rest(const struct memory *memory,
+                                                                   const struct ordered_node *node,
+                                                                   const struct ordered_slot *slot,
+                                                                   struct slice key) {
     if (key.size <= ORDERED_ABBREVIATED_BYTES) return 0;
     const struct slice tail = slot_tail(memory, node, slot),
                        rest = key_after(key, ORDERED_ABBREVIATED_BYTES);
     const int order = compare_common(tail, rest);
     if (order != 0 || !slot->omits_primary || rest.size <= tail.size) return order;
-    return compare_common(slot_omitted(memory, node, slot), key_after(rest, tail.size));
+    return slot_compare_omitted(memory, node, slot, key_after(rest, tail.size));
 }
 
 /* `key` may come from a request and be longer than any stored key. The resulting position still
@@ -138,7 +146,8 @@ bool ordered_slot_is_left_by_tail(const struct memory *memory, const struct orde
 /* Returns how many slots have a smaller abbreviated key. The binary search is branch-free, because
  * a branch would be mispredicted half of the time (Khuong and Morin, "Array Layouts for
  * Comparison-Based Searching", ACM JEA 2017). */
-static uint32_t count_abbreviated_below(const struct ordered_node *node, uint64_t abbreviated) {
+static inline uint32_t count_abbreviated_below(const struct ordered_node *node,
+                                               uint64_t abbreviated) {
     uint32_t low = 0;
     bool is_behind_all =
         node->slot_count == 0 || node->slots[node->slot_count - 1].abbreviated < abbreviated;
@@ -150,8 +159,9 @@ static uint32_t count_abbreviated_below(const struct ordered_node *node, uint64_
 
 /* Searches by the abbreviated keys, and compares the remaining
  * bytes only among the slots that tie. */
-static inline uint32_t slots_search(const struct memory *memory, const struct ordered_node *node,
-                                    const struct ordered_point *point) {
+__attribute__((always_inline)) static inline uint32_t
+slots_search(const struct memory *memory, const struct ordered_node *node,
+             const struct ordered_point *point) {
     CHECK(node->slot_count <= ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES);
     uint32_t low = count_abbreviated_below(node, point->abbreviated_low), high = node->slot_count;
     if (low == high || node->slots[low].abbreviated > point->abbreviated_high) return low;
@@ -212,12 +222,6 @@ uint32_t ordered_node_entry_bytes(const struct ordered_node *node, uint32_t pref
     for (uint32_t i = 0; i < node->slot_count; i++)
         bytes += ORDERED_SLOT_BYTES + ordered_tail_bytes(node->slots[i].key_size, prefix_size);
     return bytes;
-}
-
-bool ordered_node_has_ties(const struct ordered_node *node) {
-    for (uint32_t i = 1; i < node->slot_count; i++)
-        if (node->slots[i - 1].abbreviated == node->slots[i].abbreviated) return true;
-    return false;
 }
 
 static void heap_clear(struct ordered_node *node) {

@@ -117,8 +117,6 @@ uint32_t ordered_node_used_bytes(const struct ordered_node *node);
 bool ordered_node_has_room(const struct ordered_node *node, uint32_t key_size);
 /* Returns the bytes that the slots and tails would use with a prefix of this size. */
 uint32_t ordered_node_entry_bytes(const struct ordered_node *node, uint32_t prefix_size);
-/* Returns whether two slots have the same abbreviated key. */
-bool ordered_node_has_ties(const struct ordered_node *node);
 /* Encodes a leaf anew for a prefix that all of its keys have. The result must fit. */
 void ordered_node_set_prefix(const struct memory *memory, struct ordered_node *node,
                              struct slice prefix);
