@@ -21,6 +21,9 @@
  *   (ORDERED-INDEX-5) A leaf's prefix is common to the two separators that enclose it, and so to
  *       all keys that it can ever get. Only splits and merges change it, and a search need not
  *       compare it. Inner nodes are too few to need a prefix.
+ *   (ORDERED-INDEX-6) A full leaf of longer keys gives some entries to a sibling with room, as in a
+ *       B* tree (Knuth, "The Art of Computer Programming", volume 3, 6.2.4). It does so by an
+ *       uneven split and a merge.
  */
 #include "storage/rows/memory_compact.h"
 #include "storage/rows/ordered_node.h"
@@ -147,12 +150,59 @@ void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t 
     if (slot != NULL) slot->child = row;
 }
 
-/* ---- split ---- */
+/* ---- merge and split ---- */
 
 static struct slice common_prefix(struct slice a, struct slice b) {
     size_t common = 0, size = MIN(a.size, b.size);
     while (common < size && a.data[common] == b.data[common]) common++;
     return slice_of(a.data, common);
+}
+
+static void leaf_unlink(struct ordered_index *index, const struct ordered_node *leaf) {
+    CHECK(leaf->level == 0);
+    if (leaf->previous != MEMORY_NONE) node_at(index, leaf->previous)->next = leaf->next;
+    if (leaf->next != MEMORY_NONE) node_at(index, leaf->next)->previous = leaf->previous;
+}
+
+/* Returns the bytes that two siblings would use if merged. Inner nodes also take in the separator
+ * between them. */
+static uint32_t merged_bytes(const struct ordered_node *left, const struct ordered_node *right,
+                             const struct ordered_slot *separator, uint32_t prefix_size) {
+    uint32_t bytes = prefix_size + ordered_node_entry_bytes(left, prefix_size) +
+                     ordered_node_entry_bytes(right, prefix_size);
+    if (left->level > 0) bytes += ORDERED_SLOT_BYTES + ordered_tail_bytes(separator->key_size, 0);
+    return bytes;
+}
+
+/* Merges child `at` + 1 into child `at` if the result has at most `bytes_max`, or fits and one is
+ * empty. Returns whether it did. */
+static bool children_merge(struct ordered_index *index, struct ordered_node *parent, uint32_t at,
+                           uint32_t bytes_max) {
+    CHECK(at < parent->slot_count);
+    uint32_t right_handle = ordered_node_child(parent, at + 1);
+    struct ordered_node *left = node_at(index, ordered_node_child(parent, at));
+    struct ordered_node *right = node_at(index, right_handle);
+    const struct ordered_slot *slot = &parent->slots[at];
+    if (left->slot_count == 0 || right->slot_count == 0) bytes_max = ORDERED_ROOM_BYTES;
+    const struct slice prefix =
+        common_prefix(ordered_node_prefix(right), ordered_node_prefix(left));
+    uint32_t bytes = merged_bytes(left, right, slot, (uint32_t)prefix.size);
+    if (bytes > bytes_max) return false;
+    ordered_node_set_prefix(index->memory, left, prefix);
+    ordered_node_set_prefix(index->memory, right, ordered_node_prefix(left));
+    ordered_node_compact(left);
+    uint32_t long_tail = ordered_slot_long_tail(parent, slot);
+    if (left->level > 0) {
+        ordered_node_append_slot(left, parent, slot);
+        left->slots[left->slot_count - 1].child = right->first_child;
+    } else {
+        long_tail_give(index, long_tail, slot->key_size);
+        leaf_unlink(index, right);
+    }
+    ordered_node_move_slots(right, 0, right->slot_count, left);
+    ordered_node_remove_slot(parent, at);
+    node_give(index, right_handle);
+    return true;
 }
 
 /* Returns the shortest prefix of `right` that is greater than `left` (ORDERED-INDEX-1). */
@@ -201,6 +251,30 @@ static uint32_t leaf_split_slot(const struct ordered_node *leaf, uint32_t place)
     return MAX(place, middle);
 }
 
+/* An empty leaf takes no share, because a merge with it need not leave room for the new entry. */
+static bool leaf_takes_share(const struct ordered_node *leaf) {
+    return leaf->slot_count > 0 &&
+           ordered_node_used_bytes(leaf) <= ORDERED_ROOM_BYTES - 5 * ORDERED_ENTRY_BYTES_MAX / 2;
+}
+
+/* Plans to give entries of the full leaf that is child `at` to a sibling (ORDERED-INDEX-6). Returns
+ * the slot at which to split it, or 0 if no sibling has room. *merge_out gets the child that then
+ * merges with its successor. */
+static uint32_t leaf_share_slot(const struct ordered_index *index,
+                                const struct ordered_node *parent, uint32_t at,
+                                uint32_t *merge_out) {
+    const struct ordered_node *leaf = node_at(index, ordered_node_child(parent, at));
+    if (leaf->next == MEMORY_NONE) return 0;
+    if (at > 0 && leaf_takes_share(node_at(index, leaf->previous))) {
+        *merge_out = at - 1;
+        return ordered_node_slot_after(leaf, ORDERED_ENTRY_BYTES_MAX);
+    }
+    if (at == parent->slot_count || !leaf_takes_share(node_at(index, leaf->next))) return 0;
+    *merge_out = at + 1;
+    const uint32_t bytes = ordered_node_entry_bytes(leaf, leaf->prefix_size);
+    return ordered_node_slot_after(leaf, bytes - ORDERED_ENTRY_BYTES_MAX) - 1;
+}
+
 /* Splits the full leaf that is child `at` of `parent`, to make room for `key`. The parent must have
  * room for the separator (ORDERED-INDEX-2). */
 static enum status leaf_split(struct ordered_index *index, struct ordered_node *parent, uint32_t at,
@@ -210,11 +284,12 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     struct ordered_node *node = node_at(index, leaf);
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
     const uint32_t place = ordered_node_search(index->memory, node, &point);
-    const uint32_t from = leaf_split_slot(node, place);
-    /* A prefix gains nothing if the abbreviated keys are the whole keys. The space that it saves is
-     * also useless in a leaf that ascending keys have passed. */
-    const bool wants_prefix =
-        key.size > node->prefix_size + ORDERED_ABBREVIATED_BYTES && from < node->slot_count;
+    const bool is_short = key.size <= ORDERED_SHORT_BYTES_MAX;
+    uint32_t merge_at = 0;
+    const uint32_t shared = is_short ? 0 : leaf_share_slot(index, parent, at, &merge_at);
+    const uint32_t from = shared != 0 ? shared : leaf_split_slot(node, place);
+    /* The space that a prefix saves is useless in a leaf that ascending keys have passed. */
+    const bool wants_prefix = !is_short && shared == 0 && from < node->slot_count;
     struct slice left =
         ordered_slot_copy_key(index->memory, node, &node->slots[from - 1], left_bytes);
     struct slice right = key;
@@ -235,6 +310,8 @@ static enum status leaf_split(struct ordered_index *index, struct ordered_node *
     ordered_node_cut(node, from);
     leaf_link_after(index, leaf, separator.child);
     ordered_node_insert(parent, at, &separator);
+    if (shared != 0)
+        (void)children_merge(index, parent, merge_at, ORDERED_ROOM_BYTES - ORDERED_ENTRY_BYTES_MAX);
     if (!wants_prefix) return STATUS_OK;
     leaf_extend_prefix(index, left, separator.key, FENCE_LOWER);
     leaf_extend_prefix(index, right, separator.key, FENCE_UPPER);
@@ -338,10 +415,9 @@ static enum status insert_descend(struct ordered_index *index, const struct orde
 /* Returns the size of the key without a long primary key at its end. An entry ends otherwise if its
  * index has some columns of the primary key among its own. */
 static uint32_t key_kept_size(const struct ordered_index *index, struct slice key, uint32_t row) {
-    if (key.size <= ORDERED_PRIMARY_INLINE_BYTES_MAX) return (uint32_t)key.size;
+    if (key.size <= ORDERED_SHORT_BYTES_MAX) return (uint32_t)key.size;
     const struct slice primary = row_key(row_at(index->memory, row));
-    const bool omits = primary.size > ORDERED_PRIMARY_INLINE_BYTES_MAX &&
-                       primary.size <= key.size &&
+    const bool omits = primary.size > ORDERED_SHORT_BYTES_MAX && primary.size <= key.size &&
                        memcmp(key.data + key.size - primary.size, primary.data, primary.size) == 0;
     return (uint32_t)(omits ? key.size - primary.size : key.size);
 }
@@ -376,53 +452,6 @@ enum status ordered_index_insert(struct ordered_index *index, struct slice key, 
 
 /* ---- remove ---- */
 
-static void leaf_unlink(struct ordered_index *index, const struct ordered_node *leaf) {
-    CHECK(leaf->level == 0);
-    if (leaf->previous != MEMORY_NONE) node_at(index, leaf->previous)->next = leaf->next;
-    if (leaf->next != MEMORY_NONE) node_at(index, leaf->next)->previous = leaf->previous;
-}
-
-/* Returns the bytes that two siblings would use if merged. Inner nodes also take in the separator
- * between them. */
-static uint32_t merged_bytes(const struct ordered_node *left, const struct ordered_node *right,
-                             const struct ordered_slot *separator, uint32_t prefix_size) {
-    uint32_t bytes = prefix_size + ordered_node_entry_bytes(left, prefix_size) +
-                     ordered_node_entry_bytes(right, prefix_size);
-    if (left->level > 0) bytes += ORDERED_SLOT_BYTES + ordered_tail_bytes(separator->key_size, 0);
-    return bytes;
-}
-
-/* Merges child `at` + 1 into child `at` if they are small enough (ORDERED-INDEX-3). Returns whether
- * it did. */
-static bool children_merge(struct ordered_index *index, struct ordered_node *parent, uint32_t at) {
-    CHECK(at < parent->slot_count);
-    uint32_t right_handle = ordered_node_child(parent, at + 1);
-    struct ordered_node *left = node_at(index, ordered_node_child(parent, at));
-    struct ordered_node *right = node_at(index, right_handle);
-    const struct ordered_slot *slot = &parent->slots[at];
-    bool has_empty = left->slot_count == 0 || right->slot_count == 0;
-    const struct slice prefix =
-        common_prefix(ordered_node_prefix(right), ordered_node_prefix(left));
-    uint32_t bytes = merged_bytes(left, right, slot, (uint32_t)prefix.size);
-    if (bytes > (has_empty ? (uint32_t)ORDERED_ROOM_BYTES : (uint32_t)ORDERED_MERGED_BYTES_MAX))
-        return false;
-    ordered_node_set_prefix(index->memory, left, prefix);
-    ordered_node_set_prefix(index->memory, right, ordered_node_prefix(left));
-    ordered_node_compact(left);
-    uint32_t long_tail = ordered_slot_long_tail(parent, slot);
-    if (left->level > 0) {
-        ordered_node_append_slot(left, parent, slot);
-        left->slots[left->slot_count - 1].child = right->first_child;
-    } else {
-        long_tail_give(index, long_tail, slot->key_size);
-        leaf_unlink(index, right);
-    }
-    ordered_node_move_slots(right, 0, right->slot_count, left);
-    ordered_node_remove_slot(parent, at);
-    node_give(index, right_handle);
-    return true;
-}
-
 /* Merges underfull nodes with their siblings, from the leaf upward. */
 static void path_merge(struct ordered_index *index, const struct path *path) {
     uint32_t node = path->leaf;
@@ -431,8 +460,9 @@ static void path_merge(struct ordered_index *index, const struct path *path) {
         struct ordered_node *parent = node_at(index, path->nodes[depth]);
         uint32_t at = path->at[depth];
         CHECK(ordered_node_child(parent, at) == node);
-        bool merged = at < parent->slot_count && children_merge(index, parent, at);
-        if (at > 0) merged |= children_merge(index, parent, at - 1);
+        bool merged =
+            at < parent->slot_count && children_merge(index, parent, at, ORDERED_MERGED_BYTES_MAX);
+        if (at > 0) merged |= children_merge(index, parent, at - 1, ORDERED_MERGED_BYTES_MAX);
         if (!merged) return;
         node = path->nodes[depth];
     }

@@ -326,10 +326,10 @@ bool ordered_slot_equals(const struct memory *memory, const struct ordered_node 
            ordered_slot_key_size(memory, slot) == key.size;
 }
 
-uint32_t ordered_node_middle(const struct ordered_node *node) {
-    uint32_t bytes = 0, half = ordered_node_entry_bytes(node, node->prefix_size) / 2, at = 0;
+uint32_t ordered_node_slot_after(const struct ordered_node *node, uint32_t bytes) {
+    uint32_t passed = 0, at = 0;
     CHECK(node->slot_count >= 2);
-    while (bytes < half) bytes += ORDERED_SLOT_BYTES + slot_heap_bytes(node, &node->slots[at++]);
+    while (passed < bytes) passed += ORDERED_SLOT_BYTES + slot_heap_bytes(node, &node->slots[at++]);
     return MAX(1, MIN(at, node->slot_count - 1u));
 }
 

@@ -13,8 +13,9 @@ enum {
     ORDERED_ABBREVIATED_BYTES = 8,
     ORDERED_TAIL_INLINE_BYTES_MAX = 88,
     ORDERED_PREFIX_BYTES_MAX = 88,
-    /* A primary key up to this size is repeated in the leaf, which saves cache misses. */
-    ORDERED_PRIMARY_INLINE_BYTES_MAX = 16,
+    /* A short key, such as two nullable BIGINT values, is stored for speed instead of space. It
+     * gets no prefix, and a short primary key is repeated in the leaf. */
+    ORDERED_SHORT_BYTES_MAX = 18,
     ORDERED_SLOT_BYTES = 16,
     ORDERED_ENTRY_BYTES_MAX = ORDERED_SLOT_BYTES + ORDERED_TAIL_INLINE_BYTES_MAX,
     ORDERED_HEADER_BYTES = 32,
@@ -136,9 +137,13 @@ void ordered_node_cut(struct ordered_node *node, uint32_t count);
 /* Returns whether the slot has this key, which must begin with the node's prefix. */
 bool ordered_slot_equals(const struct memory *memory, const struct ordered_node *node,
                          const struct ordered_slot *slot, struct slice key);
-/* Returns the slot at which to split the node into halves of about equal bytes. Neither half is
- * empty. */
-uint32_t ordered_node_middle(const struct ordered_node *node);
+/* Returns the first slot that has at least `bytes` of entries before it, but leaves a slot on each
+ * side. */
+uint32_t ordered_node_slot_after(const struct ordered_node *node, uint32_t bytes);
+/* Returns the slot at which to split the node into halves of about equal bytes. */
+static inline uint32_t ordered_node_middle(const struct ordered_node *node) {
+    return ordered_node_slot_after(node, ordered_node_entry_bytes(node, node->prefix_size) / 2);
+}
 /* Appends `count` slots of `from`, starting at `at`, to a node with the same prefix. The caller
  * must then remove them from `from`. */
 void ordered_node_move_slots(struct ordered_node *from, uint32_t at, uint32_t count,

@@ -82,7 +82,7 @@ static void row_give(struct memory *memory, uint32_t row) {
 /* Inserts a new entry, whose primary key is all of it, a long end of it, or a short end. */
 static void insert_new(struct ordered_index *index, struct model *model, struct slice key,
                        uint32_t step) {
-    const size_t sizes[] = {key.size, key.size, 18, 4}, size = MIN(key.size, sizes[step % 4]);
+    const size_t sizes[] = {key.size, key.size, 19, 4}, size = MIN(key.size, sizes[step % 4]);
     const uint32_t row = row_take(index->memory, slice_of(key.data + key.size - size, size));
     if (row == MEMORY_NONE) return;
     const enum status status = ordered_index_insert(index, key, row, MEMORY_GROW);
