@@ -35,6 +35,8 @@ enum refusal refusal_of(enum status status) {
     case STATUS_DIVISION_BY_ZERO:
     case STATUS_TRUNCATED:
     case STATUS_END:
+    case STATUS_NOT_CACHED:
+    case STATUS_DAMAGED:
     case STATUS_SNAPSHOT_ENDED: return REFUSAL_OF_REQUEST;
     }
     return REFUSAL_OF_REQUEST; /* The peer sent a status that this release does not know. */
