@@ -204,7 +204,8 @@ enum status alter_open(struct ddl_alter *alter, struct session *session,
 }
 
 /* Finishes the new definition and installs it. */
-static enum status alter_send(struct ddl_alter *alter, const struct alter_clauses *clauses) {
+static enum status alter_send(struct ddl_alter *alter, const struct ast_alters *actions,
+                              const struct alter_clauses *clauses) {
     struct table_definition *definition;
     ddl_place_identify(alter);
     ddl_virtuals_redefine(alter);
@@ -220,7 +221,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct alter_clause
     if (status == STATUS_OK && rename != NULL)
         status = ddl_foreign_keys_check_rename(alter->table.session, definition,
                                                rename->new_database, rename->new_name);
-    return status == STATUS_OK ? alter_by_best_method(alter, clauses, definition) : status;
+    return status == STATUS_OK ? alter_by_best_method(alter, actions, clauses, definition) : status;
 }
 
 /* Checks the name of RENAME TO. A temporary table needs the privileges on its new name too, since
@@ -397,7 +398,7 @@ static enum status alter_try(struct session *session, const struct ast_alter_tab
         status = alter_truncate_by_rows(&alter, &ast->actions.items[0]);
     if (status == STATUS_END) return STATUS_OK;
     if (status == STATUS_OK && alter.rename_to != NULL) status = plan_rename(&alter, &ast->table);
-    if (status == STATUS_OK) status = alter_send(&alter, &clauses);
+    if (status == STATUS_OK) status = alter_send(&alter, &ast->actions, &clauses);
     *leaves_columns_out = alter.leaves_columns;
     if (status == STATUS_OK && alter.rename_to != NULL) status = alter_rename(&alter, &ast->table);
     return status;

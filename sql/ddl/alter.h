@@ -65,9 +65,16 @@ MUST_USE enum status alter_check_exchange(const struct ddl_alter *alter,
 /* Returns whether `wanted` has the same encoding as the old definition. */
 bool alter_is_same(const struct ddl_alter *alter, const struct table_definition *wanted);
 /* Installs the finished definition by the cheapest method that the change and the clauses allow. */
-MUST_USE enum status alter_by_best_method(struct ddl_alter *alter,
+MUST_USE enum status alter_by_best_method(struct ddl_alter *alter, const struct ast_alters *actions,
                                           const struct alter_clauses *clauses,
                                           struct table_definition *definition);
+
+/* ---- replica_method.c ---- */
+
+/* Returns whether MySQL copies this table, although none of the `changes` (enum alter_change) needs
+ * a copy by itself. */
+bool alter_innodb_falls_back(const struct ddl_alter *alter, const struct ast_alters *actions,
+                             const struct table_definition *wanted, uint32_t changes);
 
 /* ---- alter_slots.c ---- */
 

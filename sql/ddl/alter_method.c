@@ -258,7 +258,8 @@ static bool is_copied_by_mysql(const struct ddl_alter *alter, uint32_t changes,
     return rule_of(changes).in_mysql == MYSQL_COPY;
 }
 
-enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_clauses *clauses,
+enum status alter_by_best_method(struct ddl_alter *alter, const struct ast_alters *actions,
+                                 const struct alter_clauses *clauses,
                                  struct table_definition *definition) {
     enum status status = alter_authorize_expiry(alter, definition);
     if (status == STATUS_OK) status = note_lowered_counter(alter);
@@ -268,7 +269,8 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct alter_cla
     alter_note_instant_columns(alter, definition);
     const struct table_definition pending = ddl_with_pending_constraints(alter, definition);
     const uint32_t changes = changes_of(alter, clauses, &pending);
-    alter->is_copied_by_mysql = is_copied_by_mysql(alter, changes, definition);
+    alter->is_copied_by_mysql = is_copied_by_mysql(alter, changes, definition) ||
+                                alter_innodb_falls_back(alter, actions, definition, changes);
     if (alter_numbers_rows(alter)) definition->auto_increment = alter_first_number(alter);
     status = alter_compare_with_mysql(alter, definition);
     if (status != STATUS_OK) return status;

@@ -42,6 +42,7 @@ sources = files(
     'role.c',
     'replica_alter.c',
     'replica_limits.c',
+    'replica_method.c',
     'replicated.c',
     'run_length.c',
     'select.c',

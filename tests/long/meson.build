@@ -2,6 +2,7 @@
 # argument, which `meson test --suite long --test-args SECONDS` passes.
 foreach script : [
     'access.sh',
+    'alter_methods.py',
     'binlog_consumers.py',
     'backup_faults.py',
     'backup.py',
