@@ -21,6 +21,7 @@
 #include "cluster/table.h"
 #include "cluster/transaction.h"
 #include "cluster/write.h"
+#include "sql/catalog/storage_option.h"
 #include "sql/common/primary_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/replica.h"
@@ -34,6 +35,11 @@
 #define INNODB_PAGE_BYTES         15000u
 #define INNODB_SORT_BYTES         (256u * 1024)
 #define INNODB_ROW_OVERHEAD_BYTES 25u
+/* A value of half a page is certainly on overflow pages. Its row then has a pointer, and in the row
+ * formats COMPACT and REDUNDANT also a prefix. */
+#define INNODB_INLINE_BYTES_MAX 8192u
+#define INNODB_POINTER_BYTES    20u
+#define INNODB_PREFIX_BYTES     768u
 
 bool alter_numbers_rows(const struct ddl_alter *alter) {
     for (uint32_t i = 0; i < alter->table.column_count; i++)
@@ -216,6 +222,20 @@ static bool keeps_primary_key(const struct ddl_alter *alter) {
     return true;
 }
 
+/* Writes an expression for the bytes that a value of variable length takes in its row. */
+static void put_inline_size(const struct table_definition *table,
+                            const struct column_definition *column, struct buffer *out) {
+    const char *format = storage_option_row_format(table);
+    const bool has_prefix = strcmp(format, "Compact") == 0 || strcmp(format, "Redundant") == 0;
+    struct buffer name = buffer_of(out->arena);
+    quote_name(&name, column->name);
+    const char *size = arena_printf(
+        out->arena, "%s(%s)", column->type.kind == COLUMN_JSON ? "JSON_STORAGE_SIZE" : "LENGTH",
+        arena_text(out->arena, buffer_slice(&name)));
+    buffer_printf(out, "IF(%s > %u, %u, IFNULL(%s, 0))", size, INNODB_INLINE_BYTES_MAX,
+                  INNODB_POINTER_BYTES + (has_prefix ? INNODB_PREFIX_BYTES : 0), size);
+}
+
 /* Returns the condition that the rows may take more than `bytes_max` in InnoDB. */
 static struct slice size_condition(const struct ddl_alter *alter, uint32_t bytes_max) {
     const struct table_definition *old = alter->old;
@@ -231,10 +251,8 @@ static struct slice size_condition(const struct ddl_alter *alter, uint32_t bytes
         const bool is_varying = type->kind == COLUMN_VARCHAR || type->kind == COLUMN_VARBINARY;
         fixed_bytes += 1 + (is_varying ? 1 : column_type_mysql_bytes(type));
         if (!is_varying && !column_kind_is_blob(type->kind) && type->kind != COLUMN_JSON) continue;
-        buffer_printf(&out, "IFNULL(%s(",
-                      type->kind == COLUMN_JSON ? "JSON_STORAGE_SIZE" : "LENGTH");
-        quote_name(&out, old->columns[i].name);
-        buffer_printf(&out, "), 0) + ");
+        put_inline_size(old, &old->columns[i], &out);
+        buffer_printf(&out, " + ");
     }
     buffer_printf(&out, "%u) > %u", fixed_bytes, bytes_max);
     return buffer_slice(&out);
