@@ -6,6 +6,7 @@
  */
 #include "sql/catalog/event.h"
 #include "cluster/dictionary.h"
+#include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/system_table.h"
@@ -250,7 +251,8 @@ static void derive_status(struct session *session, struct stored_schedule *sched
 }
 
 /* Applies the clauses of ALTER EVENT to *stored. The statement also sets a new definer, by default
- * the current account. */
+ * the current account. As in MySQL, it sets the character set and the collations even without a new
+ * body, but not the SQL mode. */
 static enum status change(struct session *session, const struct ast_routine *ast,
                           struct slice database, struct stored_routine *stored) {
     derive_status(session, &stored->schedule);
@@ -258,19 +260,20 @@ static enum status change(struct session *session, const struct ast_routine *ast
     if (status == STATUS_OK)
         status = check_past(session, ast, ER_EVENT_CANNOT_ALTER_IN_THE_PAST, &stored->schedule);
     if (status != STATUS_OK) return status;
+    struct stored_routine next = define_stored(session, ast, database_collation(session, database));
     if (ast->body.size > 0) {
-        const struct stored_schedule schedule = stored->schedule;
-        struct stored_routine next =
-            define_stored(session, ast, database_collation(session, database));
         next.created_us = stored->created_us;
         next.comment = stored->comment;
-        next.schedule = schedule;
+        next.schedule = stored->schedule;
         next.name = stored->name;
         *stored = next;
         status = define_check_body(session, ast);
     }
-    stored->definer = define_definer(session, ast);
-    stored->altered_us = session->server->wall_us;
+    stored->definer = next.definer;
+    stored->altered_us = next.altered_us;
+    stored->client_charset = next.client_charset;
+    stored->connection_collation = next.connection_collation;
+    stored->database_collation = next.database_collation;
     if (ast->has_comment) stored->comment = ast->comment;
     return status;
 }
@@ -291,6 +294,8 @@ static enum status rename_event(struct session *session, const struct ast_name *
     struct dictionary_list list = dictionary_list_of(session);
     define_list(&list, DDL_DROP_OBJECT, database, stored);
     stored->name = new_name->object;
+    stored->database_collation =
+        slice_of_text(collation_find(database_collation(session, new_database))->name);
     define_list(&list, DDL_ADD_OBJECT, new_database, stored);
     status = dictionary_list_commit(&list);
     return status == STATUS_OK || status == STATUS_OLD_SCHEMA ? status

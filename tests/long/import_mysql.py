@@ -44,7 +44,9 @@ CREATE FUNCTION plus(n INT) RETURNS INT DETERMINISTIC RETURN n + 1
 CREATE PROCEDURE names() BEGIN SELECT name FROM parent; END
 CREATE VIEW z_first AS SELECT plus(n) AS n FROM audit
 CREATE VIEW a_second AS SELECT SUM(n) AS n FROM z_first
+SET NAMES latin1
 CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM audit
+SET NAMES utf8mb4
 CREATE ROLE readers
 GRANT SELECT ON shop.* TO readers
 CREATE USER app IDENTIFIED BY 'secret' DEFAULT ROLE readers
@@ -152,7 +154,7 @@ class Move:
         run(self.tessera, "UPDATE shop.`all types` SET f = f + 1 WHERE id = 0")
 
     def cuts_over(self):
-        event_status = "SELECT status, definer FROM information_schema.events"
+        event_status = "SELECT status, definer, character_set_client, collation_connection FROM information_schema.events"
         expect(run(self.tessera, event_status)[0][0] != "ENABLED", "the event runs on both servers")
         load = subprocess.Popen(sysbench(self.port, self.rows, "--time=0", RATE, "run"), stdout=subprocess.DEVNULL)
         try:

@@ -7,6 +7,7 @@
 
 #include "base/codec/base64.h"
 #include "binlog/format/event.h"
+#include "io/log.h"
 #include "row/mysql_error.h"
 #include "tool/import/import.h"
 
@@ -185,13 +186,17 @@ bool definitions_enable_events(struct importer *import) {
     static const char create[] = "CREATE ";
     for (uint32_t i = 0; i < import->catalog.object_count; i++) {
         const struct import_object *event = &import->catalog.objects[i];
-        const char *end = event->is_enabled ? shown_find(event->statement, " EVENT ") : NULL;
-        if (end == NULL) continue;
-        /* Without the DEFINER clause, the tool's account would become the definer. */
-        const char *definer = event->statement + strlen(create);
-        if (!query_execute(&import->target, "ALTER %.*s EVENT %s ENABLE",
-                           end > definer ? (int)(end - definer) : 0, definer, event->title))
-            return false;
+        if (!event->is_enabled) continue;
+        /* ALTER EVENT sets the definer and the collations, so it runs with those of the event. */
+        const char *head = event->statement + strlen(create);
+        struct import_object enabling = *event;
+        enabling.statement = arena_printf(import->arena, "ALTER %.*s ENABLE",
+                                          (int)(shown_find(head, " ON SCHEDULE ") - head), head);
+        const enum status status = object_create(import, &enabling);
+        if (status == STATUS_OK) continue;
+        if (status != STATUS_UNAVAILABLE)
+            log_error("cannot enable the event %s: %s", event->title, import->target.link.error);
+        return false;
     }
     return true;
 }
