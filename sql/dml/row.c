@@ -446,6 +446,7 @@ enum status dml_convert_for_alter(struct execution *execution,
         return diagnostics_error_text(diagnostics, WARN_DATA_TRUNCATED, "%s", text);
     diagnostics_warn_text(diagnostics, WARN_DATA_TRUNCATED, "%s", text);
     *out = column_type_zero(to);
+    if (to->kind == COLUMN_ENUM) out->u = 0; /* MySQL stores the invalid value, not a member. */
     return STATUS_OK;
 }
 
