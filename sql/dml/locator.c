@@ -31,7 +31,7 @@ struct locator *locators_get(struct locators *all, uint64_t table_id, uint64_t s
             chosen = &all->items[i];
     if (chosen->table_id != table_id || chosen->schema_version != schema_version)
         locator_clear(chosen);
-    chosen->is_inexact &= chosen->table_id == table_id;
+    if (chosen->table_id != table_id) chosen->match = ROW_MATCH_EXACT;
     chosen->table_id = table_id;
     chosen->schema_version = schema_version;
     chosen->last_use = ++all->use_count;

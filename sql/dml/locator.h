@@ -16,12 +16,19 @@
 
 #define LOCATOR_COUNT 16
 
+/* How closely a row must agree with a before-image. Each level ignores more than the one before. */
+enum row_match {
+    ROW_MATCH_EXACT,
+    ROW_MATCH_AS_DUMPED,    /* REPLAY-FIND-4 */
+    ROW_MATCH_BASE_COLUMNS, /* REPLAY-FIND-5 */
+};
+
 struct locator {
     struct locators *all;
     uint64_t table_id, schema_version;
     uint64_t passed_count; /* The rows that searches have read in vain (LOCATOR-2). */
     uint64_t last_use;
-    bool is_inexact; /* REPLAY-FIND-4 */
+    enum row_match match;
     struct arena arena;
     /* For each column, whether the hash covers it. It is NULL while the locator is not filled. */
     const uint8_t *is_compared;

@@ -417,7 +417,8 @@ static enum status apply_changes(struct replayer *replayer, uint32_t *at_io) {
                                       replayer->count - *at_io);
     for (; *at_io < replayer->count && status == STATUS_OK; ++*at_io) {
         struct row_change *change = &replayer->changes[*at_io];
-        if (change->kind != ROW_INSERT && change->sought->rows == NULL && finder_widen(finder))
+        if (change->kind != ROW_INSERT && change->sought->rows == NULL &&
+            finder_widen(finder, replayer->replay, change))
             break;
         status = enter_step(replayer, change->step);
         if (status == STATUS_OK) status = add_write(replayer, change);

@@ -19,6 +19,7 @@ struct replay {
     struct replay_event *events;
     uint32_t count, capacity;
     bool is_exact; /* A row that differs from its before-image counts as missing. */
+    bool is_from_mysql;
     /* Foreign keys are enforced and their actions run, because MySQL does not log cascades. */
     bool follows_foreign_keys;
     struct binlog_journal *journal; /* Receives every write, also those of actions. */

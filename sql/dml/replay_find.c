@@ -14,6 +14,9 @@
  *       writer.
  *   (REPLAY-FIND-4) A dump loses the sign of -0 and the SQL types inside a document. Both count for
  *       the identity until a row is missing, and are ignored in that table from then on.
+ *   (REPLAY-FIND-5) If a row of MySQL is still missing, STORED columns are ignored too. An ALTER
+ *       TABLE may have computed them with settings that MySQL does not log, such as
+ *       div_precision_increment. A MySQL replica finds such a row as well.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -29,17 +32,30 @@
 
 /* ---- the choice of the index ---- */
 
-static bool has_before(const struct table_definition *table, const struct row_change *change,
+/* A minimal image may have nothing but a unique key on a STORED column. */
+static bool has_base_columns(const struct finder *finder, const struct row_change *change) {
+    for (uint32_t i = 0; i < change->column_count; i++)
+        if ((finder->table->definition->columns[i].options & COLUMN_GENERATED) == 0 &&
+            change->images.before[i].kind != BINLOG_CELL_VALUE)
+            return false;
+    return true;
+}
+
+static bool has_before(const struct finder *finder, const struct row_change *change,
                        uint32_t column) {
-    if (column_is_virtual(&table->columns[column])) return false; /* REPLAY-FIND-3 */
+    const struct column_definition *definition = &finder->table->definition->columns[column];
+    if (column_is_virtual(definition)) return false; /* REPLAY-FIND-3 */
+    if ((definition->options & COLUMN_GENERATED) != 0 && finder->locator != NULL &&
+        finder->locator->match == ROW_MATCH_BASE_COLUMNS && has_base_columns(finder, change))
+        return false;
     return column < change->column_count && change->images.before[column].kind == BINLOG_CELL_VALUE;
 }
 
-static bool is_usable(const struct table_definition *table, const struct index_definition *index,
+static bool is_usable(const struct finder *finder, const struct index_definition *index,
                       const struct row_change *change) {
     if (index->state != INDEX_PUBLIC || index_has_key_list(index)) return false;
     for (uint32_t i = 0; i < index->part_count; i++)
-        if (!has_before(table, change, index->parts[i].column)) return false;
+        if (!has_before(finder, change, index->parts[i].column)) return false;
     return true;
 }
 
@@ -54,28 +70,28 @@ void finder_choose(struct finder *finder, const struct row_change *change) {
     const struct table_definition *table = finder->table->definition;
     finder->index = FINDER_NO_INDEX;
     for (uint32_t i = 0; i < table->index_count && !finder->is_unique; i++) {
-        if (!is_usable(table, &table->indexes[i], change)) continue;
+        if (!is_usable(finder, &table->indexes[i], change)) continue;
         finder->is_unique = identifies(table, &table->indexes[i]);
         if (finder->is_unique || finder->index == FINDER_NO_INDEX) finder->index = i;
     }
     uint8_t *is_compared = arena_array(finder->arena, uint8_t, table->column_count);
     for (uint32_t i = 0; i < table->column_count; i++)
-        is_compared[i] = has_before(table, change, i);
+        is_compared[i] = has_before(finder, change, i);
     finder->is_compared = is_compared;
 }
 
 bool finder_suits(const struct finder *finder, const struct row_change *change) {
     const struct table_definition *table = finder->table->definition;
-    if (finder->is_unique) return is_usable(table, &table->indexes[finder->index], change);
+    if (finder->is_unique) return is_usable(finder, &table->indexes[finder->index], change);
     for (uint32_t i = 0; i < table->column_count; i++)
-        if (finder->is_compared[i] != has_before(table, change, i)) return false;
+        if (finder->is_compared[i] != has_before(finder, change, i)) return false;
     return true;
 }
 
 /* ---- identities ---- */
 
 static bool is_exact(const struct finder *finder) { /* REPLAY-FIND-4 */
-    return finder->locator != NULL && !finder->locator->is_inexact;
+    return finder->locator != NULL && finder->locator->match == ROW_MATCH_EXACT;
 }
 
 /* Strings are compared as bytes and not by their collation. Otherwise a change of 'a' could hit the
@@ -183,9 +199,16 @@ void finder_offer(struct finder *finder, struct slice row) {
         sought_push(finder, sought, &(struct found_row){.bytes = row, .is_written = true});
 }
 
-bool finder_widen(struct finder *finder) {
-    if (finder->is_unique || !(finder->has_used_hints || is_exact(finder))) return false;
-    if (!finder->has_used_hints) finder->locator->is_inexact = true;
+bool finder_widen(struct finder *finder, const struct replay *replay,
+                  const struct row_change *change) {
+    if (finder->is_unique || finder->locator == NULL) return false;
+    if (!finder->has_used_hints) {
+        const enum row_match loosest =
+            replay->is_from_mysql ? ROW_MATCH_BASE_COLUMNS : ROW_MATCH_AS_DUMPED;
+        if (finder->locator->match >= loosest) return false;
+        finder->locator->match++;
+        finder_choose(finder, change);
+    }
     locator_clear(finder->locator);
     return true;
 }

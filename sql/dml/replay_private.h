@@ -55,8 +55,9 @@ MUST_USE enum status finder_fetch(struct finder *finder, struct execution *execu
                                   struct row_change *changes, uint32_t count);
 /* Offers a row that the segment has written to its later changes. */
 void finder_offer(struct finder *finder, struct slice row);
-/* Is called when a row is missing. Returns whether another finder_fetch may find it. */
-bool finder_widen(struct finder *finder);
+/* Is called when a change misses its row. Returns whether another finder_fetch may find it. */
+bool finder_widen(struct finder *finder, const struct replay *replay,
+                  const struct row_change *change);
 /* Returns the rows that no change has taken to the locator. */
 void finder_finish(struct finder *finder);
 

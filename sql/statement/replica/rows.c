@@ -192,6 +192,7 @@ static struct row_group *group_of(struct applier *applier, const struct table_ma
     }
     struct row_group *group = group_find(rows, &wanted);
     if (group != NULL) return group;
+    wanted.replay.is_from_mysql = applier->is_from_mysql;
     wanted.replay.is_exact = applier->options->is_exact;
     wanted.table.schema = arena_copy(&rows->arena, wanted.table.schema);
     wanted.table.object = arena_copy(&rows->arena, wanted.table.object);
