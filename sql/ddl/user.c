@@ -105,9 +105,9 @@ static enum status put_attribute(struct session *session, struct account *accoun
     struct slice before = account->attribute.size > 0 ? account->attribute : SLICE_LITERAL("{}");
     enum status status;
     if (option->kind == AST_USER_COMMENT) {
-        status =
-            compute_json(session, "SELECT CAST(JSON_OBJECT('comment', _utf8mb4 X'%s') AS CHAR)",
-                         option->text, SLICE_EMPTY, &patch);
+        status = compute_json(
+            session, "SELECT CAST(JSON_OBJECT('comment', _utf8mb4 X'%s') AS CHAR CHARSET utf8mb4)",
+            option->text, SLICE_EMPTY, &patch);
     } else {
         status = compute_json(
             session, "SELECT IF(JSON_VALID(_utf8mb4 X'%s'), JSON_TYPE(_utf8mb4 X'%s'), '')",
@@ -116,9 +116,10 @@ static enum status put_attribute(struct session *session, struct account *accoun
             return diagnostics_error(session->frame->diagnostics, ER_INVALID_USER_ATTRIBUTE_JSON);
     }
     if (status != STATUS_OK) return status;
-    return compute_json(session,
-                        "SELECT CAST(JSON_MERGE_PATCH(_utf8mb4 X'%s', _utf8mb4 X'%s') AS CHAR)",
-                        before, patch, &account->attribute);
+    return compute_json(
+        session,
+        "SELECT CAST(JSON_MERGE_PATCH(_utf8mb4 X'%s', _utf8mb4 X'%s') AS CHAR CHARSET utf8mb4)",
+        before, patch, &account->attribute);
 }
 
 /* Applies the REQUIRE clause, which replaces all earlier requirements. */

@@ -197,6 +197,7 @@ static void put_text(struct session *session, const struct ddl_change *change,
         put_generated(query, drop_text(session, change));
     } else if (kind == AST_CREATE_USER || kind == AST_ALTER_USER || kind == AST_SET_PASSWORD) {
         put_generated(query, logged_account_print(session, statement, change));
+        query->connection_collation = COLLATION_DEFAULT; /* MySQL stores a COMMENT in it. */
     } else {
         query->time_zone = logged_time_zone(session, change);
         put_copied(session, change, query);

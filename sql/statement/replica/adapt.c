@@ -8,6 +8,7 @@
 
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/text/collation.h"
 #include "sql/catalog/built_in.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/storage_option.h"
@@ -237,6 +238,22 @@ static enum status adapt_alter(struct session *session, struct ast_alter_table *
     return status;
 }
 
+/* MySQL logs the COMMENT or ATTRIBUTE of an account in the character set of the connection, while
+ * the rest of the statement is in UTF-8. */
+static void adapt_user(struct session *session, struct ast_user_options *options) {
+    const uint8_t charset = collation_charset(session->settings->connection_collation)->id;
+    struct arena *arena = session->frame->arena;
+    for (uint32_t i = 0; i < options->count; i++) {
+        const enum ast_user_option_kind kind = options->items[i].kind;
+        struct slice *text = &options->items[i].text;
+        if ((kind != AST_USER_COMMENT && kind != AST_USER_ATTRIBUTE) ||
+            charset_check(CHARSET_UTF8MB4, *text) == text->size)
+            continue;
+        (void)!charset_convert(CHARSET_BINARY, charset, *text, arena, text);
+        (void)!charset_convert(charset, CHARSET_UTF8MB4, *text, arena, text);
+    }
+}
+
 enum status adapt_statement(struct session *session, struct ast_statement *ast) {
     switch ((int)ast->kind) {
     case AST_CREATE_TABLE: return adapt_create(session, ast->create_table);
@@ -249,6 +266,8 @@ enum status adapt_statement(struct session *session, struct ast_statement *ast) 
     case AST_ALTER_DATABASE: adapt_options(&ast->database->options); break;
     case AST_CREATE_TABLESPACE:
     case AST_ALTER_TABLESPACE: ast->tablespace->encryption = SLICE_EMPTY; break;
+    case AST_CREATE_USER:
+    case AST_ALTER_USER: adapt_user(session, &ast->user->options); break;
     case AST_DROP_FUNCTION: ast->routine->if_exists = true; break; /* It may be a loadable one. */
     case AST_TRUNCATE:
         return adapt_is_system_table(session, &ast->drop->names.items[0]) ? STATUS_END : STATUS_OK;
