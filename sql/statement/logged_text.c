@@ -8,14 +8,17 @@
  *   - NDB_STORED_USER becomes USAGE, which is its effect here.
  *   - ALGORITHM and LOCK are left out, because MySQL refuses some that Tessera accepts.
  *   - A view or a stored program names its DEFINER.
+ *   - A type in a stored program names the CHARACTER SET of its COLLATE, as MySQL demands.
  *   - CURRENT_USER is spelled out where it names an account.
  */
 #include "sql/statement/logged.h"
 
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/text/collation.h"
 #include "sql/catalog/event.h"
 #include "sql/common/quote.h"
+#include "sql/ddl/replica.h"
 #include "sql/ddl/user.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/lexer.h"
@@ -363,7 +366,55 @@ static void copy_account_statement(struct copier *copier) {
     while (!is_at_end(copier)) advance(copier);
 }
 
-/* ---- events ---- */
+/* ---- stored programs ---- */
+
+static bool is_about_program(enum ast_kind kind) {
+    return kind == AST_ALTER_EVENT || (kind >= AST_CREATE_PROCEDURE && kind <= AST_CREATE_EVENT);
+}
+
+/* If the type has COLLATE alone, copies up to that clause, writes its character set, and returns
+ * true. The variables of one DECLARE share a type, which gets it only once. */
+static bool complete_type(struct copier *copier, const struct ast_type *type, struct slice source) {
+    if (type == NULL || type->collation.size == 0 || type->charset.size > 0 || type->is_national)
+        return false;
+    const struct collation *collation = collation_find_name(type->collation);
+    if (collation == NULL || copier->token.data > source.data) return false;
+    while (!is_at_end(copier) &&
+           (copier->token.data < source.data || copier->token.kind != TOKEN_COLLATE))
+        copy_token(copier);
+    if (is_at_end(copier)) return false;
+    buffer_printf(&copier->out, " CHARACTER SET %s", collation_charset(collation->id)->name);
+    copier->gap = SLICE_LITERAL(" ");
+    return true;
+}
+
+static void copy_types(struct copier *copier) {
+    const struct ast_routine *ast = copier->statement->routine;
+    const struct ast_routine_variable *variables = ast->variables.items;
+    for (uint32_t i = 0; i < ast->parameter_count; i++)
+        complete_type(copier, variables[i].type, variables[i].source);
+    complete_type(copier, ast->returns, ast->returns_source);
+    for (uint32_t i = ast->parameter_count; i < ast->variables.count; i++)
+        if (complete_type(copier, variables[i].type, variables[i].source))
+            ddl_note_obstacle(copier->session, "have the same text of this body, because it needs "
+                                               "CHARACTER SET before each COLLATE in DECLARE");
+}
+
+struct slice logged_text_with_charsets(struct session *session, struct slice text, uint32_t mode) {
+    struct copier copier = {.session = session,
+                            .lexer = lexer_of(text, 0, mode),
+                            .out = buffer_of(session->frame->arena)};
+    const struct parse_input input = {.text = text, .mode = mode, .waiter = session->waiter};
+    struct parse_result parsed;
+    if (parse_single_statement(copier.out.arena, &input, &parsed) != STATUS_OK) return text;
+    copier.statement = parsed.statement;
+    if (!is_about_program(copier.statement->kind)) return text;
+    advance(&copier);
+    copy_types(&copier);
+    if (copier.out.size == 0) return text;
+    while (!is_at_end(&copier)) copy_token(&copier);
+    return buffer_slice(&copier.out);
+}
 
 static void copy_schedule(struct copier *copier) {
     const struct slice source = copier->statement->routine->schedule.source;
@@ -394,10 +445,10 @@ struct slice logged_text_copy(struct session *session, const struct ast_statemen
         buffer_printf(&copier.out, "FLUSH OPTIMIZER_COSTS");
         hide_rest(&copier, "tablespace");
     }
-    if (kind == AST_CREATE_VIEW || kind == AST_ALTER_VIEW || kind == AST_ALTER_EVENT ||
-        (kind >= AST_CREATE_PROCEDURE && kind <= AST_CREATE_EVENT))
+    if (kind == AST_CREATE_VIEW || kind == AST_ALTER_VIEW || is_about_program(kind))
         copy_up_to_object(&copier);
     if (kind == AST_CREATE_EVENT || kind == AST_ALTER_EVENT) copy_schedule(&copier);
+    if (is_about_program(kind)) copy_types(&copier);
     if (kind >= AST_CREATE_USER) copy_account_statement(&copier);
     while (!is_at_end(&copier)) copy_token(&copier);
     return copier.token.kind == TOKEN_ILLEGAL ? statement->source : buffer_slice(&copier.out);

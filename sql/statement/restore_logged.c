@@ -185,6 +185,8 @@ struct binlog_query restore_logged_program(struct session *session, struct slice
         query.time_zone = program->schedule.zone;
         query.text = event_show_create(program, zone, arena);
     }
+    query.text =
+        logged_text_with_charsets(session, query.text, settings_parse_mode_of(program->sql_mode));
     return query;
 }
 
