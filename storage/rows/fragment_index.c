@@ -335,30 +335,41 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
 
 /* ---- creating and dropping indexes ---- */
 
-/* Adds entries for all versions of a row to a new index. It also clears two hints in the versions
- * where they do not hold for the new index: that a version has the same keys as the next older one
- * (FRAGMENT-INDEX-1), and that it was the first version with its key (FRAGMENT-INDEX-3). */
+/* Clears two hints in a row's versions where they do not hold for a new index: that a version has
+ * the same keys as the next older one (FRAGMENT-INDEX-1), and that it was the first version with
+ * its key (FRAGMENT-INDEX-3). */
+static void backfill_clear_hints(struct fragment *fragment, uint32_t index, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;) {
+        struct version *version = version_at(memory, at);
+        if (version_is_pending(version))
+            version_set_added(version, version_added(version) & ~index_mark(fragment, index));
+        at = version_older(version);
+        if ((version_flags_of(version) & VERSION_SAME_KEYS) == 0) continue;
+        CHECK(at != MEMORY_NONE);
+        if (!keys_equal(fragment, index, version, version_at(memory, at)))
+            version_clear_flag(version, VERSION_SAME_KEYS);
+    }
+}
+
+/* Adds entries for all versions of a row to a new index. The hints go first, because versions may
+ * leave the row between a failure and the retry. */
 static enum status backfill_row(struct fragment *fragment, uint32_t index, uint32_t row,
                                 enum memory_need need) {
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row)->newest;
     CHECK(at != MEMORY_NONE);
     if (anchor_is_part(row_at(memory, row))) return STATUS_OK;
+    backfill_clear_hints(fragment, index, row);
     while (at != MEMORY_NONE) {
-        struct version *version = version_at(memory, at);
+        const struct version *version = version_at(memory, at);
         const struct inverted_row own = {row, version, NULL};
-        if (version_is_pending(version))
-            version_set_added(version, version_added(version) & ~index_mark(fragment, index));
         enum status status = index_is_inverted(fragment, index)
                                  ? inverted_add(fragment, index, &own, need)
                                  : index_add(fragment, index, row, version, need);
         if (status != STATUS_OK && status != STATUS_DUPLICATE)
             return status; /* the entries added so far are valid; a retry skips them */
         at = version_older(version);
-        if ((version_flags_of(version) & VERSION_SAME_KEYS) == 0) continue;
-        CHECK(at != MEMORY_NONE);
-        if (!keys_equal(fragment, index, version, version_at(memory, at)))
-            version_clear_flag(version, VERSION_SAME_KEYS);
     }
     return STATUS_OK;
 }

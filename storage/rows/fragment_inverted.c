@@ -103,8 +103,12 @@ static void mark_needed(const struct fragment *fragment, uint32_t index,
     const struct memory *memory = fragment_memory(fragment);
     uint32_t at = row_at(memory, row->row)->newest;
     size_t unmarked_count = key_count;
+    const bool is_public = fragment->schema->definition->indexes[index].state == INDEX_PUBLIC;
     while (at != MEMORY_NONE && unmarked_count > 0) {
-        const struct version *other = version_at(memory, at);
+        struct version *other = version_at(memory, at);
+        /* An entry may now stay for this version or the next. A flag from before the index existed
+         * must not let either go without removing it (FRAGMENT-INDEX-1). */
+        if (!is_public) version_clear_flag(other, VERSION_SAME_KEYS);
         at = version_older(other);
         if (other == row->version) continue;
         fragment->owner->compared_count += key_count;

@@ -13,8 +13,8 @@
 
 enum { WORDS = 12, ROWS = 24 };
 
-static void open_inverted(struct test_table *table, size_t bytes) {
-    test_fragments_open(table, bytes);
+static struct table_definition *inverted_definition(struct test_table *table,
+                                                    enum index_state state) {
     struct table_definition *definition = test_definition(&table->arena, 3, INDEX_PUBLIC);
     struct column_definition *note = (struct column_definition *)(uintptr_t)&definition->columns[2];
     struct index_definition *index =
@@ -23,7 +23,13 @@ static void open_inverted(struct test_table *table, size_t bytes) {
     note->type.length = UINT32_MAX;
     index->kind = INDEX_INVERTED;
     ((struct index_part *)(uintptr_t)index->parts)->prefix_chars = 0;
-    test_fragment_open(table, definition);
+    index->state = (uint8_t)state;
+    return definition;
+}
+
+static void open_inverted(struct test_table *table, size_t bytes) {
+    test_fragments_open(table, bytes);
+    test_fragment_open(table, inverted_definition(table, INDEX_PUBLIC));
 }
 
 /* Builds a key list from a bit set, in which bit i stands for the word 'a' + i. */
@@ -206,4 +212,66 @@ Test(fragment_inverted, malformed_key_lists_do_no_harm) {
     }
     inspect_fragment_verify(table.fragment, &table.scratch);
     test_table_close(&table);
+}
+
+/* FRAGMENT-INDEX-1 */
+Test(fragment_inverted, a_version_from_before_the_index_takes_its_entries_along) {
+    struct test_table table;
+    test_fragments_open(&table, 4 << 20);
+    struct table_definition *before = inverted_definition(&table, INDEX_PUBLIC);
+    before->index_count = TEST_INDEX_NOTE;
+    test_fragment_open(&table, before);
+    for (uint32_t words = 1; words <= 2; words++) {
+        const uint32_t writer = test_writer(&table, words);
+        cr_assert_eq(write_words(&table, writer, 7, words), STATUS_OK);
+        test_commit(&table, writer, words, words);
+    }
+    table.schema =
+        fragment_schema_make(inverted_definition(&table, INDEX_WRITE_ONLY), &table.arena);
+    cr_assert_eq(fragment_set_schema(table.fragment, table.schema), STATUS_OK);
+    const uint32_t writer = test_writer(&table, 3);
+    cr_assert_eq(write_words(&table, writer, 7, 1), STATUS_OK);
+    test_abort(&table, writer);
+    cr_assert(
+        fragment_collect(table.fragments, &(struct fragment_horizon){.complete_below = 9}, 9));
+    cr_assert_eq(rows_of(&table, 0), 0);
+    inspect_fragment_verify(table.fragment, &table.scratch);
+    test_table_close(&table);
+}
+
+/* Each seed adds the index at another point of one row's history of commits and rollbacks. */
+Test(fragment_inverted, indexes_that_are_being_built_never_have_stale_entries) {
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct test_table table;
+        struct random random;
+        random_open(&random, seed);
+        test_fragments_open(&table, 4 << 20);
+        struct table_definition *before = inverted_definition(&table, INDEX_PUBLIC);
+        struct table_definition *after = inverted_definition(&table, INDEX_WRITE_ONLY);
+        before->index_count = 1;
+        ((struct index_definition *)(uintptr_t)after->indexes)[1].state = INDEX_WRITE_ONLY;
+        test_fragment_open(&table, before);
+        for (uint32_t round = 1, count = 0; round <= 10; round++) {
+            const uint32_t writer = test_writer(&table, round);
+            for (uint32_t statement = 1; statement <= 3; statement++) {
+                if (count++ == seed % 15) {
+                    table.schema = fragment_schema_make(after, &table.arena);
+                    cr_assert_eq(fragment_set_schema(table.fragment, table.schema), STATUS_OK);
+                }
+                const uint32_t words = 1 + (uint32_t)random_below(&random, 3);
+                const struct test_write put = {writer, statement,      WRITE_PUT,
+                                               7,      (int32_t)words, list_of(&table, words)};
+                cr_assert_eq(test_write(&table, put), STATUS_OK);
+            }
+            if (random_below(&random, 3) > 0)
+                test_commit(&table, writer, round, round);
+            else
+                test_abort(&table, writer);
+            const struct fragment_horizon horizon = {.complete_below =
+                                                         random_below(&random, round + 1)};
+            fragment_collect(table.fragments, &horizon, 5);
+            inspect_fragment_verify(table.fragment, &table.scratch);
+        }
+        test_table_close(&table);
+    }
 }
