@@ -253,8 +253,7 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
-/* Accepts a row of an index table. A filter sees the packed row, but no reader of entries has
- * one. */
+/* Accepts a row of an index table. */
 static enum scan_stop read_accept_entry(struct position_scan *scan, struct slice key,
                                         struct slice row) {
     const struct key_layout *primary = scan->table->layout->primary;

@@ -45,6 +45,8 @@ enum status position_scan_program(struct position_scan *scan, struct slice progr
         table_program_open(&run->shard->schema, scan->table, program_bytes, &scan->program);
     if (status != STATUS_OK || scan->program == NULL) return status;
     scan->has_filter = program_has_filter(scan->program);
+    /* The stored row of an index table may lack its strings (row/format/entry_row.h). */
+    if (scan->has_filter && scan->table->layout->is_index_table) return STATUS_INVALID;
     status = program_start_encoded(scan->program, parameters, run->out->arena, &scan->program_run);
     if (status != STATUS_OK) return status;
     struct work_budget *work_budget = program_work(scan->program_run);
