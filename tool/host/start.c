@@ -10,7 +10,8 @@
  *       and the daemon, so it ends with them.
  *   (START-4) A command waits as long as a node makes progress with recovering or copying its rows,
  *       because the size of the data has no bound. The timeout counts from the last progress.
- *       A recovering daemon may be too busy to answer, so its use of CPU time is progress too.
+ *       A recovering daemon may be too busy to answer, so its use of CPU time is progress too, up
+ *       to a limit that grows with the bytes that it has read.
  */
 #include "tool/host/start.h"
 

@@ -242,6 +242,13 @@ void report_interpret(struct status_report *report) {
 
 /* ---- for other commands ---- */
 
+/* Returns the CPU time that a recovery may plausibly need for the bytes that it has read: ten
+ * minutes, and a second for each megabyte. A daemon that uses more is taken to spin (START-4). */
+static uint64_t recovery_cpu_us_max(const struct node_progress *seen) {
+    const uint64_t base_us = 600000000, us_per_byte = 1;
+    return base_us + us_per_byte * seen->read_bytes_max;
+}
+
 /* Updates `seen`, and returns whether the node has come closer to serving. */
 static bool has_advanced(const struct status_report *report, const struct node_state *node,
                          struct node_progress *seen) {
@@ -254,7 +261,8 @@ static bool has_advanced(const struct status_report *report, const struct node_s
             MAX(before.read_bytes_max, node_store_number(node, "recovery_read_bytes"));
         seen->row_count_max = MAX(before.row_count_max, node_row_count(node));
     }
-    if (is_recovering(report, node)) seen->cpu_us_max = MAX(before.cpu_us_max, node->cpu_us);
+    if (is_recovering(report, node) && node->cpu_us <= recovery_cpu_us_max(seen))
+        seen->cpu_us_max = MAX(before.cpu_us_max, node->cpu_us);
     return seen->position > before.position || seen->read_bytes_max > before.read_bytes_max ||
            seen->row_count_max > before.row_count_max ||
            seen->cpu_us_max >= before.cpu_us_max + WORKING_CPU_US;

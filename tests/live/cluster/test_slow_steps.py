@@ -31,10 +31,12 @@ def test_slow_steps_are_named_in_the_status_the_log_and_the_metrics(preload):
 
 def test_start_waits_for_a_silent_daemon_only_while_it_works(preload):
     with Cluster() as cluster:
-        for work_ms, phrases in (("20", ("store2 is recovering, and is too busy", "store2 is ready")),
-                                 ("0", ("store2 is starting, and has not answered", "is not ready yet"))):
+        for work_ms, cpu_s, phrases in (("20", "0", ("store2 is recovering, and is too busy", "store2 is ready")),
+                                        ("20", "1000", ("store2 is recovering, and is too busy", "is not ready yet")),
+                                        ("0", "0", ("store2 is starting, and has not answered", "is not ready yet"))):
             cluster.tool("kill", "store2")
             preload("FIRST_STEP_WORK_MS", work_ms)
+            preload("OTHERS_CPU_S", cpu_s)
             said = cluster.tool("start", "store2", "--timeout=4", check=False)
             assert all(phrase in said for phrase in phrases), said
         cluster.tool("kill", "store2")

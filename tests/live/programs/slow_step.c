@@ -3,6 +3,7 @@
  * A daemon reads its thread's CPU clock when its event loop begins, and again after the first step.
  * $FIRST_STEP_WORK_MS makes that step last 10 s, with so much work in each quarter of a second.
  * $CPU_CLOCK_FACTOR makes the clock run faster.
+ * $OTHERS_CPU_S is added to the CPU time of other processes, whose clocks have negative ids.
  */
 #include <poll.h>
 #include <stdlib.h>
@@ -18,7 +19,12 @@ static long cpu_us(void) {
 
 int clock_gettime(clockid_t clock, struct timespec *time_out) {
     static int reading_count;
-    if (clock != CLOCK_THREAD_CPUTIME_ID) return (int)syscall(SYS_clock_gettime, clock, time_out);
+    if (clock != CLOCK_THREAD_CPUTIME_ID) {
+        const int result = (int)syscall(SYS_clock_gettime, clock, time_out);
+        if (clock < 0 && getenv("OTHERS_CPU_S") != NULL)
+            time_out->tv_sec += atol(getenv("OTHERS_CPU_S"));
+        return result;
+    }
     const char *work_ms = getenv("FIRST_STEP_WORK_MS"), *factor = getenv("CPU_CLOCK_FACTOR");
     reading_count++;
     for (int i = 0; i < 40 && reading_count == 2 && work_ms != NULL; i++) {
