@@ -251,6 +251,21 @@ def test_unread_results_count_against_the_spill_share(cluster, root, small_share
     exhausts(cluster, "spill_bytes", attack)
 
 
+def test_a_sort_uses_free_memory_only_within_the_limits_of_its_session():
+    def spills(setting):
+        with connect(roomy, "hog") as hog:
+            run(hog, f"SET tmp_table_size = {setting}")
+            run(hog, f"SELECT n FROM {THOUSAND} ORDER BY CONCAT(MD5(n), REPEAT('x', 30000))")
+            return run(hog, "SHOW STATUS LIKE 'Created_tmp_files'")[0][1] != "0"
+
+    with Cluster("--statement-memory", "1G") as roomy:
+        set_up(roomy)
+        assert not spills("DEFAULT")
+        assert spills(15 * MIB)
+        roomy.mysql(f"SET GLOBAL tessera_account_max_memory_bytes = {SHARE}")
+        assert spills("DEFAULT")
+
+
 def set_up(cluster):
     cluster.mysql("SET GLOBAL local_infile = ON; CREATE DATABASE d; USE d; CREATE TABLE ten (n INT PRIMARY KEY);"
             "INSERT INTO ten VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);"

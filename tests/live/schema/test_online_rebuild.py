@@ -340,3 +340,15 @@ def test_a_duplicate_is_reported_after_many_chunks_without_one(connect, change):
         client(f"ALTER TABLE t {change}")
     client(f"UPDATE t SET note = NULL WHERE id = {ROWS}", f"ALTER TABLE t {change}")
     assert client("CHECK TABLE t")[0][3] == "OK"
+
+
+@pytest.mark.parametrize("change", ["ADD UNIQUE u (note)", "ADD UNIQUE u (note), MODIFY n BIGINT"])
+def test_a_writer_ahead_of_the_backfill_causes_no_duplicate(connect, change):
+    """The last chunk inserts without looking, and meets the writer's entry (BACKFILL-4)."""
+    client = connect()
+    make_table(client, ", PRIMARY KEY (id)")
+    alter = Alter(connect(0), change)
+    while alter.is_alive():
+        client(f"UPDATE t SET n = n + 1, note = CONCAT('w', n) WHERE id = {ROWS}")
+    assert alter.error is None
+    assert client("CHECK TABLE t")[0][3] == "OK"
