@@ -25,6 +25,7 @@
 
 #include "base/backoff.h"
 #include "base/grow.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/transaction.h"
 #include "cluster/txn_options.h"
@@ -250,6 +251,8 @@ static enum status chunk_insert_all(struct backfill *backfill, const struct chun
         .table = backfill->target, .writes = chunk->writes, .count = chunk->write_count};
     enum status status = backfill->methods->insert(backfill, &spec);
     if (status != STATUS_DUPLICATE && status != STATUS_LOCK_NOWAIT) return status;
+    if (PLANTED(TRUST_REFUSAL))
+        return backfill->methods->report_duplicate(backfill, chunk->writes[0].row);
     backfill->fresh_chunk_count = 0;
     return STATUS_ABORTED;
 }

@@ -51,6 +51,11 @@ static void change_table(struct rebuild_client *client) {
     }
     const char *change = changes[random_below(&sql_client->random, ARRAY_COUNT(changes))];
     sql_client->options.common.history->changes += sql_run(&answer, "ALTER TABLE items %s", change);
+    /* These changes keep all keys and their values (BACKFILL-4). */
+    if (answer.error == ER_DUP_ENTRY &&
+        slice_has_prefix(slice_of_text(change), SLICE_LITERAL("MODIFY")))
+        history_violation(sql_client->options.common.history, FOUND_REFUSAL,
+                          "rebuild: \"%s\" reported a duplicate", change);
 }
 
 /* ---- writing rows ---- */
