@@ -282,6 +282,18 @@ static const char *next_of_removed_host(const struct status_report *report) {
     return "ask another host for the cluster's status, and delete this directory";
 }
 
+/* Returns the number of an error that has stopped a replication channel, or 0. */
+static uint32_t channel_error_of(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct json *channels = json_get(json_get(report->nodes[i].reply, "sql"), "channels");
+        for (uint32_t k = 0; k < json_array_length(channels); k++) {
+            const uint64_t number = json_get_number(&channels->items[k], "error_number");
+            if (number != 0) return (uint32_t)number;
+        }
+    }
+    return 0;
+}
+
 struct verdict status_verdict_of(struct status_report *report, const char *data_option) {
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
@@ -304,6 +316,13 @@ struct verdict status_verdict_of(struct status_report *report, const char *data_
             HEALTH_DEGRADED,
             arena_printf(arena, "%s, but %s", report_binlog_problem(report), verdict.reason),
             arena_printf(arena, "tessera binlog status%s", data_option)};
+    const uint32_t channel_error = channel_error_of(report);
+    if (cause.problem == PROBLEM_NONE && verdict.health == HEALTH_HEALTHY && channel_error != 0)
+        return (struct verdict){
+            HEALTH_DEGRADED,
+            arena_printf(arena, "a replication channel has stopped with error %u, but %s",
+                         channel_error, verdict.reason),
+            "read the error in SHOW REPLICA STATUS"};
     if (cause.problem == PROBLEM_NONE) {
         bool is_healthy = verdict.health == HEALTH_HEALTHY;
         if (report->is_remote)

@@ -545,6 +545,10 @@ void sql_channel_run(struct sql_channel *run, struct waiter *waiter, struct sour
     run->waiter = waiter;
     run->follower = follower;
     follow(follower);
+    const struct channel_status *last = &follower->status;
+    if (last->phase == CHANNEL_ENDED)
+        run->error_number =
+            last->sql_error.number != 0 ? last->sql_error.number : last->io_error.number;
 }
 
 void follower_close(struct sql_channel *run) {
@@ -568,6 +572,7 @@ void channel_runs_describe(const struct sql_server *server, struct json_builder 
         struct json_builder channel = json_build_object(json->arena);
         json_add_slice(&channel, "name", run->channel.name);
         json_add_bool(&channel, "is_connected", is_connected);
+        if (run->error_number != 0) json_add_number(&channel, "error_number", run->error_number);
         if (is_connected)
             json_add_number(&channel, "lag_seconds",
                             channel_lag_s(&follower->status, server->wall_us));

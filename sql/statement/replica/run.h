@@ -12,6 +12,7 @@ struct sql_channel {
     /* The run has been closed. It stays in the list while its channel has the same CHANNEL_RUN, so
      * that a channel which has ended by an error is not tried again. */
     bool is_closed;
+    uint32_t error_number; /* The error that has ended the run on any daemon, or 0. */
     uint64_t connection_id;
     struct waiter *waiter; /* NULL while the run has no fiber. */
     /* The supervisor sets this to ask for the end, and cancels the waiter at that time. It is 0

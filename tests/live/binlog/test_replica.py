@@ -82,7 +82,7 @@ def test_read_only_holds_on_every_daemon_and_for_open_transactions(west, replica
         assert run(app, "SELECT @@read_only, COUNT(*) FROM audit WHERE n = 0") == ((1, 0),)
 
 
-def test_an_error_stops_at_its_transaction_which_can_be_skipped(source, replica):
+def test_an_error_stops_at_its_transaction_which_can_be_skipped(west, source, replica):
     run_all(replica, "STOP REPLICA\nSET GLOBAL read_only = OFF\nSET sql_log_bin = 0\nINSERT INTO shop.parent VALUES (102)\n"
                      "SET sql_log_bin = 1\nSET GLOBAL super_read_only = ON")
     run_all(source, "\n".join(f"INSERT INTO shop.parent VALUES ({id})" for id in range(101, 106)))
@@ -90,6 +90,7 @@ def test_an_error_stops_at_its_transaction_which_can_be_skipped(source, replica)
     run(replica, "START REPLICA")
     shown = stopped_status(replica)
     assert shown["Last_SQL_Errno"] == 1062 and f"'{uuid}:{last - 3}'" in shown["Last_SQL_Error"]
+    assert wait_until(lambda: "degraded: a replication channel has stopped with error 1062" in west.tool("status"))
     assert run(replica, "SELECT id FROM shop.parent WHERE id > 100 ORDER BY id") == ((101,), (102,))
     run_all(replica, f"SET gtid_next = '{uuid}:{last - 3}'\nBEGIN\nCOMMIT")
     assert error_of(replica, "DELETE FROM shop.parent") == 1837
@@ -98,6 +99,7 @@ def test_an_error_stops_at_its_transaction_which_can_be_skipped(source, replica)
         run(replica, f"START REPLICA UNTIL {until}")
         assert stopped_status(replica)["Last_SQL_Errno"] == 0
         assert value(replica, "SELECT MAX(id) FROM shop.parent") == reached
+    assert wait_until(lambda: "is healthy" in west.tool("status"))
     assert error_of(replica, f"SET GLOBAL gtid_purged = '+{uuid}:1'") == 3546
 
 
