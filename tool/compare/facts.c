@@ -96,6 +96,31 @@ static const char *sql_outline(struct arena *arena, const struct fact *fact) {
     return arena_text(arena, buffer_slice(&outline));
 }
 
+/* Returns the size of the quoted text, word or number with which the text begins, or else 1. */
+static size_t token_size(const char *at) {
+    size_t size = 0;
+    if (strchr("'\"`", *at) == NULL) {
+        while (isalnum((uint8_t)at[size]) || at[size] == '_' || at[size] == '.') size++;
+        return MAX(size, (size_t)1);
+    }
+    for (size = 1; at[size] != '\0' && at[size] != *at; size++)
+        if (*at != '`' && at[size] == '\\' && at[size + 1] != '\0') size++;
+    return size + (at[size] != '\0');
+}
+
+/* Spells the exact numbers of an expression as MySQL does: .5 as 0.5, 1. as 1, and 007 as 7. */
+static const char *numbers_respell(struct arena *arena, const char *text) {
+    struct buffer out = buffer_of(arena);
+    for (const char *at = text, *end; *at != '\0'; at = end) {
+        end = at + token_size(at);
+        const bool is_number = end - at > 1 && at + strspn(at, ".0123456789") == end;
+        while (is_number && at[0] == '0' && isdigit((uint8_t)at[1])) at++;
+        if (is_number && *at == '.') buffer_append_byte(&out, '0');
+        buffer_append(&out, slice_of(at, (size_t)(end - at) - (is_number && end[-1] == '.')));
+    }
+    return arena_text(arena, buffer_slice(&out));
+}
+
 static const char *utf8mb3_text(struct arena *arena, const char *text) {
     struct slice narrow;
     (void)!charset_convert(CHARSET_UTF8MB4, CHARSET_UTF8MB3, slice_of_text(text), arena, &narrow);
@@ -104,7 +129,7 @@ static const char *utf8mb3_text(struct arena *arena, const char *text) {
 
 enum likeness { LIKE_SAME, LIKE_UNDECIDED, LIKE_DIFFERENT };
 
-/* MySQL rewords expressions, but it never changes only their digits or operators. */
+/* MySQL rewords expressions, but it never changes only their numbers or operators. */
 static enum likeness likeness_to_mysql(struct arena *arena, const struct fact *here,
                                        const struct fact *there) {
     if (here->form == FACT_EXACT) return LIKE_DIFFERENT;
@@ -116,6 +141,10 @@ static enum likeness likeness_to_mysql(struct arena *arena, const struct fact *h
     /* MySQL lists a body only up to the first zero byte in a literal. */
     if (strstr(here->value, "\\0") != NULL && strncmp(a, b, strlen(b)) == 0) return LIKE_UNDECIDED;
     if (here->form == FACT_BODY) return LIKE_DIFFERENT;
+    struct fact respelled = *here;
+    respelled.value = numbers_respell(arena, here->value);
+    a = sql_outline(arena, &respelled);
+    if (strcmp(a, b) == 0) return LIKE_SAME;
     for (; *a != '\0' && *b != '\0'; a++, b++)
         if (*a != *b && (isalpha((uint8_t)*a) || isalpha((uint8_t)*b))) return LIKE_UNDECIDED;
     return *a == *b ? LIKE_DIFFERENT : LIKE_UNDECIDED;
