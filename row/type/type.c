@@ -310,7 +310,10 @@ static void print_members(const struct column_type *type, struct buffer *out) {
     buffer_append_byte(out, '(');
     for (uint16_t i = 0; i < type->member_count; i++) {
         if (i > 0) buffer_append_byte(out, ',');
-        print_quoted(column_text_to_utf8(type->collation, type->members[i], out->arena), out);
+        /* As in MySQL, a name is shown up to its first ill-formed byte. */
+        struct slice name = type->members[i];
+        name.size = charset_check(collation_charset(type->collation)->id, name);
+        print_quoted(column_text_to_utf8(type->collation, name, out->arena), out);
     }
     buffer_append_byte(out, ')');
 }

@@ -8,9 +8,11 @@
  */
 #include "row/text/collation.h"
 #include "row/type/convert.h"
+#include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
 #include "sql/common/sql_mode.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/replica.h"
 
 static enum status no_column(struct ddl_alter *alter, struct slice name) {
     return diagnostics_error(alter->table.diagnostics, ER_BAD_FIELD_ERROR,
@@ -284,6 +286,31 @@ static void members_convert(struct column_type *type, uint16_t collation, struct
     type->members = members;
 }
 
+/* MySQL converts only the members of a column that the same statement defines. The others keep
+ * their bytes, which damages their names. Only a replica of MySQL repeats that. */
+static bool keeps_member_bytes(const struct frame *frame, const struct column_definition *column) {
+    return frame->repeats_mysql && column->type.member_count > 0 &&
+           !is_defined_by(&frame->statement->alter_table->actions, column->name);
+}
+
+static enum status members_reinterpret(struct ddl_table *table, struct column_type *type,
+                                       uint16_t collation) {
+    struct arena *arena = table->arena;
+    struct slice *members = arena_array(arena, struct slice, type->member_count);
+    for (uint32_t i = 0; i < type->member_count; i++) {
+        const struct slice bytes = member_to_bytes(type->collation, type->members[i], arena);
+        /* The dictionary stores the name in this form, which cannot express all bytes. */
+        const struct slice stored =
+            column_text_to_utf8(collation, member_from_bytes(collation, bytes, arena), arena);
+        members[i] = column_member_from_utf8(collation, stored, arena);
+        if (!slice_equal(member_to_bytes(collation, members[i], arena), bytes))
+            return ddl_report_divergence(table->session, "keep the bytes of these members of an "
+                                                         "ENUM or SET in the new character set");
+    }
+    type->members = members;
+    return STATUS_OK;
+}
+
 /* Converts a string of a column's definition to the column's new type. Returns whether it fits. */
 static bool string_convert(struct value *value_io, const struct column_type *type,
                            struct arena *arena) {
@@ -329,9 +356,12 @@ static enum status convert_charset(struct ddl_alter *alter, const struct ast_alt
         alter->needs_copy |= type->collation != collation && ddl_full_text_has(&alter->table, i);
         if (column_kind_is_blob(type->kind))
             text_keep_room(&alter->table.columns[i].type, collation);
-        members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
+        if (keeps_member_bytes(alter->table.session->frame, &alter->table.columns[i]))
+            status = members_reinterpret(&alter->table, &alter->table.columns[i].type, collation);
+        else
+            members_convert(&alter->table.columns[i].type, collation, alter->table.arena);
         alter->table.columns[i].type.collation = collation;
-        status = defaults_convert(alter, &alter->table.columns[i]);
+        if (status == STATUS_OK) status = defaults_convert(alter, &alter->table.columns[i]);
         if (status != STATUS_OK) return status;
     }
     alter->table.definition.collation = collation;

@@ -3,6 +3,7 @@
  * The result decides the method (alter_method.c). Columns and indexes are compared with the old
  * definition, so a MODIFY that repeats a column's type changes nothing.
  */
+#include "row/type/member_bytes.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
 
@@ -56,13 +57,18 @@ static uint32_t changes_of_new_column(const struct column_definition *column) {
     return is_computed ? ALTER_COMPUTES_COLUMN : 0;
 }
 
-static uint32_t changes_of_column(const struct table_definition *old, uint32_t source,
+static uint32_t changes_of_column(const struct ddl_alter *alter, uint32_t source,
                                   const struct column_definition *column) {
-    const struct column_definition *was = &old->columns[source];
+    const struct column_definition *was = &alter->old->columns[source];
     const uint8_t compared = COLUMN_AUTO_INCREMENT | COLUMN_GENERATED;
     if (((was->options ^ column->options) & compared) != 0) return ALTER_CHANGES_TYPE;
     if (column->options & COLUMN_GENERATED) return 0; /* See ddl_virtuals_redefine. */
-    return alter_innodb_keeps_type(old, source, &column->type) ? 0 : ALTER_CHANGES_TYPE;
+    /* MySQL's CONVERT TO needs no copy for members that keep their bytes. */
+    if (alter->table.session->frame->repeats_mysql && alter->converts_charset &&
+        was->type.member_count > 0 &&
+        members_have_same_bytes(&was->type, &column->type, alter->table.arena))
+        return 0;
+    return alter_innodb_keeps_type(alter->old, source, &column->type) ? 0 : ALTER_CHANGES_TYPE;
 }
 
 static uint32_t changes_of_index(const struct ddl_alter *alter,
@@ -100,9 +106,8 @@ uint32_t alter_compare(const struct ddl_alter *alter, const struct table_definit
     uint32_t changes = changes_of_actions(alter);
     for (uint32_t i = 0; i < alter->table.column_count; i++) {
         int32_t source = alter->sources[i];
-        changes |= source < 0
-                       ? changes_of_new_column(&pending->columns[i])
-                       : changes_of_column(alter->old, (uint32_t)source, &pending->columns[i]);
+        changes |= source < 0 ? changes_of_new_column(&pending->columns[i])
+                              : changes_of_column(alter, (uint32_t)source, &pending->columns[i]);
     }
     for (uint32_t i = 1; i < pending->index_count; i++)
         changes |= changes_of_index(alter, pending, &pending->indexes[i]);

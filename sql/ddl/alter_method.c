@@ -276,6 +276,8 @@ enum status alter_by_best_method(struct ddl_alter *alter, const struct ast_alter
     if (status != STATUS_OK) return status;
     const struct rule rule = rule_of(changes | (alter->recomputes ? ALTER_REWRITES_ROWS : 0));
     alter->is_in_place_in_mysql = rule.in_mysql == MYSQL_IN_PLACE;
+    if (alter->table.session->frame->repeats_mysql && alter->converts_charset)
+        alter->is_in_place_in_mysql = !alter->is_copied_by_mysql;
     status = rule.method == METHOD_REBUILD ? STATUS_UNSUPPORTED
                                            : without_rebuild(alter, clauses, &rule, &pending);
     if (status == STATUS_UNSUPPORTED && alter->table.diagnostics->error.number == 0)

@@ -112,7 +112,8 @@ const int32_t *alter_copied_sources(const struct ddl_alter *alter,
 
 bool alter_trusts_rows(const struct ddl_alter *alter) {
     const struct ddl_table *table = &alter->table;
-    if (alter->is_replayed) return alter->is_in_place_in_mysql; /* ALTER-REPLAY-1 */
+    if (alter->is_replayed || table->session->frame->repeats_mysql)
+        return alter->is_in_place_in_mysql; /* ALTER-REPLAY-1 */
     const uint8_t *changed = changed_columns(alter);
     for (uint32_t i = 0; i < table->check_count; i++)
         if (ddl_text_find_column(table, table->checks[i].text, changed) >= 0) return false;

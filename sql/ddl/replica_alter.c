@@ -6,6 +6,8 @@
  *     a copy recomputes STORED columns  warns                       recomputes them too
  *     no EXCHANGE after an instant      logs ALTER TABLE .. FORCE
  *     ADD COLUMN or DROP COLUMN         first
+ *     CONVERT TO keeps members' bytes   warns                       keeps them too
+ *     a setting is not in the binlog    warns                       writes a warning to the log
  *     MySQL refuses the combination     warns
  *
  * The first two look at the rows, so that they neither warn nor stop without a cause.
@@ -16,6 +18,8 @@
 #include "row/table/partition.h"
 #include "row/text/collation.h"
 #include "row/text/mysql_hash.h"
+#include "row/type/convert.h"
+#include "row/type/member_bytes.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
@@ -24,6 +28,7 @@
 #include "sql/parse/ast_make.h"
 #include "sql/parse/parse.h"
 #include "sql/query/transaction.h"
+#include "sql/session/server.h"
 
 static bool concerns_mysql(struct session *session) {
     return session->frame->repeats_mysql || (ddl_is_logged(session) && !ddl_is_replicated(session));
@@ -205,8 +210,10 @@ static struct slice stale_rows_of(const struct ddl_alter *alter, const int32_t *
     for (uint32_t i = 0; i < table->column_count; i++) {
         const struct column_definition *column = &table->columns[i];
         if ((column->options & COLUMN_GENERATED) == 0) continue;
-        varies[i] = varies[i] || calls_session_function(column->default_text) ||
-                    ddl_text_find_column(table, column->default_text, varies) >= 0;
+        varies[i] =
+            varies[i] || calls_session_function(column->default_text) ||
+            (table->session->frame->repeats_mysql && text_mentions(column->default_text, "/")) ||
+            ddl_text_find_column(table, column->default_text, varies) >= 0;
         if (!varies[i] || copied[i] < 0 || column_is_virtual(column)) continue;
         buffer_printf(&out, "%sNOT (", out.size > 0 ? " OR " : "");
         quote_name(&out, alter->old->columns[copied[i]].name);
@@ -217,31 +224,57 @@ static struct slice stale_rows_of(const struct ddl_alter *alter, const int32_t *
     return buffer_slice(&out);
 }
 
-/* A Query event has no field for these two variables. */
-static const char *setting_obstacle(const struct ddl_alter *alter, const int32_t *copied) {
-    const struct settings *settings = alter->table.session->settings;
-    for (uint32_t i = 0; i < alter->table.column_count; i++) {
-        const struct column_definition *column = &alter->table.columns[i];
+/* Returns the name of a variable that no Query event has, and with which MySQL may compute the
+ * column differently, or NULL. A session of a MySQL source may have had any value. */
+static const char *unlogged_setting(const struct session *session,
+                                    const struct column_definition *column) {
+    const bool is_unknown = session->frame->repeats_mysql;
+    if ((is_unknown || session->settings->week_format != 0) &&
+        text_mentions(column->default_text, "week("))
+        return "default_week_format";
+    if ((is_unknown || session->settings->division_scale != DECIMAL_DIV_INCREMENT) &&
+        text_mentions(column->default_text, "/"))
+        return "div_precision_increment";
+    return NULL;
+}
+
+/* A replica does not stop, because the source has nearly always used the same value. */
+static void report_unlogged_settings(const struct ddl_alter *alter, const int32_t *copied) {
+    const struct ddl_table *table = &alter->table;
+    struct session *session = table->session;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        const struct column_definition *column = &table->columns[i];
         const bool is_stored = (column->options & COLUMN_GENERATED_STORED) != 0;
         if (column_is_virtual(column) || (copied[i] >= 0 && !is_stored)) continue;
-        if (settings->week_format != 0 && text_mentions(column->default_text, "week("))
-            return "compute a column with this session's default_week_format";
-        if (settings->division_scale != DECIMAL_DIV_INCREMENT &&
-            text_mentions(column->default_text, "/"))
-            return "compute a column with this session's div_precision_increment";
+        const char *setting = unlogged_setting(session, column);
+        if (setting == NULL) continue;
+        if (!session->frame->repeats_mysql)
+            ddl_note_obstacle(session,
+                              arena_printf(session->frame->arena,
+                                           "compute a column with this session's %s", setting));
+        else if (session->server->options.log != NULL)
+            session->server->options.log(arena_printf(
+                table->arena,
+                "Replica: the column '%s.%s.%s' may differ from the source's after ALTER TABLE, "
+                "because MySQL does not log %s. Check the table with `tessera compare`.",
+                ddl_text(table, alter->old->database), ddl_text(table, alter->old->name),
+                ddl_text(table, column->name), setting));
     }
-    return NULL;
+}
+
+/* Like ddl_find_row for the table before the ALTER. No row satisfies an empty condition. */
+static enum status find_old_row(struct ddl_alter *alter, struct slice condition) {
+    if (condition.size == 0) return STATUS_END;
+    if (alter->based_on == 0) alter->based_on = schema_version(alter->table.session->schema);
+    return ddl_find_row(alter->table.session, alter->old, condition);
 }
 
 static enum status compare_generated(struct ddl_alter *alter,
                                      const struct table_definition *wanted) {
     struct session *session = alter->table.session;
     const int32_t *copied = alter_copied_sources(alter, wanted);
-    const struct slice condition = stale_rows_of(alter, copied);
-    ddl_note_obstacle(session, setting_obstacle(alter, copied));
-    if (condition.size == 0) return STATUS_OK;
-    if (alter->based_on == 0) alter->based_on = schema_version(session->schema);
-    const enum status status = ddl_find_row(session, alter->old, condition);
+    report_unlogged_settings(alter, copied);
+    const enum status status = find_old_row(alter, stale_rows_of(alter, copied));
     if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     alter->recomputes = session->frame->repeats_mysql;
     ddl_note_obstacle(session, "keep the values of a STORED column. It computes them again with "
@@ -288,29 +321,50 @@ static bool moves_columns(const struct ddl_alter *alter) {
     return false;
 }
 
-/* A recoded character set is stored as UTF-8 here, so equal bytes here may differ in MySQL. */
-static bool member_changes_bytes(const struct column_type *from, const struct column_type *to,
-                                 uint32_t member) {
-    const uint8_t before = collation_charset(from->collation)->id;
-    const uint8_t after = collation_charset(to->collation)->id;
-    const struct slice name = from->members[member];
-    if (!slice_equal(name, to->members[member])) return true;
-    if (before == after || !(charset_is_recoded(before) || charset_is_recoded(after))) return false;
-    return charset_unit(before) > 1 || charset_unit(after) > 1 ||
-           charset_check(CHARSET_ASCII, name) < name.size;
-}
-
 /* CONVERT TO keeps the bytes of an ENUM's or SET's members in MySQL, and their characters here. */
 static bool converts_members(const struct ddl_alter *alter) {
     for (uint32_t i = 0; alter->converts_charset && i < alter->table.column_count; i++) {
         if (alter->sources[i] < 0) continue;
         const struct column_type *from = &alter->old->columns[alter->sources[i]].type;
         const struct column_type *to = &alter->table.columns[i].type;
-        for (uint32_t m = 0;
-             from->collation != to->collation && m < MIN(from->member_count, to->member_count); m++)
-            if (member_changes_bytes(from, to, m)) return true;
+        if (from->collation != to->collation && from->kind == to->kind &&
+            from->member_count == to->member_count &&
+            !members_have_same_bytes(from, to, alter->table.arena))
+            return true;
     }
     return false;
+}
+
+/* Returns the condition for the rows with an ill-formed member that the ALTER converts by name. */
+static struct slice ill_formed_rows_of(const struct ddl_alter *alter) {
+    struct buffer out = buffer_of(alter->table.arena);
+    for (uint32_t i = 0; i < alter->table.column_count; i++) {
+        if (alter->sources[i] < 0) continue;
+        const struct column_definition *old = &alter->old->columns[alter->sources[i]];
+        const struct column_type *from = &old->type, *to = &alter->table.columns[i].type;
+        if (column_kind_is_numeric(to->kind) ||
+            (from->collation == to->collation && !column_takes_names(to, from)))
+            continue;
+        for (uint32_t m = 0; m < from->member_count; m++) {
+            const struct slice name = from->members[m];
+            if (charset_check(collation_charset(from->collation)->id, name) == name.size) continue;
+            if (out.size > 0) buffer_append_text(&out, " OR ");
+            quote_name(&out, old->name);
+            buffer_printf(&out, from->kind == COLUMN_ENUM ? " = %u + 1" : " & (1 << %u)", m);
+        }
+    }
+    return buffer_slice(&out);
+}
+
+static enum status compare_members(struct ddl_alter *alter) {
+    struct session *session = alter->table.session;
+    if (!session->frame->repeats_mysql && converts_members(alter))
+        ddl_note_obstacle(
+            session,
+            "convert the members of an ENUM or SET alike, because MySQL keeps their bytes");
+    const enum status status = find_old_row(alter, ill_formed_rows_of(alter));
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
+    return ddl_report_divergence(session, "convert an ill-formed member of an ENUM or SET alike");
 }
 
 /* A strict copy refuses a stored zero date, and the value of a VIRTUAL column that does not fit. */
@@ -341,9 +395,6 @@ enum status alter_compare_with_mysql(struct ddl_alter *alter,
     if (!alter->is_copied_by_mysql) return STATUS_OK;
     session->frame->needs_lax_mode =
         (session->settings->eval_mode & EVAL_STRICT) != 0 && may_have_lax_values(&alter->table);
-    if (converts_members(alter))
-        return ddl_report_divergence(
-            session,
-            "convert the members of an ENUM or SET alike, because MySQL keeps their bytes");
-    return compare_generated(alter, wanted);
+    const enum status status = compare_members(alter);
+    return status == STATUS_OK ? compare_generated(alter, wanted) : status;
 }

@@ -400,6 +400,8 @@ static struct value value_for_alter(const struct value *value, const struct colu
     static const struct column_type integer = {.kind = COLUMN_BIGINT, .flags = COLUMN_UNSIGNED};
     struct value number;
     if (keeps_number(value, from, to, arena)) return *value;
+    /* Equal bytes are other names in another character set. */
+    if (from->member_count > 0 && to->member_count > 0) return value_named(value, from, arena);
     /* MySQL copies the bytes of a BIT value into a TEXT, BLOB or JSON column. */
     bool takes_bits =
         to->kind == COLUMN_BIT || to->kind == COLUMN_JSON || column_kind_is_blob(to->kind);
@@ -427,7 +429,12 @@ enum status dml_convert_for_alter(struct execution *execution,
                                   struct value *out) {
     const struct column_type *to = &column->type;
     if (!value_is_null(given) && !(is_strict(execution) && is_cut(given, from, to))) {
-        const struct value value = value_for_alter(given, from, to, execution->eval->arena);
+        /* InnoDB keeps the numbers of members whenever it changes a table in place. */
+        const bool is_kept =
+            from->member_count > 0 && from->kind == to->kind && from->collation != to->collation &&
+            (column->options & COLUMN_GENERATED) == 0 && dml_trusts_rows(execution);
+        const struct value value =
+            is_kept ? *given : value_for_alter(given, from, to, execution->eval->arena);
         return dml_convert(execution, column, DML_NULL_ERROR, &value, out);
     }
     *out = value_null();

@@ -5,6 +5,7 @@ The rows are imported from MySQL. Then each server follows the other for SECONDS
 time, which must cause no alarm and no long wait. The last line is "N passed, M failed".
 """
 import os
+import pathlib
 import signal
 import subprocess
 import sys
@@ -28,6 +29,30 @@ def imports(cluster, mysql, rows):
     text = cluster.tool("import", f"mysql://root@127.0.0.1:{mysql.port}", check=False, timeout=3600)
     expect("Tessera follows MySQL" in text, text)
     print(f"     {rows} rows were imported and compared in {time.monotonic() - start:.1f} s", flush=True)
+
+
+def names_unlogged_setting(cluster, mysql):
+    run_all(mysql, "CREATE TABLE d.parts (a INT PRIMARY KEY)\nINSERT INTO d.parts VALUES (1)\nSET div_precision_increment = 9\n"
+                   "ALTER TABLE d.parts ADD part VARCHAR(40) AS (CONCAT(a / 7)) STORED\nSET div_precision_increment = DEFAULT")
+    with connect(cluster.port) as tessera:
+        catch_up(mysql, tessera, "import")
+        logs = "".join(log.read_text() for log in pathlib.Path(cluster.data).glob("*/tessera.log"))
+        expect("the column 'd.parts.part' may differ" in logs, logs)
+        compare(cluster, mysql.port, "--table", "d.parts", status=DIFFERENT)
+        run(mysql, "DROP TABLE d.parts")
+        catch_up(mysql, tessera, "import")
+
+
+def compares_numbers_by_value(cluster, mysql):
+    view = "CREATE OR REPLACE VIEW spelled.v AS SELECT {} + 1. AS a, 007 AS b, '.5' AS c"
+    run_all(mysql, "CREATE DATABASE spelled\n" + view.format(".5"))
+    with connect(cluster.port) as tessera:
+        catch_up(mysql, tessera, "import")
+    url = f"mysql://root@127.0.0.1:{mysql.port}/spelled"
+    expect("reworded" not in compare(cluster, url), "equal numbers cause a note")
+    run_all(mysql, f"SET sql_log_bin = 0\n{view.format('.6')}\nSET sql_log_bin = 1")
+    compare(cluster, url, status=DIFFERENT)
+    run(mysql, "DROP DATABASE spelled")
 
 
 def finds_each_type(cluster, mysql, rows):
@@ -119,6 +144,8 @@ def main():
     with launch.private_mysql("--gtid-mode=ON", "--enforce-gtid-consistency=ON") as port, connect(port) as mysql, \
             Cluster("--sql", "2", "--storage", "1", "--replicas", "1", "--shards", "4", "--memory", "2G") as cluster:
         cases.run("the import is exact", imports, cluster, mysql, rows)
+        cases.run("the spelling of a number is no difference", compares_numbers_by_value, cluster, mysql)
+        cases.run("a column that an unlogged setting affects is named", names_unlogged_setting, cluster, mysql)
         cases.run("one changed value of each type is named", finds_each_type, cluster, mysql, rows)
         cases.run("writes on MySQL cause no alarm", stays_calm, cluster, mysql, port, seconds / 10)
         for trouble in (long_query, stalled_follower, suspended_command):

@@ -4,6 +4,9 @@
  *       ENUM or SET appears as `?`. Such members are therefore read as values, from a
  *       temporary table that inherits the type. An account that may not create one finds only the
  *       members that some row has.
+ *   (LISTING-2) A member is described only up to its first ill-formed byte, which CONVERT TO leaves
+ *       even in an ASCII name if the new set is utf16. The members of all such recoded sets are
+ *       read as bytes from the same temporary table.
  */
 #include "tool/compare/listing.h"
 
@@ -13,6 +16,7 @@
 #include "base/utf8.h"
 #include "io/log.h"
 #include "row/table/expiry.h"
+#include "row/type/member_bytes.h"
 #include "tool/link/server_url.h"
 
 bool choice_has_database(const struct choice *choice, const char *database) {
@@ -142,15 +146,17 @@ static enum status member_select(struct query_link *link, const char *query,
     return sql_link_finish(&link->link);
 }
 
-/* LISTING-1 */
+/* LISTING-1, LISTING-2 */
 static bool members_recover(struct query_link *link, struct server_table *table,
                             const struct column_definition *column, struct slice *members) {
     struct arena *arena = link->arena;
     const char *name = query_name(arena, arena_text(arena, column->name));
     const char *copy = column_copy(link, table, name), *source = copy != NULL ? copy : table->title;
     const bool is_enum = column->type.kind == COLUMN_ENUM;
+    const uint16_t collation = column->type.collation;
+    const bool reads_bytes = copy != NULL && charset_is_recoded(collation_charset(collation)->id);
     for (uint32_t i = 0; i < column->type.member_count && table->obstacle == NULL; i++) {
-        if (column->type.collation != COLLATION_BINARY &&
+        if (!reads_bytes && collation != COLLATION_BINARY &&
             strchr(arena_text(arena, members[i]), '?') == NULL)
             continue;
         const char *number = arena_printf(arena, is_enum ? "(%u + 1)" : "(1 << %u)", i);
@@ -161,10 +167,14 @@ static bool members_recover(struct query_link *link, struct server_table *table,
                                                     "SUBSTRING_INDEX(SUBSTRING_INDEX(%s, ',', "
                                                     "BIT_COUNT(%s & (%s - 1)) + 1), ',', -1)",
                                                     name, name, number);
+        if (reads_bytes) member = arena_printf(arena, "CAST(%s AS BINARY)", name);
         const char *query = arena_printf(arena, "SELECT %s FROM %s WHERE %s %s %s LIMIT 1", member,
                                          source, name, is_enum ? "=" : "&", number);
         const enum status status = member_select(link, query, &members[i]);
         if (status != STATUS_OK && status != STATUS_END) return query_report(link, query);
+        if (status == STATUS_OK && reads_bytes)
+            members[i] = column_text_to_utf8(
+                collation, member_from_bytes(collation, members[i], arena), arena);
         if (status == STATUS_END)
             table->obstacle = arena_printf(
                 arena, "the account on %s needs CREATE TEMPORARY TABLES to read the members of %s",
@@ -185,6 +195,7 @@ static bool members_read(struct query_link *link, struct server_table *table, co
     }
     type->members = members;
     const bool is_exact =
+        !charset_is_recoded(collation_charset(type->collation)->id) &&
         strstr(text, "(x'") == NULL && strstr(text, ",x'") == NULL &&
         (strchr(text, '?') == NULL || (link->is_tessera && type->collation != COLLATION_BINARY));
     return is_exact || members_recover(link, table, column, members);
