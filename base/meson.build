@@ -8,6 +8,7 @@ base_sources = files(
     'codec/crc32c.c',
     'codec/digest.c',
     'codec/hex.c',
+    'codec/lz4_block.c',
     'codec/zstd_reader.c',
     'deadline.c',
     'fiber.c',
@@ -47,6 +48,7 @@ base_below = [
     cc.find_library('m', required: false),
     dependency('libisal'),
     dependency('libcrypto'),
+    dependency('liblz4'),
     dependency('zlib'),
     dependency('libzstd'),
 ]

@@ -27,7 +27,7 @@ enum cluster_fault_kind {
     CLUSTER_FAULT_DECLARED_DEAD, /* The controller has declared this daemon dead. */
     CLUSTER_FAULT_ROW_EXPIRED,   /* A row has expired that the transaction needed alive (X17). */
 };
-/* The fault that has made a transaction's call return ABORTED or UNAVAILABLE. */
+/* The fault that has made a transaction's call return ABORTED, UNAVAILABLE or FULL. */
 struct cluster_fault {
     enum cluster_fault_kind kind;
     uint16_t shard;
@@ -37,7 +37,8 @@ struct cluster_fault {
  * request waits. A transaction that blames no shard still needs the system shard. */
 bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault);
 /* Puts the cause of `status`, which is ABORTED or UNAVAILABLE, into words. Returns false if neither
- * `fault` nor the present state of the cluster explains it. */
+ * `fault` nor the present state of the cluster explains it. For FULL, the words are the name of the
+ * storage daemon whose memory is full. */
 bool cluster_explain(const struct cluster *cluster, enum status status,
                      const struct cluster_fault *fault, struct cluster_reason *reason_out);
 

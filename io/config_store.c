@@ -34,8 +34,8 @@
 #include "io/reserve.h"
 
 /* SQLite's write-ahead log grows to about 4 MiB, and is then reused. */
-#define RESERVE_BYTES       ((uint64_t)5 << 20)
-#define RESERVE_PIECE_BYTES ((uint64_t)64 << 10)
+#define RESERVE_BYTES  ((uint64_t)5 << 20)
+#define RELEASED_BYTES ((uint64_t)64 << 10)
 
 enum { QUERY_PREFIX, QUERY_REVISION_OF, QUERY_PUT, QUERY_REVISION, QUERY_RAISE, QUERY_COUNT };
 
@@ -247,7 +247,7 @@ static enum status config_commit(struct sqlite_store *store, const struct config
 
 static void config_change(struct sqlite_store *store, struct config_job *job) {
     enum status status = config_commit(store, job);
-    while (status == STATUS_FULL && reserve_release(store->directory, RESERVE_PIECE_BYTES, 0))
+    while (status == STATUS_FULL && reserve_release(store->directory, RELEASED_BYTES, 0))
         status = config_commit(store, job);
     if (status == STATUS_OK) store->revision++;
     (void)reserve_resize(store->directory, RESERVE_BYTES);

@@ -57,10 +57,8 @@ enum { OPEN_FILES_MAX = 3 };
  * before the write position (IO-DISK-6). */
 #define CACHED_BYTES ((uint64_t)2 << 20)
 
-/* A write on a full disk takes space from the reserve in pieces of this size, which leaves little
- * to a program that keeps filling the disk. With an empty reserve, it tries again after a pause. */
-#define RESERVE_PIECE_BYTES ((uint64_t)256 << 10)
-#define FULL_PAUSE_US       50000
+/* A write on a full disk with an empty reserve tries again after this pause. */
+#define FULL_PAUSE_US 50000
 
 /* The event loop's thread may do a write of up to INLINE_BYTES_MAX itself. If one takes longer than
  * INLINE_US_MAX, all writes go to the disk thread for INLINE_BACKOFF times that duration
@@ -163,14 +161,12 @@ static struct open_file *disk_place(struct disk *disk) {
     return place;
 }
 
-/* Called on a disk thread after a failed open. If descriptors have run out, it waits a moment and
- * returns true, because the event loop will close connections. *has_logged_io starts as false. */
-static bool disk_awaits_descriptor(const struct disk *disk, bool *has_logged_io) {
+bool disk_awaits_descriptor(const char *directory, bool *has_logged_io) {
     if (errno != EMFILE && errno != ENFILE) return false;
     if (!*has_logged_io)
         log_warning("waiting for a free file descriptor to open a file in %s. Raise the limit of "
                     "open files (ulimit -n).",
-                    disk->directory);
+                    directory);
     *has_logged_io = true;
     usleep(DESCRIPTOR_WAIT_US);
     return true;
@@ -185,7 +181,7 @@ static void disk_sync_directory(struct disk *disk, const char *name) {
     int fd;
     do {
         fd = openat(disk->directory_fd, parent, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    } while (fd < 0 && disk_awaits_descriptor(disk, &has_logged));
+    } while (fd < 0 && disk_awaits_descriptor(disk->directory, &has_logged));
     if (fd < 0 || fsync(fd) != 0)
         die_unsynced(disk->directory, "cannot sync %s/%s", disk->directory, parent);
     close(fd);
@@ -196,7 +192,7 @@ static int disk_open_name(const struct disk *disk, const char *name, int flags) 
     int fd;
     do {
         fd = ownership_open_at(disk->directory_fd, disk->directory, name, flags);
-    } while (fd < 0 && disk_awaits_descriptor(disk, &has_logged));
+    } while (fd < 0 && disk_awaits_descriptor(disk->directory, &has_logged));
     return fd;
 }
 
@@ -320,21 +316,23 @@ static enum status disk_publish(struct disk *disk, struct disk_job *job) {
     return STATUS_OK;
 }
 
-/* Removes a file, and frees its space in pieces (IO-DISK-5). The name is unlinked first, so that no
- * reader finds a truncated file under it. */
-static void disk_unlink(struct disk *disk, const char *name) {
-    int fd = disk_open_name(disk, name, O_WRONLY);
-    (void)unlinkat(disk->directory_fd, name, 0);
-    if (fd < 0) return;
+void disk_free_unlinked(int fd) {
     struct stat stat_buffer = {0};
     (void)fstat(fd, &stat_buffer);
     off_t size = stat_buffer.st_size;
-    while (size > REMOVE_BYTES) {
+    while (size > REMOVE_BYTES && stat_buffer.st_nlink == 0) {
         size -= REMOVE_BYTES;
         /* After a failure, closing the file frees the rest of its space at once. */
         if (ftruncate(fd, size) != 0 || fsync(fd) != 0) break;
     }
     close(fd);
+}
+
+/* The name is unlinked first, so that no reader finds a truncated file under it. */
+static void disk_unlink(struct disk *disk, const char *name) {
+    int fd = disk_open_name(disk, name, O_WRONLY);
+    (void)unlinkat(disk->directory_fd, name, 0);
+    if (fd >= 0) disk_free_unlinked(fd);
 }
 
 static enum status disk_remove(struct disk *disk, struct disk_job *job) {
@@ -372,7 +370,7 @@ static enum status disk_list_below(struct disk *disk, struct disk_job *job, cons
     DIR *directory;
     do {
         directory = opendir(path);
-    } while (directory == NULL && disk_awaits_descriptor(disk, &has_logged));
+    } while (directory == NULL && disk_awaits_descriptor(disk->directory, &has_logged));
     if (directory == NULL) return STATUS_CORRUPT;
     struct dirent *entry;
     while ((entry = readdir(directory)) != NULL) {
@@ -389,9 +387,13 @@ static enum status disk_list_below(struct disk *disk, struct disk_job *job, cons
 static enum status disk_list(struct disk *disk, struct disk_job *job) {
     char prefix[DISK_NAME_BYTES_MAX + 1];
     enum status status = disk_list_below(disk, job, "");
-    if (status != STATUS_OK || job->name[0] == '\0') return status;
-    snprintf(prefix, sizeof prefix, "%s/", job->name);
-    return disk_list_below(disk, job, prefix);
+    for (const char *name = job->name; status == STATUS_OK && *name != '\0';) {
+        const int size = (int)strcspn(name, ":");
+        snprintf(prefix, sizeof prefix, "%.*s/", size, name);
+        status = disk_list_below(disk, job, prefix);
+        name += size + (name[size] == ':');
+    }
+    return status;
 }
 
 static void disk_do(struct disk *disk, struct disk_job *job) {

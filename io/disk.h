@@ -23,7 +23,7 @@ struct disk;
 #define DISK_NAME_BYTES_MAX 64
 
 enum disk_job_kind {
-    DISK_JOB_LIST, /* Lists the directory, and also the subdirectory `name` unless that is empty. */
+    DISK_JOB_LIST, /* Lists the directory, and the subdirectories in `name`, as in "a:b". */
     DISK_JOB_READ, /* Reads up to `size` bytes at `offset`. */
     /* Writes `bytes` at `offset`. A missing file is created, and its directory is synced. */
     DISK_JOB_WRITE,
@@ -75,5 +75,13 @@ void disk_submit(struct disk *disk, struct disk_job *job);
  * progress. Returns true if the write is done, and done() is then not called. After false, the
  * caller must use disk_submit. It must not be used for a file that will be renamed. */
 bool disk_write_inline(struct disk *disk, const struct disk_job *job);
+
+/* ---- for other threads that may block ---- */
+
+/* Call this after a failed open. If descriptors have run out, it waits a moment and returns true,
+ * because the event loop will close connections. *has_logged_io starts as false. */
+bool disk_awaits_descriptor(const char *directory, bool *has_logged_io);
+/* Frees the space of an unlinked file in pieces (IO-DISK-5), and closes its writable descriptor. */
+void disk_free_unlinked(int fd);
 
 #endif

@@ -26,6 +26,7 @@ io_sources = files(
     'rsa.c',
     'service.c',
     'socket.c',
+    'sorted_files.c',
     'timer.c',
     'tls.c',
     'topology.c',

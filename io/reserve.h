@@ -10,6 +10,10 @@
 
 #include "base/check.h"
 
+/* A write on a full disk takes space from the reserve in pieces of this size, which leaves little
+ * to a program that keeps filling the disk. */
+#define RESERVE_PIECE_BYTES ((uint64_t)256 << 10)
+
 struct reserve_state {
     uint64_t free_bytes, reserved_bytes;
 };

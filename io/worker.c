@@ -1,7 +1,8 @@
-/* worker.c: one background thread that runs jobs in the order of their submission.
+/* worker.c: background threads that start jobs in the order of their submission.
  *
- * Jobs reach the thread through one mailbox, and return to the event loop through another. A job
- * whose `run` is NULL ends the thread.
+ * Jobs reach the threads through a queue under a mutex, and return to the event loop through a
+ * mailbox. A submission needs no system call while all threads are busy. A further thread starts
+ * when more jobs are queued than threads are idle.
  */
 #include "io/worker.h"
 
@@ -9,28 +10,50 @@
 #include <stdlib.h>
 
 #include "io/file.h"
+#include "io/liveness.h"
 
 struct worker {
-    struct mailbox requests, finished;
+    struct mailbox finished;
     struct loop_watch watch;
-    struct worker_job stop;
-    pthread_t thread;
-    bool is_running;
+    struct liveness_page *liveness_page;
+    cpu_set_t processors[16]; /* The CPU affinity from before the event loop was pinned. */
+    pthread_mutex_t mutex;    /* It guards the fields from `queue` to is_closing. */
+    pthread_cond_t has_work;
+    struct mail *queue, **queue_end;
+    uint32_t queued_count, busy_count;
+    atomic_bool is_closing;
+    uint32_t thread_count, thread_count_max;
+    pthread_t threads[];
 };
 
-/* The main function of the worker's thread. Shape fixed by pthread. */
+/* Waits for a job. Returns NULL if the worker is closing and has none left. */
+static struct worker_job *worker_take(struct worker *worker) {
+    pthread_mutex_lock(&worker->mutex);
+    while (worker->queue == NULL && !worker->is_closing)
+        pthread_cond_wait(&worker->has_work, &worker->mutex);
+    struct mail *mail = worker->queue;
+    if (mail != NULL) {
+        worker->queue = mail->next;
+        worker->busy_count++;
+        if (--worker->queued_count == 0) worker->queue_end = &worker->queue;
+    }
+    pthread_mutex_unlock(&worker->mutex);
+    return mail == NULL ? NULL : CONTAINER_OF(mail, struct worker_job, mail);
+}
+
+/* The main function of a worker's thread. Shape fixed by pthread. */
 static void *worker_main(void *argument) {
     struct worker *worker = argument;
-    for (;;) {
-        struct mail *mail = mailbox_wait(&worker->requests);
-        while (mail != NULL) {
-            struct worker_job *job = CONTAINER_OF(mail, struct worker_job, mail);
-            mail = mail->next;
-            if (job->run == NULL) return NULL;
-            job->run(job);
-            mailbox_post(&worker->finished, &job->mail);
-        }
+    (void)sched_setaffinity(0, sizeof worker->processors, worker->processors);
+    liveness_join(worker->liveness_page);
+    for (struct worker_job *job; (job = worker_take(worker)) != NULL;) {
+        job->run(job);
+        pthread_mutex_lock(&worker->mutex);
+        worker->busy_count--;
+        pthread_mutex_unlock(&worker->mutex);
+        mailbox_post(&worker->finished, &job->mail);
     }
+    return NULL;
 }
 
 static void worker_report(struct worker *worker) {
@@ -47,33 +70,53 @@ static void worker_on_finished(struct loop_watch *watch, enum loop_interest what
     worker_report(CONTAINER_OF(watch, struct worker, watch));
 }
 
-struct worker *worker_open(struct loop *loop) {
-    struct worker *worker = calloc(1, sizeof *worker);
+struct worker *worker_open_pool(struct loop *loop, uint32_t thread_count_max,
+                                struct liveness_page *liveness_page) {
+    struct worker *worker = calloc(1, sizeof *worker + thread_count_max * sizeof(pthread_t));
     if (worker == NULL) die_no_memory("a worker");
-    mailbox_open(&worker->requests);
+    worker->thread_count_max = thread_count_max;
+    worker->liveness_page = liveness_page;
+    worker->queue_end = &worker->queue;
+    (void)sched_getaffinity(0, sizeof worker->processors, worker->processors);
+    pthread_mutex_init(&worker->mutex, NULL);
+    pthread_cond_init(&worker->has_work, NULL);
     mailbox_open(&worker->finished);
     loop_watch_open(&worker->watch, loop, mailbox_fd(&worker->finished), worker_on_finished);
     loop_watch_want(&worker->watch, LOOP_READ);
     return worker;
 }
 
+struct worker *worker_open(struct loop *loop) {
+    return worker_open_pool(loop, 1, NULL);
+}
+
 void worker_close(struct worker *worker) {
-    if (worker->is_running) {
-        mailbox_post(&worker->requests, &worker->stop.mail);
-        pthread_join(worker->thread, NULL);
-        worker_report(worker);
-    }
+    pthread_mutex_lock(&worker->mutex);
+    worker->is_closing = true;
+    pthread_mutex_unlock(&worker->mutex);
+    pthread_cond_broadcast(&worker->has_work);
+    for (uint32_t i = 0; i < worker->thread_count; i++) pthread_join(worker->threads[i], NULL);
+    worker_report(worker);
     loop_watch_close(&worker->watch);
-    mailbox_close(&worker->requests);
     mailbox_close(&worker->finished);
+    pthread_cond_destroy(&worker->has_work);
+    pthread_mutex_destroy(&worker->mutex);
     free(worker);
 }
 
 void worker_submit(struct worker *worker, struct worker_job *job) {
     CHECK(job->run != NULL && job->done != NULL);
-    mailbox_post(&worker->requests, &job->mail);
-    if (worker->is_running) return;
-    if (pthread_create(&worker->thread, NULL, worker_main, worker) != 0)
-        die_no_thread("background work");
-    worker->is_running = true;
+    job->mail.next = NULL;
+    pthread_mutex_lock(&worker->mutex);
+    *worker->queue_end = &job->mail;
+    worker->queue_end = &job->mail.next;
+    const bool lacks_thread = ++worker->queued_count + worker->busy_count > worker->thread_count;
+    pthread_mutex_unlock(&worker->mutex);
+    pthread_cond_signal(&worker->has_work);
+    if (!lacks_thread || worker->thread_count == worker->thread_count_max) return;
+    if (pthread_create(&worker->threads[worker->thread_count], NULL, worker_main, worker) == 0)
+        worker->thread_count++;
+    if (worker->thread_count == 0) die_no_thread("background work");
 }
+
+bool worker_is_closing(struct worker *worker) { return worker->is_closing; }

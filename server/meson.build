@@ -8,6 +8,7 @@ server_sources = files(
     'driver/config_store_jobs.c',
     'driver/discard.c',
     'driver/disk_files.c',
+    'driver/disk_tasks.c',
     'driver/driver.c',
     'driver/file_statistics.c',
     'driver/link.c',

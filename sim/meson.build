@@ -26,6 +26,7 @@ sim_sources = files(
     'fault/disaster.c',
     'fault/disk_trouble.c',
     'fault/election.c',
+    'fault/file_damage.c',
     'fault/job_crash.c',
     'fault/link_cut.c',
     'fault/mix_up.c',

@@ -25,6 +25,7 @@
 
 #include "sim/fault/daemon_pause.h"
 #include "sim/fault/disk_trouble.h"
+#include "sim/fault/file_damage.h"
 #include "sim/fault/link_cut.h"
 #include "sim/fault/outage.h"
 #include "sim/fault/power.h"
@@ -599,6 +600,7 @@ static void run_scripted_faults(struct run *run, struct outage_counts *outages) 
     if (run->has[FEATURE_DAEMON_PAUSE])
         run->daemon_pauses += daemon_pause_run(run->sim_cluster, &run->random);
     if (run->has[FEATURE_DISK_TROUBLE]) disk_trouble_run(run->sim_cluster, seed);
+    if (run->has[FEATURE_FILE_DAMAGE]) file_damage_run(run->sim_cluster, seed);
     if (run->has[FEATURE_OUTAGE]) outage_run(run->sim_cluster, seed, outages);
     if (run->has[FEATURE_PARTITIONS]) partition_run(run->sim_cluster, &run->partitions);
     if (run->has[FEATURE_RESTARTS]) restart_run(run->sim_cluster, &run->restarts);

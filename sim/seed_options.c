@@ -51,6 +51,13 @@ static void draw_storage(struct sim_cluster_options *options) {
     }
     if (seed_chance(seed, "frequent checkpoints", 0.67))
         options->checkpoint_log_bytes = seed_doubled(seed, "checkpoint log", 16 * KIB, 3);
+    if (seed_chance(seed, "tiny buffers", 0.5)) {
+        options->write_buffer_bytes = seed_doubled(seed, "buffer bytes", 1024, 3);
+        options->sorted_block_bytes = seed_doubled(seed, "block bytes", 128, 2);
+    }
+    /* Schema changes and moves then fall between a checkpoint's log position and its files. */
+    if (seed_chance(seed, "slow captures", 0.4))
+        options->capture_pause_us = seed_doubled(seed, "capture pause", 2000, 4);
     options->pace_look_us = seed_doubled(seed, "pace", 500, 3);
     options->log_held_bytes = seed_doubled(seed, "held log", 8 * KIB, 7);
     if (seed_chance(seed, "short steps", 0.25))
@@ -124,6 +131,8 @@ static void draw_bulk(struct sim_cluster_options *options) {
     if (options->part_bytes != 0)
         options->part_bytes = MAX(options->part_bytes, (uint32_t)(options->memory_bytes / 1024));
     options->log_segment_bytes = seed_doubled(seed, "segments", 256 * KIB, 2);
+    options->write_buffer_bytes *= 16; /* These rows are that much longer. */
+    options->sorted_block_bytes *= 4;
     options->table_count = seed_doubled(seed, "tables", 64, 2);
     options->value_bytes_max = seed_doubled(seed, "values", 256, 8);
     options->crowd_rows = seed_doubled(seed, "crowd", 16, 9);

@@ -353,6 +353,7 @@ enum inspect_copy inspect_copy_of(const struct store *store) {
     static const enum inspect_copy seen[] = {
         [COPY_COMPLETE] = INSPECT_NONE,     [COPY_DISCARDING] = INSPECT_NONE,
         [COPY_EMPTY] = INSPECT_NONE,        [COPY_RECEIVING] = INSPECT_TAKING,
+        [COPY_FETCHING] = INSPECT_TAKING,   [COPY_LOADING] = INSPECT_FILLING,
         [COPY_REPLAYING] = INSPECT_FILLING, [COPY_CHECKPOINTING] = INSPECT_KEEPING};
     enum inspect_copy furthest = INSPECT_NONE;
     for (uint32_t i = 0; i < store->shard_count; i++)
@@ -521,4 +522,8 @@ bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const s
             return true;
     }
     return false;
+}
+
+bool inspect_is_damaged(const struct store *store) {
+ return store->directory.damage != NULL || store->common.disks.own.is_damaged;
 }

@@ -114,6 +114,15 @@ struct inspect_hand_over inspect_hand_over_of(const struct store *store);
  * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out);
+/* Compares the LSM trees of the store's replicas with their rows in memory, at all live
+ * snapshots. */
+struct task_disk;
+struct inspect_trees {
+    const char *difference; /* It is in the arena, or NULL if there is none. */
+    uint64_t work;          /* The cost of the comparison, in rows. */
+};
+struct inspect_trees inspect_trees_of(const struct store *store, struct task_disk *disk,
+                                      struct arena *arena);
 /* The buckets of one replica, which can be read without visiting any row. The sets are valid until
  * the store's next step. */
 struct inspect_buckets {
@@ -138,5 +147,8 @@ bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const s
 /* Returns the store's fragment of a table in a shard, or NULL if it has none. */
 const struct fragment *inspect_fragment_of(const struct store *store, uint16_t shard,
                                            uint32_t table_id);
+
+/* Returns whether the store has found damage in its files, at its start or since. */
+bool inspect_is_damaged(const struct store *store);
 
 #endif

@@ -63,7 +63,9 @@ struct store_options {
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
-    bool compacts_always;        /* Tests set this to move rows in memory all the time. */
+    /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */
+    uint32_t capture_pause_us;
+    bool compacts_always; /* Tests set this to move rows in memory all the time. */
 };
 
 /* Returns the reserve that the caller should map after `memory_bytes`. It stays untouched until

@@ -94,6 +94,8 @@
     M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
     M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
     M(76, COVER, cover, COVER_FIELDS)                                                              \
+    M(77, COPY_READ, copy_read, COPY_READ_FIELDS)                                                  \
+    M(78, COPY_PIECE, copy_piece, COPY_PIECE_FIELDS)                                               \
     M(205, LOG_FETCH, log_fetch, LOG_FETCH_FIELDS)                                                 \
     M(206, LOG_RECORDS, log_records, LOG_RECORDS_FIELDS)                                           \
     M(207, LOG_COVER, log_cover, LOG_COVER_FIELDS)                                                 \

@@ -44,12 +44,17 @@
 #define JOINED_FIELDS(F) F(u8, status) F(u64, cut_position) F(u8, copy) F(bytes, term_history)
 
 /* COPY: primary -> learner, which is a replica that is catching up. It carries one part of the
- * shard's state in the item format of storage/log/checkpoint.h: rows, table definitions, outcomes
- * and low watermarks. No item is newer than as_of_position, and the learner applies an item only if
- * it is newer than its own (D4). `last` is 1 in the final part. The learner replies with COPIED,
- * for flow control. */
+ * shard's state in the item format of storage/log/checkpoint.h: outcomes, low watermarks, table
+ * definitions and the list of its sorted files. The log follows after as_of_position. `last` is 1
+ * in the final part. The learner replies with COPIED, for flow control. */
 #define COPY_FIELDS(F)   F(u64, part_number) F(u64, as_of_position) F(u8, last) F(bytes, items)
 #define COPIED_FIELDS(F) F(u8, status) F(u64, part_number)
+/* COPY_READ: learner -> primary. It asks for bytes of a sorted file of the copy, by the file's
+ * index in the list. A request for 0 bytes only shows that the learner is still at work. With the
+ * status DAMAGED, it reports that the received file has failed its checksums. The reply is
+ * COPY_PIECE. */
+#define COPY_READ_FIELDS(F)  F(u8, status) F(u32, file_index) F(u64, offset) F(u32, size)
+#define COPY_PIECE_FIELDS(F) F(u32, file_index) F(u64, offset) F(bytes, bytes)
 
 /* CHECK_LEADER: SQL daemon -> in-sync backup. It asks whether the term in the header is the newest
  * that the backup knows (T10). If so, the reply LEADER_CHECKED has the status OK. */
@@ -91,19 +96,22 @@ enum disk_level {
 #define DISK_DESCRIPTION_BYTES_MAX 256
 
 /* DISK_REPORT: storage daemon -> the other nodes of its group. It accompanies each heartbeat while
- * the sender's disk is full or slow, and is sent once more when that has ended (D6, R10).
+ * the sender's disk is in trouble, and is sent once more when that has ended (D6, R10).
  *
  *     level         An enum disk_level.
  *     waited_beats  For how many heartbeats the redo log has waited for one operation of the disk.
  *     wait_number   Identifies that operation.
  *     has_stalled   The disk has stalled, and has not yet shown that it works again.
+ *     backlog       How far flushes and compactions have fallen behind, from 0 to 100 (L9).
+ *     is_damaged    A sorted file is damaged.
  *     disk_id       Equal for daemons that use the same file system.
  *     description   Names the disk in messages for people.
  */
 #define DISK_REPORT_FIELDS(F)                                                                      \
     F(u8, level)                                                                                   \
     F(u32, waited_beats)                                                                           \
-    F(u64, wait_number) F(u8, has_stalled) F(u64, disk_id) F(bytes, description)
+    F(u64, wait_number)                                                                            \
+    F(u8, has_stalled) F(u8, backlog) F(u8, is_damaged) F(u64, disk_id) F(bytes, description)
 /* DISK_FULL: primary -> SQL daemon. It precedes a refusal with STATUS_DISK_FULL, and names the disk
  * for the client's error message. */
 #define DISK_FULL_FIELDS(F) F(bytes, description)
@@ -114,6 +122,8 @@ MESSAGE_STRUCT(join, JOIN_FIELDS)
 MESSAGE_STRUCT(joined, JOINED_FIELDS)
 MESSAGE_STRUCT(copy, COPY_FIELDS)
 MESSAGE_STRUCT(copied, COPIED_FIELDS)
+MESSAGE_STRUCT(copy_read, COPY_READ_FIELDS)
+MESSAGE_STRUCT(copy_piece, COPY_PIECE_FIELDS)
 MESSAGE_STRUCT(check_leader, CHECK_LEADER_FIELDS)
 MESSAGE_STRUCT(leader_checked, LEADER_CHECKED_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "bench/micro/bench_options.h"
 #include "row/text/collation.h"
+#include "storage/lsm/lsm.h"
 #include "storage/rows/fragment.h"
 #include "storage/rows/lock.h"
 
@@ -96,8 +97,13 @@ static void bench_open(struct bench *bench, uint32_t row_count, uint16_t index_c
     bench->chunks = (struct chunk_source){.take = chunk_take, .give = chunk_give};
     arena_open(&bench->arena, &bench->chunks, 0);
     arena_open(&bench->scratch, &bench->chunks, 0);
+    /* The write buffer is never flushed, so the tree asks its owner nothing. */
+    struct lsm *lsm = lsm_open(&bench->arena, &(struct lsm_options){.source = &bench->chunks,
+                                                                    .buffer_bytes = 1024 * MIB,
+                                                                    .cache_bytes = MIB});
     struct fragments_options options = {.memory = &bench->memory,
                                         .arena = &bench->arena,
+                                        .tree = lsm_tree_open(lsm, &(struct lsm_owner){0}),
                                         .writer_count = 1024,
                                         .fragment_count_max = 16};
     bench->fragments = fragments_open(&options);

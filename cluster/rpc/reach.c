@@ -126,8 +126,20 @@ bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluste
     return shard_has_timed_out(cluster, fault_shard(fault));
 }
 
+/* Names the primary that has refused a request for lack of memory. */
+static bool explain_full(const struct cluster *cluster, const struct cluster_fault *fault,
+                         struct cluster_reason *reason_out) {
+    if (fault->kind != CLUSTER_FAULT_SHARD) return false;
+    const struct route_shard *shard = route_shard_find(&cluster->route, fault->shard);
+    if (shard == NULL || shard->term != fault->term) return false;
+    reason_out->text[0] = '\0';
+    reason_add_node(reason_out, cluster, shard->node);
+    return true;
+}
+
 bool cluster_explain(const struct cluster *cluster, enum status status,
                      const struct cluster_fault *fault, struct cluster_reason *reason_out) {
+    if (status == STATUS_FULL) return explain_full(cluster, fault, reason_out);
     if (cluster_is_cut_off(cluster, reason_out)) return true;
     const bool has_shard = fault->kind == CLUSTER_FAULT_SHARD ||
                            (status == STATUS_ABORTED && cluster_fault_has_lasted(cluster, fault));

@@ -640,7 +640,8 @@ static enum status txn_repeat_counted(struct txn *txn, const struct txn_refusal 
 
 enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, uint64_t *since_us) {
     uint16_t shard = refusal->rpc->shard;
-    if (refusal_leaves_doubt(refusal->status)) txn_blame_shard(txn, shard, refusal->rpc->term);
+    if (refusal_leaves_doubt(refusal->status) || refusal->status == STATUS_FULL)
+        txn_blame_shard(txn, shard, refusal->rpc->term);
     switch (refusal_of(refusal->status)) {
     case REFUSAL_OF_REQUEST:
         if (refusal->status == STATUS_CANCELLED && refusal->is_counted)

@@ -809,7 +809,9 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     if (may_be_committed) return batch_resolve(batch, group);
     if (group->status == STATUS_LOCK_NOWAIT && !txn_is_in_attempt(txn))
         return batch_meet_lock(batch, group);
-    if (!refusal_is_beyond_statement(group->status)) return batch_meet_refusal(batch, group);
+    /* txn_on_refusal records which shard is full, for the error message. */
+    if (!refusal_is_beyond_statement(group->status) && group->status != STATUS_FULL)
+        return batch_meet_refusal(batch, group);
     struct txn_refusal refusal = {&group->rpc, group->status, true};
     status = txn_on_refusal(txn, &refusal, since_us);
     if (status != STATUS_OK) return batch_fail(batch, group, status);

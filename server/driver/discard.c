@@ -1,4 +1,4 @@
-/* discard.c: moves a storage node's redo log and checkpoints into the folder discarded/.
+/* discard.c: moves a storage node's redo log, checkpoints and sorted files into discarded/.
  *
  *   1. The running daemon removes the folder of an earlier rebuild, and writes the file `discard`.
  *   2. The next start moves the files, syncs both directories, and then removes `discard`.
@@ -24,14 +24,14 @@
 #include <unistd.h>
 
 #include "io/file.h"
+#include "io/sorted_files.h"
 #include "server/driver/redo_directory.h"
 
 #define REQUEST           "discard"
 #define ERASE_REQUEST     "erase"
 #define FOLDER            "discarded"
 #define CHECKPOINT_PREFIX "checkpoint-"
-#define REQUEST_TEXT                                                                               \
-    "At its next start, the daemon moves its redo log and checkpoints to " FOLDER "/.\n"
+#define REQUEST_TEXT      "At its next start, the daemon moves its data files to " FOLDER "/.\n"
 
 static void path_of(const char *directory, const char *name, char path_out[PATH_MAX]) {
     if (snprintf(path_out, PATH_MAX, "%s/%s", directory, name) < PATH_MAX) return;
@@ -66,6 +66,7 @@ void discard_request_erasure(const char *directory) {
 /* The shape is fixed by scandir(3). */
 static int is_data(const struct dirent *entry) {
     return strcmp(entry->d_name, REDO_DIRECTORY) == 0 || strcmp(entry->d_name, REDO_MARKER) == 0 ||
+           strcmp(entry->d_name, SORTED_DIRECTORY) == 0 ||
            strncmp(entry->d_name, CHECKPOINT_PREFIX, strlen(CHECKPOINT_PREFIX)) == 0;
 }
 
@@ -100,11 +101,13 @@ static uint64_t folder_bytes(const char *folder) {
 /* Returns whether the disk can hold the folder's files a second time, and as much again for their
  * growth. */
 static bool disk_has_room(const char *folder) {
-    char redo[PATH_MAX];
+    char redo[PATH_MAX], sorted[PATH_MAX];
     struct statvfs disk;
     path_of(folder, REDO_DIRECTORY, redo);
+    path_of(folder, SORTED_DIRECTORY, sorted);
     if (statvfs(folder, &disk) != 0) return true;
-    return (uint64_t)disk.f_bavail * disk.f_frsize / 2 >= folder_bytes(folder) + folder_bytes(redo);
+    return (uint64_t)disk.f_bavail * disk.f_frsize / 2 >=
+           folder_bytes(folder) + folder_bytes(redo) + folder_bytes(sorted);
 }
 
 static void erase_if_requested(const char *directory) {

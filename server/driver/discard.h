@@ -4,7 +4,7 @@
 #ifndef SERVER_DRIVER_DISCARD_H
 #define SERVER_DRIVER_DISCARD_H
 
-/* Durably notes in `directory` that its redo log and checkpoints are to be discarded. */
+/* Durably notes in `directory` that its data files are to be discarded. */
 void discard_request(const char *directory);
 /* Likewise, but the files are to be deleted instead of set aside. */
 void discard_request_erasure(const char *directory);

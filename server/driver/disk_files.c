@@ -4,8 +4,9 @@
  *     DISK_CHECKPOINT  checkpoint-0-<number>    written as <name>.new until DISK_PUBLISH
  *     DISK_BINLOG      binlog.000001            as consumers name it (wire/binlog_state.h)
  *     DISK_BINLOG_INDEX  binlog.000001.index
+ *     DISK_SORTED      sorted/<number>.sorted   these have their own threads (disk_tasks.c)
  *
- * Each operation becomes one job of io/disk.h, on one of three threads, called lanes. Commits wait
+ * Any other operation is a job of io/disk.h, on one of three threads, called lanes. Commits wait
  * for the redo log, and a replica that catches up waits for reads. Neither should queue after a
  * checkpoint of several gigabytes, so each has its own thread.
  *
@@ -29,7 +30,9 @@
 #include "base/list.h"
 #include "io/distrust.h"
 #include "io/log.h"
+#include "io/sorted_files.h"
 #include "server/driver/discard.h"
+#include "server/driver/disk_tasks.h"
 #include "server/driver/file_statistics.h"
 #include "server/driver/redo_directory.h"
 #include "wire/binlog_state.h"
@@ -41,7 +44,8 @@ enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
 struct disk_files {
     struct disk_files_options options;
     struct disk *lanes[LANE_COUNT];
-    struct list idle; /* The pool of unused jobs (struct file_job). */
+    struct disk_tasks *tasks; /* It is NULL for a stream node. */
+    struct list idle;         /* The pool of unused jobs (struct file_job). */
     struct list made; /* The writes that completed synchronously and have not been reported yet. */
     /* The file whose path is cached in `name`. Formatting a path would add a tenth to the cost of a
      * small log write. */
@@ -63,11 +67,12 @@ static const struct {
 } kind_names[] = {
     [DISK_LOG] = {REDO_DIRECTORY "/0-", ".redo"},
     [DISK_CHECKPOINT] = {"checkpoint-0-", ""},
+    [DISK_SORTED] = {SORTED_DIRECTORY "/", SORTED_SUFFIX},
 };
 
 void disk_file_name(const struct disk_file *file, char name_out[DISK_NAME_BYTES_MAX]) {
-    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_BINLOG_INDEX);
-    if (file->kind >= DISK_BINLOG) {
+    CHECK(file->kind >= DISK_LOG && file->kind <= DISK_SORTED);
+    if (file->kind == DISK_BINLOG || file->kind == DISK_BINLOG_INDEX) {
         char name[BINLOG_NAME_BYTES];
         binlog_file_name((uint32_t)(file->number >> 32), (uint32_t)file->number, name);
         snprintf(name_out, DISK_NAME_BYTES_MAX, "%s%s", name,
@@ -91,7 +96,8 @@ static enum status binlog_name_parse(struct slice name, struct disk_file *file_o
 }
 
 enum status disk_file_parse(const char *name, struct disk_file *file_out) {
-    for (int kind = DISK_LOG; kind <= DISK_CHECKPOINT; kind++) {
+    for (int kind = DISK_LOG; kind <= DISK_SORTED; kind++) {
+        if (kind_names[kind].prefix == NULL) continue;
         char canonical[DISK_NAME_BYTES_MAX];
         size_t size = strlen(kind_names[kind].prefix);
         if (strncmp(name, kind_names[kind].prefix, size) != 0) continue;
@@ -163,7 +169,10 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
     list_open(&files->made);
     directory_drop_unsynced_pages(options->directory, REDO_DIRECTORY);
     discard_if_requested(options->directory);
-    if (options->has_redo_log) redo_directory_prepare(options->directory);
+    if (options->has_redo_log) {
+        redo_directory_prepare(options->directory);
+        files->tasks = disk_tasks_open(&files->options, &files->statistics);
+    }
     remove_unpublished(options->directory);
     for (int lane = 0; lane < LANE_COUNT; lane++)
         files->lanes[lane] = disk_open(options->loop, options->directory, options->liveness_page);
@@ -171,6 +180,7 @@ struct disk_files *disk_files_open(const struct disk_files_options *options) {
 }
 
 void disk_files_close(struct disk_files *files) {
+    if (files->tasks != NULL) disk_tasks_close(files->tasks);
     for (int lane = 0; lane < LANE_COUNT; lane++) disk_close(files->lanes[lane]);
     list_append(&files->idle, &files->made);
     for (struct list_link *link; (link = list_pop_first(&files->idle)) != NULL;)
@@ -221,6 +231,10 @@ static const char *name_of(struct disk_files *files, const struct disk_file *fil
 }
 
 void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
+    if (op->kind == DISK_TASK || op->file.kind == DISK_SORTED) {
+        disk_tasks_submit(files->tasks, op);
+        return;
+    }
     struct file_job *file_job = file_job_take(files);
     file_job->op = *op;
     file_job->submitted_us = clock_monotonic_us();
@@ -231,7 +245,8 @@ void disk_files_submit(struct disk_files *files, const struct disk_op *op) {
     job->size = op->size;
     job->bytes = op->bytes;
     if (op->kind == DISK_LIST) {
-        if (files->options.has_redo_log) snprintf(job->name, sizeof job->name, REDO_DIRECTORY);
+        if (files->options.has_redo_log)
+            snprintf(job->name, sizeof job->name, REDO_DIRECTORY ":" SORTED_DIRECTORY);
     } else if (op->kind != DISK_RESERVE) {
         job->may_fail = op_may_fail(op);
         memcpy(job->name, name_of(files, &op->file), sizeof job->name);

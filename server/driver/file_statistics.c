@@ -4,7 +4,7 @@
 #include "row/json/json_histogram.h"
 #include "server/driver/disk_files.h"
 
-static const char *const class_names[FILE_CLASS_COUNT] = {"redo", "checkpoint", "binlog"};
+static const char *const class_names[FILE_CLASS_COUNT] = {"redo", "checkpoint", "sorted", "binlog"};
 static const char *const access_names[FILE_ACCESS_COUNT] = {"read", "write", "other"};
 
 static enum file_class class_of(const struct disk_file *file) {
@@ -17,12 +17,26 @@ static enum file_access access_of(enum disk_op_kind kind) {
     return kind == DISK_WRITE || kind == DISK_WRITE_SYNC ? FILE_ACCESS_WRITE : FILE_ACCESS_OTHER;
 }
 
-static void activity_add(struct file_activity *activity, uint64_t bytes, uint64_t duration_us) {
+void file_activity_add(struct file_activity *activity, uint64_t bytes, uint64_t duration_us) {
     activity->min_us = activity->count == 0 ? duration_us : MIN(activity->min_us, duration_us);
     activity->max_us = MAX(activity->max_us, duration_us);
     activity->count++;
     activity->bytes += bytes;
     activity->sum_us += duration_us;
+}
+
+void file_statistics_add_sorted(struct file_statistics *statistics,
+                                const struct file_activity activities[FILE_ACCESS_COUNT]) {
+    for (uint32_t i = 0; i < FILE_ACCESS_COUNT; i++) {
+        struct file_activity *total = &statistics->totals[FILE_CLASS_SORTED][i];
+        const struct file_activity *added = &activities[i];
+        if (added->count == 0) continue;
+        total->min_us = total->count == 0 ? added->min_us : MIN(total->min_us, added->min_us);
+        total->max_us = MAX(total->max_us, added->max_us);
+        total->count += added->count;
+        total->bytes += added->bytes;
+        total->sum_us += added->sum_us;
+    }
 }
 
 /* Returns the record of the file, or else the one that has been unused for the longest time. */
@@ -44,7 +58,7 @@ void file_statistics_add(struct file_statistics *statistics, const struct disk_o
     if (op->kind == DISK_LIST || op->kind == DISK_RESERVE || done->status != STATUS_OK) return;
     const enum file_access access = access_of(op->kind);
     const uint64_t bytes = access == FILE_ACCESS_WRITE ? op->bytes.size : done->bytes.size;
-    activity_add(&statistics->totals[class_of(&op->file)][access], bytes, duration_us);
+    file_activity_add(&statistics->totals[class_of(&op->file)][access], bytes, duration_us);
     if (op->file.kind == DISK_LOG && (op->kind == DISK_SYNC || op->kind == DISK_WRITE_SYNC))
         histogram_add(&statistics->redo_syncs, duration_us);
     bool is_found = false;
@@ -55,7 +69,7 @@ void file_statistics_add(struct file_statistics *statistics, const struct disk_o
     }
     if (!is_found) *record = (struct file_record){.file = op->file};
     record->used_at = ++statistics->operation_count;
-    activity_add(&record->activities[access], bytes, duration_us);
+    file_activity_add(&record->activities[access], bytes, duration_us);
 }
 
 static struct json_builder activities_describe(const struct file_activity *activities,
@@ -77,7 +91,7 @@ static struct json_builder activities_describe(const struct file_activity *activ
 void file_statistics_describe(const struct file_statistics *statistics, struct json_builder *json) {
     struct json_builder totals = json_build_array(json->arena);
     struct json_builder files = json_build_array(json->arena);
-    /* A node has either a redo log and checkpoints, or a binlog. */
+    /* A node has either a redo log, checkpoints and sorted files, or a binlog. */
     for (enum file_class kind = 0; kind < FILE_CLASS_COUNT; kind++) {
         const struct json_builder total =
             activities_describe(statistics->totals[kind], kind, json->arena);

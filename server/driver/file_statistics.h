@@ -14,7 +14,13 @@
 /* The number of files that have figures of their own. The totals of a kind cover all its files. */
 enum { FILE_STATISTICS_FILES_MAX = 16 };
 
-enum file_class { FILE_CLASS_REDO, FILE_CLASS_CHECKPOINT, FILE_CLASS_BINLOG, FILE_CLASS_COUNT };
+enum file_class {
+    FILE_CLASS_REDO,
+    FILE_CLASS_CHECKPOINT,
+    FILE_CLASS_SORTED,
+    FILE_CLASS_BINLOG,
+    FILE_CLASS_COUNT
+};
 /* A write that also syncs counts as a write. Syncs, renames and removals are "other". */
 enum file_access { FILE_ACCESS_READ, FILE_ACCESS_WRITE, FILE_ACCESS_OTHER, FILE_ACCESS_COUNT };
 
@@ -37,6 +43,10 @@ struct file_statistics {
 
 void file_statistics_add(struct file_statistics *statistics, const struct disk_op *op,
                          const struct disk_done *done, uint64_t duration_us);
+/* A disk task times its own system calls, and they are added to the totals when it ends. */
+void file_activity_add(struct file_activity *activity, uint64_t bytes, uint64_t duration_us);
+void file_statistics_add_sorted(struct file_statistics *statistics,
+                                const struct file_activity activities[FILE_ACCESS_COUNT]);
 /* Adds the figures to the status of a storage or stream node. */
 void file_statistics_describe(const struct file_statistics *statistics, struct json_builder *json);
 

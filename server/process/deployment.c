@@ -5,7 +5,7 @@
  *     DIR/NODE/                        pid, supervisor, tessera.log, peer.sock, and also:
  *     DIR/meta1/                       meta.sqlite
  *     DIR/etcd1/                       data/, if the host has an address
- *     DIR/store1/                      redo/, checkpoint-*
+ *     DIR/store1/                      redo/, sorted/, checkpoint-*
  *     DIR/archiver/                    schedule.json, while the host has a backup schedule
  *     DIR/stream1/                     binlog.*, checkpoint-*, while the host has a stream node
  *     DIR/sql1/                        mysql.sock (if embedded, also meta.sqlite, store/, stream/)

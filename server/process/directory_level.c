@@ -39,7 +39,7 @@ bool directory_level_accept(const char *directory, uint64_t level) {
 /* Returns whether a daemon has run in the directory. A new one need not be empty, because the
  * operator or the supervisor may have put files there. */
 static bool directory_is_used(const char *directory) {
-    static const char used[] = "@(pid|meta.sqlite|store|redo|checkpoint-*|log-0-*)";
+    static const char used[] = "@(pid|meta.sqlite|store|redo|sorted|checkpoint-*|log-0-*)";
     DIR *entries = opendir(directory);
     bool is_used = false;
     if (entries == NULL) return false;

@@ -199,6 +199,12 @@ static void check_disks_and_checksums(struct checker *checker, const struct mess
     checker->disk_refusals += header->kind == MESSAGE_DISK_FULL;
     checker->removals_proposed +=
         header->kind == MESSAGE_PROPOSE && gives_up_replica(sent->propose.proposal_kind);
+    if (header->kind == MESSAGE_COPY_PIECE && sent->copy_piece.file_index != UINT32_MAX &&
+        sent->copy_piece.bytes.size == 0 &&
+        !checker->is_corrupted[header->from_node - NODE_STORAGE_FIRST])
+        history_violation(checker->history, FOUND_DISK,
+                          "node %u lacks a file of its copy of shard %u", header->from_node,
+                          header->shard);
     if (header->kind != MESSAGE_COMPARED) return;
     checker->ranges_compared += sent->compared.status == STATUS_OK;
     if (sent->compared.status == STATUS_CORRUPT)

@@ -48,6 +48,7 @@ enum history_outcome {
     F(TWICE, "twice")             /* two clients got something that is exclusive */                \
     F(COUNT, "count")             /* a row count or an insert id was wrong */                      \
     F(INDEX, "index")             /* an index disagrees with its table */                          \
+    F(FILES, "files")             /* an LSM tree disagrees with the rows in memory */              \
     F(ROUTING, "routing")         /* a search has missed a shard that has its rows */              \
     F(CONSTRAINT, "constraint")   /* a row violates a constraint or trigger */                     \
     F(TABLE_LOCK, "table lock")   /* DDL or LOCK TABLES ignored a transaction */                   \

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/core/disk.h"
 #include "base/planted.h"
 
 #define FLUSH_US 1000000
@@ -128,6 +129,11 @@ static void sim_cluster_observe(void *context, uint16_t node, const struct messa
     if (!can_learn_gc_horizon(sim_cluster, node))
         checker_reset_garbage_timer(&sim_cluster->checker, node);
     checker_inspect(&sim_cluster->checker, node, message, serves ? &store : NULL);
+    uint64_t *steps_left = &sim_cluster->stores[node - NODE_STORAGE_FIRST].steps_to_tree_check;
+    if (*steps_left > 0)
+        --*steps_left;
+    else if (serves)
+        sim_cluster_check_trees(sim_cluster, node - NODE_STORAGE_FIRST);
 }
 
 /* Gives each node the name of its host. The planted fault omits the names, so
@@ -424,6 +430,11 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster) {
 void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store) {
     sim_inject_disk_fault(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store),
                           SIM_DISK_CORRUPTS);
+    sim_cluster->checker.is_corrupted[store] = true;
+}
+
+void sim_cluster_damage_sorted(struct sim_cluster *sim_cluster, uint32_t store) {
+    sim_disk_damage_sorted(sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store)));
     sim_cluster->checker.is_corrupted[store] = true;
 }
 

@@ -75,6 +75,7 @@ struct sim_cluster_options {
     size_t memory_bytes;
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
+    uint32_t write_buffer_bytes, sorted_block_bytes, capture_pause_us;
     uint32_t pace_look_us, step_work;
     /* The most rows that a storage node handles in one step. It is also used as `batch_rows` in
      * struct cluster_options. */
@@ -172,6 +173,8 @@ bool sim_cluster_group_is_in_sync(struct sim_cluster *sim_cluster, uint32_t grou
 /* The first function flips a bit on a storage node's disk, after which the node is allowed to stop
  * (CHECKER-3). The second replaces the disk by an empty one, which ends that permission. */
 void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store);
+/* Likewise with sim_disk_damage_sorted. */
+void sim_cluster_damage_sorted(struct sim_cluster *sim_cluster, uint32_t store);
 void sim_cluster_replace_disk(struct sim_cluster *sim_cluster, uint32_t store);
 /* Allows the controller or a storage node to stop once, because it has the wrong files. */
 void sim_cluster_allow_stop(struct sim_cluster *sim_cluster, uint32_t process);

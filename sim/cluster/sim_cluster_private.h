@@ -20,6 +20,7 @@ struct sim_cluster_node {
     bool has_joined;
     /* The node group of a storage node, from 1. It is 0 until the node holds a shard. */
     uint32_t group;
+    uint64_t steps_to_tree_check; /* The steps of a storage node until its next comparison. */
 };
 
 struct sim_cluster {
@@ -75,5 +76,7 @@ extern const struct sim_machine sim_controller_machine, sim_store_machine, sim_s
 
 /* Notes the start of a node, and returns a seed for it. */
 uint64_t sim_cluster_start_seed(struct sim_cluster_node *node);
+/* Compares the LSM trees of a storage node with its memory (L3, L6). */
+void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index);
 
 #endif

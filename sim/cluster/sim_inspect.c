@@ -5,6 +5,7 @@
 #include "cluster/cluster.h"
 #include "row/json/json_build.h"
 #include "sim/cluster/sim_cluster_private.h"
+#include "sim/core/disk.h"
 
 static void describe_node(const struct sim_cluster *sim_cluster,
                           const struct sim_cluster_node *node, struct buffer *text) {
@@ -157,6 +158,25 @@ bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster) {
     return (uint32_t)__builtin_popcountll(led.led) == shards;
 }
 
+void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index) {
+    struct sim_cluster_node *node = &sim_cluster->stores[index];
+    const struct store *store = sim_machine_of(sim_cluster->sim, node->node);
+    if (store == NULL || sim_cluster->checker.is_corrupted[index]) return;
+    struct chunk_source source = sim_cluster_scratch();
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    struct sim_disk *disk =
+        sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, index));
+    const struct inspect_trees trees = inspect_trees_of(store, sim_disk_task_disk(disk), &arena);
+    if (trees.difference != NULL)
+        history_violation(&sim_cluster->history, FOUND_FILES,
+                          "the LSM tree and the memory of node %u disagree in %s", node->node,
+                          trees.difference);
+    /* A step costs as much as several rows, so the checks take a small share of any run. */
+    node->steps_to_tree_check = 200 + trees.work;
+    arena_close(&arena);
+}
+
 void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
@@ -164,6 +184,7 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
     struct inspect_shard seen[SIM_SHARDS_MAX] = {0};
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        sim_cluster_check_trees(sim_cluster, i);
         struct inspect_shard replica;
         for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
              place++) {

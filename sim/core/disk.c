@@ -6,19 +6,23 @@
  *
  *   - A sync covers the writes that were performed before it. A write that is still queued when its
  *     process ends never happens.
- *   - A checkpoint file or node file becomes visible only when it is published. Publishing is
+ *   - A checkpoint or a sorted file becomes visible only when it is published. Publishing is
  *     atomic and durable, like a sync followed by a rename.
  *   - A removed file disappears at once, but it may come back after a power loss.
  *   - On a full disk, a write that extends a file takes space from the reserve. If that is not
  *     enough, a write of a checkpoint fails, and a write of the log waits.
  *   - A stalled disk performs only reads, like a frozen file system.
+ *   - A task runs at one random moment between its submission and its completion. If its process
+ *     ends before the completion, any of its files may be missing, as if it had been interrupted.
  *   - If sync_ns_per_byte is set, the duration of a sync depends on the dirty bytes, and operations
- *     wait in queues called lanes. A lane models one disk thread of server/. Reads, log writes and
- *     all other operations each have their own lane.
+ *     wait in queues called lanes. A lane models one disk thread of server/. Reads of sorted
+ *     files have many threads, and so wait in no lane.
  */
 #include "sim/core/disk.h"
 
 #include <stdlib.h>
+
+#include "sim/core/node_memory.h"
 
 #define SECTOR      512
 #define AMPLE_BYTES ((uint64_t)1 << 40)
@@ -34,13 +38,16 @@ struct unsynced {
 struct file {
     struct disk_file name;
     bool is_published, is_removed;
+    uint64_t flipped_at;
+    uint8_t flipped_bits; /* The damage that sim_disk_heal undoes. */
+    uint64_t task_end_us; /* When the task that has written the file completes. */
     uint8_t *bytes;
     uint64_t size, capacity;
     struct unsynced *unsynced;
     uint32_t unsynced_count, unsynced_capacity;
 };
 
-enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_COUNT };
+enum lane { LANE_READS, LANE_LOG, LANE_REST, LANE_SORTED, LANE_FLUSH, LANE_COMPACTION, LANE_COUNT };
 
 struct sim_disk {
     struct sim *sim;
@@ -55,6 +62,9 @@ struct sim_disk {
     uint32_t dirty_count, dirty_capacity;
     /* For each queue of disk operations (enum lane), the time at which it becomes empty. */
     uint64_t free_us[LANE_COUNT];
+    struct task_disk task_disk;
+    struct node_memory task_memory;
+    const struct payload *running; /* The task that is running, or NULL. */
 };
 
 struct dirty {
@@ -66,6 +76,7 @@ struct sim_disk *sim_disk_open(struct sim *sim) {
     struct sim_disk *disk = calloc(1, sizeof *disk);
     CHECK(disk != NULL);
     disk->sim = sim;
+    node_memory_open(&disk->task_memory);
     disk->free_bytes = AMPLE_BYTES;
     return disk;
 }
@@ -84,6 +95,7 @@ static void file_free(struct file *file) {
 
 void sim_disk_close(struct sim_disk *disk) {
     for (uint32_t i = 0; i < disk->count; i++) file_free(disk->files[i]);
+    node_memory_forget(&disk->task_memory);
     free(disk->files);
     free(disk->dirty);
     free(disk->read_bytes);
@@ -137,7 +149,7 @@ static struct file *file_create(struct sim_disk *disk, const struct disk_file *n
     struct file *file = calloc(1, sizeof *file);
     CHECK(file != NULL);
     file->name = *name;
-    file->is_published = name->kind != DISK_CHECKPOINT;
+    file->is_published = name->kind != DISK_CHECKPOINT && name->kind != DISK_SORTED;
     disk->files[place] = file;
     disk->count++;
     return file;
@@ -172,8 +184,11 @@ static void file_write(struct file *file, uint64_t offset, struct slice bytes) {
 
 struct payload {
     struct disk_op op;
+    uint64_t done_us;
+    bool has_run; /* The task has ended with `status`, and only its completion is left. */
+    enum status status;
     uint64_t byte_count;
-    uint8_t bytes[]; /* the data of a write */
+    uint8_t bytes[]; /* the data of a write, or the result of a task */
 };
 
 static struct dirty *dirty_of(struct sim_disk *disk, const struct disk_file *name) {
@@ -189,8 +204,12 @@ static struct dirty *dirty_of(struct sim_disk *disk, const struct disk_file *nam
 }
 
 static enum lane lane_of(const struct disk_op *op) {
+    static const enum lane task_lanes[] = {
+        [TASK_READ] = LANE_READS, [TASK_FLUSH] = LANE_FLUSH, [TASK_COMPACTION] = LANE_COMPACTION};
+    if (op->kind == DISK_TASK) return task_lanes[op->task->queue];
     if (op->kind == DISK_READ || op->kind == DISK_LIST || op->kind == DISK_RESERVE)
         return LANE_READS;
+    if (op->file.kind == DISK_SORTED) return LANE_SORTED;
     return op->file.kind == DISK_LOG && op->kind != DISK_REMOVE ? LANE_LOG : LANE_REST;
 }
 
@@ -199,7 +218,8 @@ static enum lane lane_of(const struct disk_op *op) {
  * it. */
 static uint64_t done_at_us(struct sim_disk *disk, const struct disk_op *op, uint64_t takes_us) {
     uint64_t now_us = sim_now(disk->sim), ns_per_byte = sim_faults(disk->sim)->sync_ns_per_byte;
-    if (ns_per_byte == 0) return now_us + takes_us;
+    bool is_sorted = op->kind == DISK_TASK || op->file.kind == DISK_SORTED;
+    if (ns_per_byte == 0 || (is_sorted && lane_of(op) == LANE_READS)) return now_us + takes_us;
     struct dirty *dirty = dirty_of(disk, &op->file);
     dirty->bytes += op->bytes.size;
     bool is_sync = op->kind == DISK_WRITE_SYNC || op->kind == DISK_SYNC || op->kind == DISK_PUBLISH;
@@ -214,14 +234,17 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
                      const struct disk_op *op) {
     struct payload *payload = malloc(sizeof *payload + op->bytes.size);
     CHECK(payload != NULL);
-    payload->op = *op;
-    payload->byte_count = op->bytes.size;
+    *payload = (struct payload){.op = *op, .byte_count = op->bytes.size};
     if (op->bytes.size > 0) memcpy(payload->bytes, op->bytes.data, op->bytes.size);
     const struct sim_faults *faults = sim_faults(disk->sim);
     uint64_t takes_us =
         random_range(sim_random(disk->sim), faults->disk_us_min, faults->disk_us_max);
     if (sim_with_probability(disk->sim, faults->slow_disk_rate)) takes_us += 30000;
-    sim_push(disk->sim, (struct sim_event){.at_us = done_at_us(disk, op, takes_us),
+    if (lane_of(op) == LANE_COMPACTION) takes_us *= 2;
+    uint64_t at_us = payload->done_us = done_at_us(disk, op, takes_us);
+    if (op->kind == DISK_TASK && lane_of(op) != LANE_READS)
+        at_us -= random_range(sim_random(disk->sim), 0, takes_us);
+    sim_push(disk->sim, (struct sim_event){.at_us = at_us,
                                            .kind = SIM_DISK,
                                            .node = node,
                                            .generation = generation,
@@ -300,11 +323,85 @@ static bool perform_write(struct sim_disk *disk, const struct payload *payload,
     return true;
 }
 
+static void file_publish(struct sim_disk *disk, struct file *file) {
+    CHECK(file != NULL);
+    file_forget_unsynced(file);
+    file->is_published = true;
+    sim_counts_mutable(disk->sim)->checkpoints += file->name.kind == DISK_CHECKPOINT;
+    if (file->name.kind != DISK_SORTED) return;
+    /* The sync of the folder also makes the removals there durable. */
+    for (uint32_t i = disk->count; i > 0 && disk->files[i - 1]->name.kind == DISK_SORTED; i--)
+        if (disk->files[i - 1]->is_removed) file_drop(disk, i - 1);
+}
+
+static enum status task_read(struct task_disk *task_disk, struct disk_file name, uint64_t offset,
+                             uint8_t *bytes_out, size_t size) {
+    const struct file *file = file_find(CONTAINER_OF(task_disk, struct sim_disk, task_disk), &name);
+    if (file == NULL || !file->is_published || offset > file->size || size > file->size - offset)
+        return STATUS_DAMAGED;
+    if (size > 0) memcpy(bytes_out, file->bytes + offset, size);
+    return STATUS_OK;
+}
+
+static enum status task_write(struct task_disk *task_disk, struct disk_file name, uint64_t offset,
+                              struct slice bytes) {
+    struct sim_disk *disk = CONTAINER_OF(task_disk, struct sim_disk, task_disk);
+    struct file *file = file_find(disk, &name);
+    if (file == NULL) file = file_create(disk, &name);
+    CHECK(disk->running != NULL && !file->is_published);
+    const uint64_t growth = MAX(offset + bytes.size, file->size) - file->size;
+    if (!space_take(disk, growth, disk->running->op.task->reserve_kept_bytes)) {
+        sim_counts_mutable(disk->sim)->unfit_blocks++;
+        return STATUS_DISK_FULL;
+    }
+    file_write(file, offset, bytes);
+    file->task_end_us = disk->running->done_us;
+    return STATUS_OK;
+}
+
+static enum status task_publish(struct task_disk *task_disk, struct disk_file name) {
+    struct sim_disk *disk = CONTAINER_OF(task_disk, struct sim_disk, task_disk);
+    file_publish(disk, file_find(disk, &name));
+    return STATUS_OK;
+}
+
+struct task_disk *sim_disk_task_disk(struct sim_disk *disk) {
+    disk->task_disk =
+        (struct task_disk){&disk->task_memory.source, task_read, task_write, task_publish};
+    return &disk->task_disk;
+}
+
+/* Runs a task, and queues its completion. */
+static void task_run(struct sim_disk *disk, const struct sim_event *event) {
+    const struct memory_chunk *newest_chunk = disk->task_memory.ring.next;
+    const struct payload *payload = disk->running = event->payload;
+    struct arena arena;
+    arena_open(&arena, &disk->task_memory.source, 0);
+    struct buffer result = buffer_of(&arena);
+    enum status status = payload->op.task->run(payload->op.task, sim_disk_task_disk(disk), &result);
+    disk->running = NULL;
+    struct sim_event completion = *event;
+    completion.at_us = MAX(payload->done_us, sim_now(disk->sim));
+    completion.payload_size = sizeof *payload + result.size;
+    struct payload *done = completion.payload = malloc(completion.payload_size);
+    CHECK(done != NULL);
+    *done = (struct payload){
+        .op = payload->op, .has_run = true, .status = status, .byte_count = result.size};
+    if (result.size > 0) memcpy(done->bytes, result.data, result.size);
+    sim_push(disk->sim, completion);
+    arena_close(&arena);
+    CHECK(disk->task_memory.ring.next == newest_chunk); /* The task has freed all its memory. */
+}
+
+static bool op_is_stalled(const struct sim_disk *disk, const struct disk_op *op) {
+    return disk->is_stalled && lane_of(op) != LANE_READS;
+}
+
 /* Returns false if the operation must wait. */
 static bool perform(struct sim_disk *disk, const struct payload *payload, struct disk_done *done) {
     const struct disk_op *op = &payload->op;
     struct file *file = file_find(disk, &op->file);
-    if (disk->is_stalled && lane_of(op) != LANE_READS) {
+    if (op_is_stalled(disk, op)) {
         sim_counts_mutable(disk->sim)->stall_waits += lane_of(op) == LANE_LOG;
         return false;
     }
@@ -312,18 +409,16 @@ static bool perform(struct sim_disk *disk, const struct payload *payload, struct
     case DISK_LIST: perform_list(disk, done); return true;
     case DISK_READ: perform_read(disk, op, done); return true;
     case DISK_RESERVE: perform_reserve(disk, op, done); return true;
-    case DISK_TASK: break;
+    case DISK_TASK:
+        done->status = payload->status;
+        done->bytes = slice_of(payload->bytes, payload->byte_count);
+        return true;
     case DISK_WRITE:
     case DISK_WRITE_SYNC: return perform_write(disk, payload, done);
     case DISK_SYNC:
         if (file != NULL) file_forget_unsynced(file);
         return true;
-    case DISK_PUBLISH:
-        CHECK(file != NULL);
-        file_forget_unsynced(file);
-        file->is_published = true;
-        sim_counts_mutable(disk->sim)->checkpoints += file->name.kind == DISK_CHECKPOINT;
-        return true;
+    case DISK_PUBLISH: file_publish(disk, file); return true;
     case DISK_REMOVE:
         if (file == NULL) return true;
         file->is_removed = true;
@@ -337,6 +432,10 @@ bool sim_disk_perform(struct sim_disk *disk, const struct sim_event *event,
                       struct disk_done *done_out) {
     const struct payload *payload = event->payload;
     *done_out = (struct disk_done){.tag = payload->op.tag, .kind = payload->op.kind};
+    if (payload->op.kind == DISK_TASK && !payload->has_run && !op_is_stalled(disk, &payload->op)) {
+        task_run(disk, event);
+        return false;
+    }
     if (perform(disk, payload, done_out)) return true;
     struct sim_event again = *event;
     again.at_us = sim_now(disk->sim) + RETRY_US;
@@ -378,6 +477,18 @@ static void file_crash(struct sim_disk *disk, struct file *file) {
         }
     }
     file_forget_unsynced(file);
+}
+
+void sim_disk_end_process(struct sim_disk *disk) {
+    for (uint32_t i = disk->count; i > 0 && disk->files[i - 1]->name.kind == DISK_SORTED; i--) {
+        struct file *file = disk->files[i - 1];
+        if (file->task_end_us > sim_now(disk->sim) && random_chance(sim_random(disk->sim), 0.5))
+            file->is_published = false;
+        file->task_end_us = 0;
+        if (file->is_published) continue;
+        if (!file->is_removed) space_give(disk, file->size);
+        file_drop(disk, i - 1);
+    }
 }
 
 void sim_disk_crash(struct sim_disk *disk) {
@@ -429,6 +540,25 @@ bool sim_disk_corrupt(struct sim_disk *disk) {
     struct file *file = disk->files[random_below(sim_random(disk->sim), disk->count)];
     if (file->size == 0) return false;
     uint64_t at = random_below(sim_random(disk->sim), file->size);
+    if (file->name.kind == DISK_SORTED) file->size = at;
     file->bytes[at] ^= (uint8_t)(1u << random_below(sim_random(disk->sim), 8));
     return true;
+}
+
+void sim_disk_damage_sorted(struct sim_disk *disk) {
+    for (uint32_t i = 0; i < disk->count; i++) {
+        struct file *file = disk->files[i];
+        if (file->name.kind != DISK_SORTED || file->size == 0 || file->flipped_bits != 0) continue;
+        file->flipped_at = random_below(sim_random(disk->sim), file->size);
+        file->flipped_bits = (uint8_t)(1u << random_below(sim_random(disk->sim), 8));
+        file->bytes[file->flipped_at] ^= file->flipped_bits;
+    }
+}
+
+void sim_disk_heal(struct sim_disk *disk) {
+    for (uint32_t i = 0; i < disk->count; i++) {
+        struct file *file = disk->files[i];
+        if (file->flipped_bits != 0) file->bytes[file->flipped_at] ^= file->flipped_bits;
+        file->flipped_bits = 0;
+    }
 }

@@ -4,6 +4,7 @@
 #define SIM_CORE_DISK_H
 
 #include "sim/core/sim.h"
+#include "wire/disk_task.h"
 
 struct sim_disk;
 
@@ -13,9 +14,14 @@ void sim_disk_close(struct sim_disk *disk);
 void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
                      const struct disk_op *op);
 /* Performs an operation that is due and fills in *done_out, whose bytes are valid until the next
- * call. Returns false if the disk is stalled or full, and has queued the operation again. */
+ * call. Returns false if the operation is not complete yet, and has queued it again. */
 bool sim_disk_perform(struct sim_disk *disk, const struct sim_event *event,
                       struct disk_done *done_out);
+/* Lets a checker read the published files at once, without any effect on the run. */
+struct task_disk *sim_disk_task_disk(struct sim_disk *disk);
+/* Interrupts the running tasks, and removes the unpublished sorted files as the next start
+ * would. */
+void sim_disk_end_process(struct sim_disk *disk);
 /* Simulates a power loss. Each unsynced write is kept, lost or torn. */
 void sim_disk_crash(struct sim_disk *disk);
 /* With SIM_FULL, another program takes all space that is free now. With SIM_KEPT_FULL, it also
@@ -30,7 +36,11 @@ void sim_disk_wipe(struct sim_disk *disk);
 /* Replaces these files of `to` by copies of those that a reader of `from` would see. */
 enum sim_files { SIM_ALL_FILES, SIM_LOG_FILES };
 void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, enum sim_files files);
-/* Flips one bit in a random file. Returns false if there is no file or the chosen one is empty. */
+/* Flips one bit in a random file, or truncates it if it is a sorted file. A flipped bit there
+ * could stay hidden until other faults have made this disk the last copy. Returns false if there is no file or the chosen one is empty. */
 bool sim_disk_corrupt(struct sim_disk *disk);
+/* Between these two calls, reads find one wrong bit in each sorted file that exists at the first. */
+void sim_disk_damage_sorted(struct sim_disk *disk);
+void sim_disk_heal(struct sim_disk *disk);
 
 #endif

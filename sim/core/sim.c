@@ -523,6 +523,7 @@ static void process_end(struct sim *sim, uint32_t process, enum exit_kind exit_k
         node_forget(node);
         notify_death(sim, node);
         node->incarnation = 0;
+        sim_disk_end_process(node->disk);
         if (exit_kind == EXIT_CRASH) sim_disk_crash(node->disk);
     }
     sim_break_connections(sim, process);

@@ -392,19 +392,22 @@ void transaction_explain_failure(struct session *session) {
     struct cluster_fault *fault = &transaction_of(session)->fault;
     struct cluster_reason reason;
     enum status cause = diagnostics->cause;
-    enum mysql_error number = cause == STATUS_ABORTED ? ER_LOCK_DEADLOCK : ER_UNKNOWN_ERROR;
-    bool is_explained = (cause == STATUS_ABORTED || cause == STATUS_UNAVAILABLE) &&
+    enum mysql_error number = ER_UNKNOWN_ERROR;
+    const char *format = "The data is unavailable because %s";
+    if (cause == STATUS_ABORTED) {
+        number = ER_LOCK_DEADLOCK;
+        format = "The transaction was rolled back because %s; try restarting transaction";
+    } else if (cause == STATUS_FULL) {
+        number = ER_RECORD_FILE_FULL;
+        format = "The memory of %s is full; use smaller transactions, remove data or add memory";
+    }
+    bool is_explained = (number != ER_UNKNOWN_ERROR || cause == STATUS_UNAVAILABLE) &&
                         diagnostics->error.number == number &&
                         cluster_explain(session_cluster(session), cause, fault, &reason);
     fault->kind = CLUSTER_FAULT_NONE;
     if (!is_explained) return;
     diagnostics_clear(diagnostics);
-    enum status status = diagnostics_error_text(
-        diagnostics, number,
-        cause == STATUS_ABORTED
-            ? "The transaction was rolled back because %s; try restarting transaction"
-            : "The data is unavailable because %s",
-        reason.text);
+    enum status status = diagnostics_error_text(diagnostics, number, format, reason.text);
     CHECK(status == STATUS_INVALID);
     diagnostics->cause = cause;
 }

@@ -25,19 +25,18 @@
  *       slow disk slows the checkpoint down.
  *   (CHECKPOINT-5) Blocks are made on deadline events, which the event loop delivers when it has no
  *       other work. They are not made when a write completes, because several writes can complete
- *       in one loop iteration, and waiting requests would be delayed by as many new blocks. A late
- *       deadline shortens the next pause.
+ *       in one loop iteration, and waiting requests would be delayed by as many new blocks.
+ *   (CHECKPOINT-6) The sorted files of both kept checkpoints stay on disk (L8). A checkpoint also
+ *       lists the files of the previous one, so that a restart need not read that.
  *   - The bytes of a block stay unchanged until its write completes (STEP-2).
  */
 #include "row/json/json_build.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
+#include "storage/lsm/manifest.h"
 
 #define KEPT_MAX     2    /* complete checkpoints kept on disk */
 #define OBSOLETE_MAX 2048 /* the most obsolete files that are remembered for removal */
-/* Log of at least this multiple of the checkpoint's size is kept, within the segment limit, so that
- * a returning replica can catch up without a full copy of the shard. */
-#define RETAINED_LOG_FACTOR 2
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
 
@@ -61,8 +60,15 @@ struct block_slot {
     size_t capacity;
     bool is_writing;
 };
+/* The manifests of one checkpoint's shards. */
+struct pinned_manifests {
+    struct lsm_manifest *list[SHARDS_MAX];
+    uint32_t count;
+    uint64_t file_bytes;
+};
 struct kept_checkpoint {
     uint64_t number, start_lsn, bytes;
+    struct pinned_manifests manifests;
 };
 
 struct checkpoint {
@@ -78,7 +84,11 @@ struct checkpoint {
     uint64_t bytes;          /* size of the current file so far */
     uint64_t unsynced_bytes; /* bytes written since the last sync */
     uint32_t block_index;
-    uint64_t next_us; /* earliest time for the next block */
+    enum status source_status;         /* the last result of source.next */
+    uint32_t older_shard, older_file;  /* the next file of the previous checkpoint to be listed */
+    struct pinned_manifests manifests; /* of the checkpoint that is being written or loaded */
+    struct lsm_manifest *older_files;  /* of the checkpoint before the loaded one, or NULL */
+    uint64_t unlogged_bytes;           /* since the last checkpoint began */
     /* For each shard, indexed like redo->slots, the log position that must be synced before the
      * checkpoint's last item (TAIL) is written (CHECKPOINT-2). */
     uint64_t settle_positions[REDO_SLOTS_MAX];
@@ -97,7 +107,8 @@ struct checkpoint *checkpoint_open(struct arena *arena, const struct checkpoint_
     struct checkpoint *checkpoint = arena_new(arena, struct checkpoint);
     checkpoint->options = *options;
     if (options->block_bytes == 0) checkpoint->options.block_bytes = CHECKPOINT_BLOCK_BYTES;
-    if (options->log_bytes_min == 0) checkpoint->options.log_bytes_min = CHECKPOINT_LOG_BYTES_MIN;
+    if (options->log_bytes_min == 0)
+        checkpoint->options.log_bytes_min = options->redo->map.segment_bytes;
     machine_open(&checkpoint->machine, states, IDLE);
     checkpoint->compressor = compressor_open(options->source);
     checkpoint->obsolete = arena_alloc(arena, OBSOLETE_MAX * sizeof(struct disk_file));
@@ -107,8 +118,28 @@ struct checkpoint *checkpoint_open(struct arena *arena, const struct checkpoint_
     return checkpoint;
 }
 
+static void manifests_release(struct pinned_manifests *manifests) {
+    while (manifests->count > 0) lsm_manifest_release(manifests->list[--manifests->count]);
+    manifests->file_bytes = 0;
+}
+
+static void release_older_files(struct checkpoint *checkpoint) {
+    if (checkpoint->older_files != NULL) lsm_manifest_release(checkpoint->older_files);
+    checkpoint->older_files = NULL;
+}
+
+void checkpoint_pin(struct checkpoint *checkpoint, struct lsm_manifest *manifest) {
+    struct pinned_manifests *manifests = &checkpoint->manifests;
+    CHECK(manifests->count < SHARDS_MAX);
+    manifests->list[manifests->count++] = manifest;
+    manifests->file_bytes += lsm_manifest_bytes(manifest);
+}
+
 void checkpoint_close(struct checkpoint *checkpoint) {
     CHECK(checkpoint->compressor != NULL);
+    checkpoint_forget_loaded(checkpoint);
+    for (uint32_t i = 0; i < checkpoint->kept_count; i++)
+        manifests_release(&checkpoint->kept[i].manifests);
     struct chunk_source *source = checkpoint->options.source;
     for (uint32_t i = 0; i < CHECKPOINT_BLOCKS_MAX; i++) {
         struct block_slot *slot = &checkpoint->slots[i];
@@ -134,10 +165,8 @@ static uint64_t checkpoint_tag(enum checkpoint_tag kind, uint32_t which) {
 /* Returns by how many bytes the log must grow between two checkpoints. The amount grows with the
  * last checkpoint's size, which bounds the write amplification. */
 static uint64_t log_bytes_due(const struct checkpoint *checkpoint) {
-    uint64_t least =
-        MIN(checkpoint->options.log_bytes_min, checkpoint->options.redo->options.segment_bytes);
-    CHECK(least > 0);
-    return MAX(least, checkpoint->last_bytes / 2);
+    uint64_t most = (uint64_t)checkpoint->options.redo->map.segment_bytes * REDO_SEGMENTS_MAX / 16;
+    return MAX(MIN(checkpoint->options.log_bytes_min, most), checkpoint->last_bytes / 2);
 }
 
 static uint64_t log_bytes_since(const struct checkpoint *checkpoint) {
@@ -152,7 +181,16 @@ bool checkpoint_is_running(const struct checkpoint *checkpoint) {
 
 bool checkpoint_is_due(const struct checkpoint *checkpoint) {
     if (checkpoint_is_running(checkpoint)) return false;
-    return log_bytes_since(checkpoint) >= log_bytes_due(checkpoint);
+    return log_bytes_since(checkpoint) + checkpoint->unlogged_bytes >= log_bytes_due(checkpoint);
+}
+
+bool checkpoint_is_late(const struct checkpoint *checkpoint) {
+    return checkpoint_is_running(checkpoint) &&
+           log_bytes_since(checkpoint) >= log_bytes_due(checkpoint);
+}
+
+void checkpoint_note_unlogged(struct checkpoint *checkpoint, uint64_t bytes) {
+    checkpoint->unlogged_bytes += bytes;
 }
 
 static struct block_slot *free_slot(struct checkpoint *checkpoint) {
@@ -197,7 +235,8 @@ uint64_t checkpoint_deadline_us(const struct checkpoint *checkpoint) {
     }
     if (!has_slot) return UINT64_MAX;
     if (checkpoint->machine.state == SETTLING && is_settled(checkpoint)) return 0;
-    return checkpoint->machine.state == SCANNING ? checkpoint->next_us : UINT64_MAX;
+    bool is_waiting = checkpoint->source_status == STATUS_NOT_CACHED;
+    return checkpoint->machine.state == SCANNING && !is_waiting ? 0 : UINT64_MAX;
 }
 
 /* ---- writing ---- */
@@ -235,13 +274,13 @@ void checkpoint_begin(struct checkpoint *checkpoint, const struct checkpoint_sou
     /* Take the start of the replay before any item is scanned (CHECKPOINT-1). */
     checkpoint->start_lsn = redo_choose_start(checkpoint->options.redo);
     checkpoint->last_begin_lsn = redo_appended_lsn(checkpoint->options.redo);
-    checkpoint->bytes = checkpoint->unsynced_bytes = 0;
-    checkpoint->block_index = 0;
-    checkpoint->next_us = now_us;
+    checkpoint->bytes = checkpoint->unsynced_bytes = checkpoint->unlogged_bytes = 0;
+    checkpoint->block_index = checkpoint->older_shard = checkpoint->older_file = 0;
+    checkpoint->source_status = STATUS_OK;
     arena_reset(&checkpoint->block_arena);
     checkpoint->items = buffer_of(&checkpoint->block_arena);
     add_head(checkpoint);
-    effects_deadline(out, checkpoint_deadline_us(checkpoint));
+    effects_deadline(out, now_us);
 }
 
 static void slot_fit(struct checkpoint *checkpoint, struct block_slot *slot, size_t size) {
@@ -299,20 +338,29 @@ static void settle(struct checkpoint *checkpoint, uint64_t now_us, struct effect
     redo_flush(redo, now_us, out);
 }
 
+/* Fills the block with files of the previous checkpoint (CHECKPOINT-6). Returns true at the end. */
+static bool add_older_files(struct checkpoint *checkpoint) {
+    const struct pinned_manifests *older = &checkpoint->kept[0].manifests;
+    for (; checkpoint->older_shard < older->count; checkpoint->older_shard++) {
+        const struct lsm_manifest *manifest = older->list[checkpoint->older_shard];
+        while (checkpoint->older_file < lsm_manifest_file_count(manifest)) {
+            if (checkpoint->items.size >= checkpoint->options.block_bytes) return false;
+            item_append_file(&checkpoint->items, manifest, checkpoint->older_file++);
+        }
+        checkpoint->older_file = 0;
+    }
+    return true;
+}
+
 static void scan(struct checkpoint *checkpoint, uint64_t now_us, struct effects *out) {
     CHECK(checkpoint->machine.state == SCANNING);
-    size_t size = checkpoint->items.size;
-    enum status status = checkpoint->source.next(checkpoint->source.context, &checkpoint->items,
-                                                 checkpoint->options.block_bytes);
-    CHECK(status == STATUS_OK || status == STATUS_END);
-    CHECK(checkpoint->items.size >= size);
-    bool hurries = log_bytes_since(checkpoint) > 2 * log_bytes_due(checkpoint);
-    bool is_full = checkpoint->items.size >= checkpoint->options.block_bytes / 2;
-    if (is_full) write_block(checkpoint, BLOCK_INNER, out);
-    uint64_t late_us = MIN(now_us - checkpoint->next_us, CHECKPOINT_PAUSE_US);
-    uint64_t pause_us = is_full && !hurries ? CHECKPOINT_PAUSE_US - late_us : 0;
-    checkpoint->next_us = now_us + pause_us;
-    if (status == STATUS_END) settle(checkpoint, now_us, out);
+    const struct checkpoint_source *source = &checkpoint->source;
+    const uint32_t block_bytes = checkpoint->options.block_bytes;
+    if (checkpoint->source_status != STATUS_END)
+        checkpoint->source_status = source->next(source->context, &checkpoint->items, block_bytes);
+    bool is_done = checkpoint->source_status == STATUS_END && add_older_files(checkpoint);
+    if (checkpoint->items.size >= block_bytes / 2) write_block(checkpoint, BLOCK_INNER, out);
+    if (is_done) settle(checkpoint, now_us, out);
 }
 
 static void finish(struct checkpoint *checkpoint, struct effects *out) {
@@ -346,7 +394,9 @@ static void remove_older(struct checkpoint *checkpoint, struct effects *out) {
     if (checkpoint->kept_count == KEPT_MAX) {
         uint64_t oldest = checkpoint->kept[--checkpoint->kept_count].number;
         remove_file(checkpoint, checkpoint_file(oldest), out);
+        manifests_release(&checkpoint->kept[checkpoint->kept_count].manifests);
     }
+    release_older_files(checkpoint);
     for (uint32_t i = 0; i < checkpoint->obsolete_count; i++) {
         remove_file(checkpoint, checkpoint->obsolete[i], out);
     }
@@ -360,6 +410,7 @@ static void add_kept(struct checkpoint *checkpoint, struct kept_checkpoint kept)
     memmove(checkpoint->kept + 1, checkpoint->kept, checkpoint->kept_count * sizeof(kept));
     checkpoint->kept[0] = kept;
     checkpoint->kept_count++;
+    checkpoint->manifests = (struct pinned_manifests){0};
 }
 
 /* Returns the LSN below which the log may be trimmed (CHECKPOINT-3). Extra log is retained so that
@@ -369,7 +420,9 @@ static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     uint64_t appended = redo_appended_lsn(redo);
     uint64_t most = (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 4;
-    uint64_t retained = MIN(RETAINED_LOG_FACTOR * checkpoint->bytes, MIN(most, appended));
+    uint64_t copy_bytes = checkpoint->bytes + checkpoint->manifests.file_bytes;
+    uint64_t retained =
+        MIN(MAX(copy_bytes, checkpoint->options.retained_bytes_min), MIN(most, appended));
     uint64_t start =
         checkpoint->kept_count > 0 ? checkpoint->kept[0].start_lsn : checkpoint->start_lsn;
     return MIN(start, appended - retained);
@@ -377,7 +430,8 @@ static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
 
 static void on_published(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == PUBLISHING);
-    struct kept_checkpoint kept = {checkpoint->number, checkpoint->start_lsn, checkpoint->bytes};
+    struct kept_checkpoint kept = {checkpoint->number, checkpoint->start_lsn, checkpoint->bytes,
+                                   checkpoint->manifests};
     redo_trim(checkpoint->options.redo, trim_lsn(checkpoint), out);
     remove_older(checkpoint, out);
     add_kept(checkpoint, kept);
@@ -392,6 +446,7 @@ static void on_published(struct checkpoint *checkpoint, struct effects *out) {
 static void abandon(struct checkpoint *checkpoint, struct effects *out) {
     CHECK(checkpoint->machine.state == ABANDONING);
     if (is_any_writing(checkpoint)) return;
+    manifests_release(&checkpoint->manifests);
     if (checkpoint->bytes > 0) remove_file(checkpoint, checkpoint_file(checkpoint->number), out);
     machine_move(&checkpoint->machine, IDLE);
     CHECK(!checkpoint_is_running(checkpoint));
@@ -412,6 +467,16 @@ void checkpoint_abandon(struct checkpoint *checkpoint, struct effects *out) {
     UNREACHABLE();
 }
 
+static void on_disk_full(struct checkpoint *checkpoint, struct effects *out) {
+    if (checkpoint->machine.state == ABANDONING) return;
+    checkpoint->failed_count++;
+    checkpoint_abandon(checkpoint, out);
+}
+
+void checkpoint_on_flush_failed(struct checkpoint *checkpoint, struct effects *out) {
+    if (checkpoint->machine.state == SCANNING) on_disk_full(checkpoint, out);
+}
+
 static void on_done(struct checkpoint *checkpoint, const struct disk_done *done,
                     struct effects *out) {
     CHECK(disk_tag_owner(done->tag) == DISK_TAG_CHECKPOINT);
@@ -420,9 +485,9 @@ static void on_done(struct checkpoint *checkpoint, const struct disk_done *done,
         uint32_t which = (uint32_t)done->tag;
         CHECK(which < CHECKPOINT_BLOCKS_MAX && checkpoint->slots[which].is_writing);
         checkpoint->slots[which].is_writing = false;
-        if (done->status == STATUS_OK || checkpoint->machine.state == ABANDONING) break;
-        checkpoint->failed_count++; /* the disk is full (D6) */
-        checkpoint_abandon(checkpoint, out);
+        /* The source's wait may have ended while no slot was free. */
+        if (checkpoint->source_status == STATUS_NOT_CACHED) checkpoint->source_status = STATUS_OK;
+        if (done->status != STATUS_OK) on_disk_full(checkpoint, out);
         break;
     }
     case TAG_PUBLISH: on_published(checkpoint, out); break;
@@ -441,7 +506,7 @@ void checkpoint_step(struct checkpoint *checkpoint, const struct event *event,
      * writes can complete at once, and producing a block for each would delay waiting requests
      * (CHECKPOINT-5). */
     if (event->kind == EVENT_DEADLINE && checkpoint->machine.state == SCANNING &&
-        free_slot(checkpoint) != NULL && checkpoint->next_us <= event->now_us) {
+        free_slot(checkpoint) != NULL) {
         scan(checkpoint, event->now_us, out);
     }
     if (checkpoint->machine.state == SETTLING && free_slot(checkpoint) != NULL &&
@@ -495,7 +560,8 @@ uint64_t checkpoint_failed_count(const struct checkpoint *checkpoint) {
 void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *head, uint64_t bytes) {
     CHECK(!checkpoint_is_running(checkpoint));
     CHECK(checkpoint->kept_count == 0 && head->number > 0);
-    add_kept(checkpoint, (struct kept_checkpoint){head->number, head->start_lsn, bytes});
+    add_kept(checkpoint,
+             (struct kept_checkpoint){head->number, head->start_lsn, bytes, checkpoint->manifests});
     checkpoint->number = MAX(checkpoint->number, head->number);
     checkpoint->last_begin_lsn = head->start_lsn;
     checkpoint->last_bytes = bytes;
@@ -510,6 +576,19 @@ void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file f
         checkpoint->obsolete[checkpoint->obsolete_count++] = file;
         checkpoint->obsolete_bytes += bytes;
     }
+}
+
+enum status checkpoint_adopt_older_file(struct checkpoint *checkpoint,
+                                        const struct item_file *file) {
+    if (checkpoint->older_files == NULL)
+        checkpoint->older_files = lsm_manifest_open(checkpoint->options.lsm);
+    enum status status = item_claim_file(file, checkpoint->older_files);
+    return status == STATUS_DAMAGED ? STATUS_OK : status; /* A full disk may have removed it. */
+}
+
+void checkpoint_forget_loaded(struct checkpoint *checkpoint) {
+    manifests_release(&checkpoint->manifests);
+    release_older_files(checkpoint);
 }
 
 void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn) {

@@ -1,16 +1,15 @@
 /* storage/log/checkpoint.h: fuzzy checkpoints, and the items in which a shard's state is
  * serialized.
  *
- * A checkpoint copies each row as it is when the scan reaches it, together with the log position
- * that wrote it (D4). Replaying the redo log from start_lsn brings all rows to the same moment. A
- * checkpoint holds only rows that the replicas have confirmed (R3). The same items carry a full
- * copy of a shard to a learner, which is a replica that is catching up. storage/log/README.md has
- * the design.
+ * A checkpoint names the sorted files that hold each shard's rows, and has all other state of the
+ * shard. The files may be newer than that state (D4). Replaying the redo log from start_lsn brings
+ * both to the same moment. The same items describe a shard to a learner, which is a replica that is
+ * catching up. storage/log/README.md has the design.
  *
  *   item: | u8 kind | varint size of the body | body |
  *
- * The items of a shard stand between its ITEM_SHARD and its ITEM_SHARD_END. A TABLE item precedes
- * the table's rows, and TERM items come in ascending order. COPY messages contain no HEAD, FLOOR or
+ * The items of a shard stand between its ITEM_SHARD and its ITEM_SHARD_END. TERM items
+ * come in ascending order. COPY messages contain no HEAD, FLOOR or
  * TAIL. Their first part holds SHARD and their last part holds SHARD_END.
  */
 #ifndef STORAGE_LOG_CHECKPOINT_H
@@ -19,6 +18,8 @@
 #include "storage/log/redo.h"
 
 struct json_builder;
+struct lsm;
+struct lsm_manifest;
 
 /* HEAD is the first item of a checkpoint file and TAIL is the last. Log replay begins at start_lsn
  * and must reach at least end_lsn. */
@@ -35,19 +36,23 @@ struct json_builder;
     F(u16, shard)                                                                                  \
     F(u64, lsn) F(u64, reset_number) F(u64, reset_follows) F(u32, term) F(u64, position)
 /* SHARD begins the items of a shard. term and position belong to the last record that was applied
- * when the scan began. decided is the max commit timestamp. history is the oldest readable snapshot
- * (V1). */
-#define ITEM_SHARD_FIELDS(F)                                                                       \
-    F(u16, shard) F(u32, term) F(u64, position) F(u64, decided) F(u64, history) F(u8, durability)
-/* SHARD_END ends the items of a shard. position belongs to the last record that was applied when
- * the scan ended, so no item is newer. */
-#define ITEM_SHARD_END_FIELDS(F) F(u16, shard) F(u64, position)
-/* TABLE holds a table definition in the encoding of row/table/table.h. */
-#define ITEM_TABLE_FIELDS(F) F(u32, table_id) F(u32, version) F(bytes, definition)
-/* ROW holds the newest confirmed version of a row, which the log record (term, position) wrote. The
- * receiver applies it only if it has no newer version (D4). */
-#define ITEM_ROW_FIELDS(F)                                                                         \
-    F(u32, table_id) F(u32, term) F(u64, position) F(u64, timestamp) F(bytes, key) F(bytes, row)
+ * when the scan began. */
+#define ITEM_SHARD_FIELDS(F) F(u16, shard) F(u32, term) F(u64, position) F(u8, durability)
+/* SHARD_END ends the items of a shard, and describes the moment of its manifest. No table or file
+ * has a change after `position`, or a timestamp above `decided`. history is the oldest readable
+ * snapshot (V1), and space_end is above the ids of all key spaces. */
+#define ITEM_SHARD_END_FIELDS(F)                                                                   \
+    F(u16, shard) F(u64, position) F(u64, decided) F(u64, history) F(u64, space_end)
+/* TABLE holds a table definition in the encoding of row/table/table.h, the result of fragment_save,
+ * and the progress of backfills (struct shard_table). */
+#define ITEM_TABLE_FIELDS(F)                                                                       \
+    F(u32, table_id)                                                                               \
+    F(u32, version)                                                                                \
+    F(bytes, definition)                                                                           \
+    F(bytes, fragment) F(u64, backfills_begun) F(u32, backfill_index_id) F(bytes, backfill_resume)
+/* FILE is one sorted file of the shard's manifest (storage/lsm/manifest.h). After the last shard,
+ * it is a file of the previous checkpoint (CHECKPOINT-6). */
+#define ITEM_FILE_FIELDS(F) F(u64, number) F(u64, size) F(u64, fingerprint) F(bytes, description)
 /* PREPARED holds the whole PREPARE record of a transaction whose outcome is not known yet. */
 #define ITEM_PREPARED_FIELDS(F) F(bytes, record)
 /* PART holds writes that a large, still undecided transaction has logged ahead of its commit. The
@@ -99,7 +104,7 @@ struct json_builder;
     I(3, SHARD, shard, ITEM_SHARD_FIELDS)                                                          \
     I(4, SHARD_END, shard_end, ITEM_SHARD_END_FIELDS)                                              \
     I(5, TABLE, table, ITEM_TABLE_FIELDS)                                                          \
-    I(6, ROW, row, ITEM_ROW_FIELDS)                                                                \
+    I(18, FILE, file, ITEM_FILE_FIELDS)                                                            \
     I(7, PREPARED, prepared, ITEM_PREPARED_FIELDS)                                                 \
     I(8, OUTCOME, outcome, ITEM_OUTCOME_FIELDS)                                                    \
     I(9, LOW_WATERMARK, low_watermark, ITEM_LOW_WATERMARK_FIELDS)                                  \
@@ -124,7 +129,7 @@ MESSAGE_STRUCT(item_tail, ITEM_TAIL_FIELDS)
 MESSAGE_STRUCT(item_shard, ITEM_SHARD_FIELDS)
 MESSAGE_STRUCT(item_shard_end, ITEM_SHARD_END_FIELDS)
 MESSAGE_STRUCT(item_table, ITEM_TABLE_FIELDS)
-MESSAGE_STRUCT(item_row, ITEM_ROW_FIELDS)
+MESSAGE_STRUCT(item_file, ITEM_FILE_FIELDS)
 MESSAGE_STRUCT(item_prepared, ITEM_PREPARED_FIELDS)
 MESSAGE_STRUCT(item_inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)
 MESSAGE_STRUCT(item_outcome, ITEM_OUTCOME_FIELDS)
@@ -154,6 +159,9 @@ void item_append(struct buffer *items, const struct item *item);
 /* Removes the first item from `items` and decodes it. Returns OK, END if no item is left, or
  * CORRUPT if the bytes are malformed. The slices in item_out point into the input. */
 MUST_USE enum status item_next(struct slice *items, struct item *item_out);
+/* These convert between a manifest's files and FILE items. The status is lsm_manifest_add's. */
+void item_append_file(struct buffer *items, const struct lsm_manifest *manifest, uint32_t index);
+MUST_USE enum status item_claim_file(const struct item_file *item, struct lsm_manifest *manifest);
 
 /* ---- writing a checkpoint ---- */
 
@@ -161,16 +169,14 @@ MUST_USE enum status item_next(struct slice *items, struct item *item_out);
 #define CHECKPOINT_BLOCKS_MAX  16         /* block writes in flight */
 /* The file is synced each time that this many blocks' worth of bytes were written. */
 #define CHECKPOINT_SYNC_BLOCKS 16
-#define CHECKPOINT_PAUSE_US    1000 /* delay between blocks, unless the log grows fast */
-#define CHECKPOINT_LOG_BYTES_MIN                                                                   \
-    (64 * MIB) /* the least log growth between two checkpoints, capped at a segment's size */
 
 /* Supplies the items of a checkpoint. The caller of checkpoint_begin starts the scan that `next`
  * continues. */
 struct checkpoint_source {
     void *context;
-    /* Appends whole items until `items` holds `bytes` bytes or STEP_ROWS_MAX rows were examined.
-     * Returns OK if more items will follow, even if it appended none, and END after the last. */
+    /* Appends whole items until `items` holds `bytes` bytes, or a step's work is done. Returns OK
+     * if more items will follow, even if it appended none, and END after the last. NOT_CACHED means
+     * that the source waits, and will cause a deadline event when it can go on. */
     enum status (*next)(void *context, struct buffer *items, size_t bytes);
 };
 
@@ -180,7 +186,9 @@ struct checkpoint_options {
     struct redo *redo;           /* must outlive the checkpoint writer */
     struct chunk_source *source; /* supplies the memory for blocks */
     uint32_t block_bytes;        /* 0: CHECKPOINT_BLOCK_BYTES */
-    uint64_t log_bytes_min;      /* 0: CHECKPOINT_LOG_BYTES_MIN */
+    uint64_t log_bytes_min;      /* the log between two checkpoints; 0: a segment */
+    uint64_t retained_bytes_min; /* the log that stays for a returning replica in any case */
+    struct lsm *lsm;             /* has the files that checkpoints name */
 };
 /* Creates an idle checkpoint writer in `arena`. Recovery later tells it which checkpoints are on
  * disk. */
@@ -190,6 +198,13 @@ void checkpoint_close(struct checkpoint *checkpoint);
 /* Returns whether a checkpoint should begin: none is running, and the log has grown enough since
  * the last one began. */
 bool checkpoint_is_due(const struct checkpoint *checkpoint);
+/* Returns whether the running checkpoint has taken so long that the next one is due. */
+bool checkpoint_is_late(const struct checkpoint *checkpoint);
+/* Counts work that a restart would have to repeat like so many bytes of log. */
+void checkpoint_note_unlogged(struct checkpoint *checkpoint, uint64_t bytes);
+/* Takes over the complete manifest of a shard in the checkpoint that is being written or loaded. It
+ * is released when that checkpoint is removed (L8). */
+void checkpoint_pin(struct checkpoint *checkpoint, struct lsm_manifest *manifest);
 bool checkpoint_is_running(const struct checkpoint *checkpoint);
 /* Begins a checkpoint even if none is due. No other checkpoint may be running. `source` is copied.
  * When the scan ends, the writer syncs the log, publishes the file, trims the log to the start of

@@ -10,6 +10,8 @@
  */
 #include "storage/log/checkpoint.h"
 
+#include "storage/lsm/manifest.h"
+
 #define ITEM_CODEC(number, NAME, name, FIELDS) MESSAGE_CODEC(item_##name, FIELDS)
 ITEM_LIST(ITEM_CODEC)
 #undef ITEM_CODEC
@@ -85,4 +87,17 @@ enum status item_next(struct slice *items, struct item *item_out) {
     CHECK(reader_left(&reader) < items->size);
     *items = slice_of(reader.at, reader_left(&reader));
     return STATUS_OK;
+}
+
+void item_append_file(struct buffer *items, const struct lsm_manifest *manifest, uint32_t index) {
+    const struct lsm_manifest_file file = lsm_manifest_file(manifest, index, items->arena);
+    const struct item item = {.kind = ITEM_FILE,
+                              .file = {file.number, file.size, file.fingerprint, file.description}};
+    item_append(items, &item);
+}
+
+enum status item_claim_file(const struct item_file *item, struct lsm_manifest *manifest) {
+    const struct lsm_manifest_file file = {item->number, item->size, item->fingerprint,
+                                           item->description};
+    return lsm_manifest_add(manifest, &file);
 }

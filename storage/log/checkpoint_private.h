@@ -52,6 +52,11 @@ void checkpoint_adopt(struct checkpoint *checkpoint, const struct item_head *hea
  * is a checkpoint, new checkpoints get higher numbers than it has. */
 void checkpoint_adopt_obsolete(struct checkpoint *checkpoint, struct disk_file file,
                                uint64_t bytes);
+/* Keeps a sorted file of the checkpoint before the loaded one, if it exists (CHECKPOINT-6). */
+MUST_USE enum status checkpoint_adopt_older_file(struct checkpoint *checkpoint,
+                                                 const struct item_file *file);
+/* Releases the sorted files of a checkpoint that has turned out to be damaged. */
+void checkpoint_forget_loaded(struct checkpoint *checkpoint);
 /* Records that there is no checkpoint and that the log begins at `lsn`. The log's growth from there
  * decides when the first checkpoint is due. */
 void checkpoint_adopt_log(struct checkpoint *checkpoint, uint64_t lsn);
@@ -69,6 +74,9 @@ struct checkpoint_usage {
 struct checkpoint_usage checkpoint_usage(const struct checkpoint *checkpoint);
 /* Removes all files that recovery from the newest checkpoint and the log's readers do not need. */
 void checkpoint_release_spare(struct checkpoint *checkpoint, struct effects *out);
+/* Gives up a checkpoint that may wait for a flush which does not fit on the disk. The flush can
+ * then omit the tables that were dropped since. */
+void checkpoint_on_flush_failed(struct checkpoint *checkpoint, struct effects *out);
 /* Sets how much of the preallocated disk space a checkpoint must leave to the log. */
 void checkpoint_keep_reserve(struct checkpoint *checkpoint, uint64_t bytes);
 

@@ -1,9 +1,8 @@
 /* recovery.c: the state machine of crash recovery.
  *
- *   listing -> probing -> loading -> replaying -> searching -> finished
- *                 |          |           |            |
- *                 +----------+-----------+------------+--> refusing
- *                            +-----------+------------+--> damaged
+ *   listing -> probing -> loading -> restoring -> replaying -> searching -> completing -> finished
+ *                            ^-----------'         v     ^
+ *                                                  applying         any -> refusing or damaged
  *
  * recovery_load.c loads the checkpoint. recovery_replay.c replays the log and searches past its end
  * for evidence of damage. This file lists and probes the files, and finally hands them to the redo
@@ -22,16 +21,21 @@
 
 #include <inttypes.h>
 
+#define TO_FAILURE (TO(RECOVERY_REFUSING) | TO(RECOVERY_DAMAGED))
+
 static const struct machine_state states[] = {
     [RECOVERY_LISTING] = {"listing", TO(RECOVERY_PROBING) | TO(RECOVERY_DAMAGED)},
     [RECOVERY_PROBING] = {"probing", TO(RECOVERY_LOADING) | TO(RECOVERY_REFUSING)},
-    [RECOVERY_LOADING] = {"loading", TO(RECOVERY_REPLAYING) | TO(RECOVERY_LOADING) |
-                                         TO(RECOVERY_FINISHED) | TO(RECOVERY_REFUSING) |
-                                         TO(RECOVERY_DAMAGED)},
+    [RECOVERY_LOADING] = {"loading", TO(RECOVERY_RESTORING) | TO(RECOVERY_REPLAYING) |
+                                         TO(RECOVERY_LOADING) | TO(RECOVERY_COMPLETING) |
+                                         TO_FAILURE},
+    [RECOVERY_RESTORING] = {"restoring",
+                            TO(RECOVERY_REPLAYING) | TO(RECOVERY_LOADING) | TO_FAILURE},
+    [RECOVERY_APPLYING] = {"applying", TO(RECOVERY_REPLAYING) | TO_FAILURE},
     [RECOVERY_REPLAYING] = {"replaying",
-                            TO(RECOVERY_SEARCHING) | TO(RECOVERY_REFUSING) | TO(RECOVERY_DAMAGED)},
-    [RECOVERY_SEARCHING] = {"searching", TO(RECOVERY_LOADING) | TO(RECOVERY_FINISHED) |
-                                             TO(RECOVERY_REFUSING) | TO(RECOVERY_DAMAGED)},
+                            TO(RECOVERY_APPLYING) | TO(RECOVERY_SEARCHING) | TO_FAILURE},
+    [RECOVERY_SEARCHING] = {"searching", TO(RECOVERY_COMPLETING) | TO_FAILURE},
+    [RECOVERY_COMPLETING] = {"completing", TO(RECOVERY_FINISHED) | TO_FAILURE},
     [RECOVERY_FINISHED] = {"finished", 0},
     [RECOVERY_REFUSING] = {"refusing", 0},
     [RECOVERY_DAMAGED] = {"damaged", 0},
@@ -141,6 +145,8 @@ static void on_listed(struct recovery *recovery, const struct disk_done *done,
     recovery->files = arena_array(recovery->arena, struct found_file, done->listed_count + 1);
     for (uint32_t i = 0; i < done->listed_count; i++) {
         const struct disk_listed *listed = &done->listed[i];
+        recovery->has_sorted_files |= listed->file.kind == DISK_SORTED;
+        if (listed->file.kind == DISK_SORTED) continue;
         recovery->files[recovery->file_count++] =
             (struct found_file){.file = listed->file, .bytes = listed->size};
         recovery->totals.file_bytes += listed->size;
@@ -276,7 +282,7 @@ static enum status confirm_items(struct recovery *recovery) {
     return STATUS_OK;
 }
 
-void recovery_log_done(struct recovery *recovery, struct effects *out) {
+void recovery_log_done(struct recovery *recovery) {
     struct redo *redo = recovery->options.redo;
     if (!redo_recovered_is_whole(redo)) {
         recovery_damaged(recovery,
@@ -292,7 +298,7 @@ void recovery_log_done(struct recovery *recovery, struct effects *out) {
         recovery_damaged(recovery, "the redo log is damaged: a record cannot be applied");
         return;
     }
-    finish(recovery, out);
+    machine_move(&recovery->machine, RECOVERY_COMPLETING);
 }
 
 void recovery_restart(struct recovery *recovery, struct effects *out) {
@@ -300,6 +306,7 @@ void recovery_restart(struct recovery *recovery, struct effects *out) {
     CHECK(recovery->files[recovery->place.file_index].is_bad);
     recovery->totals.checkpoints_damaged++;
     recovery->options.sink.forget(recovery->options.sink.context);
+    checkpoint_forget_loaded(recovery->options.checkpoint);
     redo_recovered_forget(recovery->options.redo);
     recovery_load(recovery, out);
 }
@@ -313,12 +320,7 @@ static enum recovery_outcome outcome(const struct recovery *recovery) {
     return recovery->machine.state == RECOVERY_DAMAGED ? RECOVERY_CORRUPT : RECOVERY_RUNNING;
 }
 
-enum recovery_outcome recovery_step(struct recovery *recovery, const struct event *event,
-                                    struct effects *out) {
-    CHECK(recovery->compressor != NULL);
-    if (event->kind != EVENT_DISK_DONE) return outcome(recovery);
-    const struct disk_done *done = &event->disk_done;
-    if (disk_tag_owner(done->tag) != DISK_TAG_RECOVERY) return outcome(recovery);
+static void on_done(struct recovery *recovery, const struct disk_done *done, struct effects *out) {
     CHECK(done->kind == DISK_LIST || done->kind == DISK_READ);
     recovery->totals.read_bytes += done->bytes.size;
     switch ((enum recovery_state)recovery->machine.state) {
@@ -327,11 +329,50 @@ enum recovery_outcome recovery_step(struct recovery *recovery, const struct even
     case RECOVERY_LOADING: recovery_on_block(recovery, done, out); break;
     case RECOVERY_REPLAYING: recovery_on_batch(recovery, done, out); break;
     case RECOVERY_SEARCHING: recovery_on_searched(recovery, done, out); break;
+    case RECOVERY_RESTORING:
+    case RECOVERY_APPLYING:
+    case RECOVERY_COMPLETING:
     case RECOVERY_FINISHED:
     case RECOVERY_REFUSING:
     case RECOVERY_DAMAGED: break;
     }
+}
+
+static bool awaits_sink(const struct recovery *recovery) {
+    const enum recovery_state state = recovery->machine.state;
+    return state == RECOVERY_RESTORING || state == RECOVERY_APPLYING ||
+           state == RECOVERY_COMPLETING;
+}
+
+static void drive_sink(struct recovery *recovery, struct effects *out) {
+    const struct recovery_sink *sink = &recovery->options.sink;
+    const enum status status = recovery->sink_status = sink->catch_up(sink->context);
+    if (status == STATUS_END || status == STATUS_NOT_CACHED) return;
+    if (recovery_is_refusal(status)) {
+        recovery_refuse(recovery, status);
+    } else if (recovery->machine.state == RECOVERY_RESTORING) {
+        recovery_on_restored(recovery, status, out);
+    } else if (status != STATUS_OK) {
+        recovery_damaged(recovery, "the redo log is damaged: a record cannot be applied");
+    } else if (recovery->machine.state == RECOVERY_APPLYING) {
+        machine_move(&recovery->machine, RECOVERY_REPLAYING);
+        recovery_read(recovery, out);
+    } else {
+        finish(recovery, out);
+    }
+}
+
+enum recovery_outcome recovery_step(struct recovery *recovery, const struct event *event,
+                                    struct effects *out) {
+    CHECK(recovery->compressor != NULL);
+    if (event->kind == EVENT_DISK_DONE && disk_tag_owner(event->disk_done.tag) == DISK_TAG_RECOVERY)
+        on_done(recovery, &event->disk_done, out);
+    if (awaits_sink(recovery)) drive_sink(recovery, out);
     return outcome(recovery);
+}
+
+uint64_t recovery_deadline_us(const struct recovery *recovery) {
+    return awaits_sink(recovery) && recovery->sink_status != STATUS_NOT_CACHED ? 0 : UINT64_MAX;
 }
 
 const char *recovery_reason(const struct recovery *recovery) {

@@ -38,6 +38,11 @@ struct recovery_sink {
     /* Applies a log record. `bytes` is the encoded record, or empty for a record that is not
      * replicated, and is valid only during the call. */
     enum status (*apply_record)(void *context, const struct record *record, struct slice bytes);
+    /* Does one step of the work that the items and records so far have left, and returns OK if none
+     * remains. Recovery reads no further until then, which bounds its memory. It calls again at
+     * once after END, and with the next event after NOT_CACHED. DAMAGED blames a sorted file, and
+     * the other errors are those of apply_item. */
+    enum status (*catch_up)(void *context);
 };
 
 struct recovery_options {
@@ -62,10 +67,12 @@ struct recovery;
 struct recovery *recovery_open(struct arena *arena, const struct recovery_options *options,
                                struct effects *out);
 void recovery_close(struct recovery *recovery);
-/* Advances recovery with an EVENT_DISK_DONE that is tagged DISK_TAG_RECOVERY. Each call processes
- * at most 1 MiB, or one batch or block if that is larger. */
+/* Advances recovery. Pass every EVENT_DISK_DONE and EVENT_DEADLINE. Each call processes at most
+ * 1 MiB, or one batch or block if that is larger. */
 enum recovery_outcome recovery_step(struct recovery *recovery, const struct event *event,
                                     struct effects *out);
+/* Returns 0 if recovery_step has work to do now, and otherwise UINT64_MAX. */
+uint64_t recovery_deadline_us(const struct recovery *recovery);
 /* Returns a message for the operator that says which file is damaged and where, or which limit was
  * exceeded. It is empty if recovery has not failed. */
 const char *recovery_reason(const struct recovery *recovery);

@@ -37,9 +37,13 @@ static void without_checkpoint(struct recovery *recovery, uint32_t bad_count, st
         replay_from(recovery, recovery->options.redo->map.segment_bytes, out);
         return;
     }
+    if (recovery->has_sorted_files) {
+        recovery_damaged(recovery, "the redo log and the checkpoints are missing");
+        return;
+    }
     recovery->end_lsn = 0; /* the directory is empty */
     recovery->last_file = UINT32_MAX;
-    recovery_log_done(recovery, out);
+    recovery_log_done(recovery);
 }
 
 static void load_read(struct recovery *recovery, struct effects *out) {
@@ -79,7 +83,6 @@ void recovery_load(struct recovery *recovery, struct effects *out) {
 }
 
 static void load_failed(struct recovery *recovery, struct effects *out) {
-    CHECK(recovery->machine.state == RECOVERY_LOADING);
     CHECK(!recovery->files[recovery->checkpoint_file].is_bad);
     recovery->files[recovery->checkpoint_file].is_bad = true;
     recovery->place.file_index = recovery->checkpoint_file;
@@ -125,9 +128,11 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_FLOOR: return redo_recovered_floor(recovery->options.redo, &item->floor);
     case ITEM_SHARD: status = begin_shard(recovery, &item->shard); break;
     case ITEM_SHARD_END: status = end_shard(recovery, &item->shard_end); break;
+    case ITEM_FILE:
+        if (recovery->is_in_shard) break;
+        return checkpoint_adopt_older_file(recovery->options.checkpoint, &item->file);
     case ITEM_HEAD:
     case ITEM_TABLE:
-    case ITEM_ROW:
     case ITEM_PREPARED:
     case ITEM_PART:
     case ITEM_OUTCOME:
@@ -215,6 +220,13 @@ void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
         load_read(recovery, out);
     } else {
         CHECK(recovery->tail.end_lsn > 0);
-        replay_from(recovery, recovery->head.start_lsn, out);
+        machine_move(&recovery->machine, RECOVERY_RESTORING);
     }
+}
+
+void recovery_on_restored(struct recovery *recovery, enum status status, struct effects *out) {
+    if (status == STATUS_OK)
+        replay_from(recovery, recovery->head.start_lsn, out);
+    else
+        load_failed(recovery, out); /* The older checkpoint may not need the damaged file. */
 }

@@ -10,10 +10,13 @@
 
 enum recovery_state {
     RECOVERY_LISTING,
-    RECOVERY_PROBING,   /* reading the first batch header of every log file */
-    RECOVERY_LOADING,   /* loading a checkpoint */
-    RECOVERY_REPLAYING, /* replaying the log, batch by batch */
-    RECOVERY_SEARCHING, /* reading past the log's end to tell a torn tail from damage */
+    RECOVERY_PROBING,    /* reading the first batch header of every log file */
+    RECOVERY_LOADING,    /* loading a checkpoint */
+    RECOVERY_RESTORING,  /* the sink loads the rows of the checkpoint */
+    RECOVERY_APPLYING,   /* the sink applies the records so far, before the next read */
+    RECOVERY_REPLAYING,  /* replaying the log, batch by batch */
+    RECOVERY_SEARCHING,  /* reading past the log's end to tell a torn tail from damage */
+    RECOVERY_COMPLETING, /* the sink applies the last records */
     RECOVERY_FINISHED,
     RECOVERY_REFUSING,
     RECOVERY_DAMAGED,
@@ -41,6 +44,7 @@ struct recovery {
     struct compressor *compressor;
     struct found_file *files; /* sorted by kind and number */
     uint32_t file_count;
+    bool has_sorted_files; /* `files` omits them */
     struct recovery_place place;
     uint64_t bytes_wanted; /* minimum size of the next read, to get a whole block or batch */
     /* Loading the checkpoint. */
@@ -60,6 +64,7 @@ struct recovery {
     /* The index of the file that is being searched for evidence that the log once extended further.
      */
     uint32_t search_file;
+    enum status sink_status; /* the last result of sink.catch_up */
     const char *reason;
     enum status refusal; /* which limit was exceeded, or UNSUPPORTED for another format */
     struct recovery_totals totals;
@@ -82,13 +87,15 @@ static inline bool recovery_is_refusal(enum status status) {
 void recovery_load(struct recovery *recovery, struct effects *out);
 void recovery_on_block(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);
+/* Continues after the sink has loaded the rows of the checkpoint, or has found damage. */
+void recovery_on_restored(struct recovery *recovery, enum status status, struct effects *out);
 void recovery_replay(struct recovery *recovery, struct effects *out);
 void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
                        struct effects *out);
 void recovery_on_searched(struct recovery *recovery, const struct disk_done *done,
                           struct effects *out);
-/* Finishes recovery after the whole log has been read, and opens the log for writing. */
-void recovery_log_done(struct recovery *recovery, struct effects *out);
+/* Lets the sink apply the last records, after the whole log has been read. */
+void recovery_log_done(struct recovery *recovery);
 /* Makes the shards discard what they loaded from a damaged checkpoint, and starts loading again
  * without that file. */
 void recovery_restart(struct recovery *recovery, struct effects *out);

@@ -52,7 +52,7 @@ static void search_read(struct recovery *recovery, struct effects *out) {
     if (recovery->search_file == recovery->file_count) {
         /* No file shows that the log was ever durable past its present end, so any bytes there are
          * only an incomplete write (RECOVERY-REPLAY-3). */
-        recovery_log_done(recovery, out);
+        recovery_log_done(recovery);
         return;
     }
     uint32_t segment_bytes = recovery->options.redo->map.segment_bytes;
@@ -136,14 +136,15 @@ void recovery_on_searched(struct recovery *recovery, const struct disk_done *don
 
 /* ---- replaying ---- */
 
-static void replay_read(struct recovery *recovery, struct effects *out) {
+/* Prepares the next read, which begins when the sink has caught up. */
+static void replay_read(struct recovery *recovery) {
     CHECK(recovery->machine.state == RECOVERY_REPLAYING);
     CHECK(recovery->place.file_index < recovery->file_count);
     uint64_t offset = recovery->lsn - recovery->files[recovery->place.file_index].first.lsn;
     uint64_t left = recovery->options.redo->map.segment_bytes - offset;
     recovery->place.offset = offset;
     recovery->place.size = MIN(left, MAX(recovery->bytes_wanted, RECOVERY_READ_BYTES));
-    recovery_read(recovery, out);
+    machine_move(&recovery->machine, RECOVERY_APPLYING);
 }
 
 /* Handles the case that no intact batch is at recovery->lsn. Continues in the next segment if that
@@ -162,7 +163,7 @@ static void replay_gap(struct recovery *recovery, struct effects *out) {
     recovery->place.file_index = next;
     recovery->lsn = recovery->files[next].first.lsn;
     recovery->bytes_wanted = 0;
-    replay_read(recovery, out);
+    replay_read(recovery);
 }
 
 void recovery_replay(struct recovery *recovery, struct effects *out) {
@@ -173,7 +174,7 @@ void recovery_replay(struct recovery *recovery, struct effects *out) {
     recovery->bytes_wanted = 0;
     if (file < recovery->file_count) {
         recovery->last_file = recovery->place.file_index = file;
-        replay_read(recovery, out);
+        replay_read(recovery);
         return;
     }
     /* No file holds the segment in which the replay starts. Without a checkpoint that is not
@@ -302,6 +303,6 @@ void recovery_on_batch(struct recovery *recovery, const struct disk_done *done,
         replay_gap(recovery, out);
     } else {
         CHECK(recovery->lsn > lsn || recovery->bytes_wanted > wanted);
-        replay_read(recovery, out);
+        replay_read(recovery);
     }
 }

@@ -159,7 +159,8 @@ struct redo *redo_open(struct arena *arena, const struct redo_options *options) 
     struct redo *redo = arena_new(arena, struct redo);
     redo->options = *options;
     if (options->segment_bytes == 0) redo->options.segment_bytes = REDO_SEGMENT_BYTES;
-    if (options->held_bytes == 0) redo->options.held_bytes = REDO_HELD_BYTES;
+    if (options->held_bytes == 0) redo->options.held_bytes = UINT64_MAX;
+    redo->room_bytes = UINT64_MAX;
     uint32_t segment_bytes = redo->options.segment_bytes;
     CHECK(segment_bytes >= REDO_SEGMENT_BYTES_MIN && segment_bytes % REDO_PAGE_BYTES == 0);
     CHECK(segment_bytes / 4 + redo_record_bytes_max(redo) + BATCH_HEADER_BYTES + FILL_SPARE_BYTES <=

@@ -38,6 +38,9 @@ enum disk_tag_owner {
     DISK_TAG_CHECKPOINT = 2,
     DISK_TAG_RECOVERY = 3,
     DISK_TAG_SPACE = 4,
+    DISK_TAG_LSM = 5,
+    DISK_TAG_COPY_SEND = 6,
+    DISK_TAG_COPY_FETCH = 7,
 };
 static inline uint8_t disk_tag_owner(uint64_t tag) { return (uint8_t)(tag >> 56); }
 static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
@@ -53,14 +56,13 @@ static inline uint64_t disk_tag(enum disk_tag_owner owner, uint64_t number) {
 #define REDO_QUIET_US    10000
 #define REDO_SHARDS_MAX  (SHARDS_MAX + 1) /* includes shard 0, the store itself */
 #define REDO_READERS_MAX (SHARDS_MAX * (GROUP_NODES_MAX - 1 + BINLOG_MEMBERS_MAX))
-#define REDO_HELD_BYTES  (4 * GIB) /* most log that is retained for a lagging reader */
-#define REDO_READ_BYTES  MIB       /* usual size of a reader's disk read */
+#define REDO_READ_BYTES  MIB /* usual size of a reader's disk read */
 
 struct redo;
 
 struct redo_options {
     uint32_t segment_bytes;      /* 0: REDO_SEGMENT_BYTES; a multiple of 4096 */
-    uint64_t held_bytes;         /* 0: REDO_HELD_BYTES */
+    uint64_t held_bytes;         /* a further limit for redo_held_bytes_max, or 0 */
     struct chunk_source *source; /* supplies the memory for buffers */
 };
 
@@ -164,8 +166,12 @@ void redo_keep(struct redo *redo, uint16_t shard, uint64_t position, uint64_t by
 bool redo_has_position(const struct redo *redo, uint16_t shard, uint64_t position);
 /* Declares that no retained checkpoint needs the records below `lsn`. Segments that lie wholly
  * below it, and that no reader needs, are recycled or removed. A reader that lags by more than
- * held_bytes stops holding segments and fails with NOT_FOUND. */
+ * redo_held_bytes_max stops holding segments and fails with NOT_FOUND. */
 void redo_trim(struct redo *redo, uint64_t lsn, struct effects *out);
+/* Returns how much log is retained for a lagging reader. It is half of the disk space that is free
+ * or taken by the log, as of the last redo_on_free_space. */
+uint64_t redo_held_bytes_max(const struct redo *redo);
+void redo_on_free_space(struct redo *redo, uint64_t free_bytes);
 
 /* ---- reading old records for a replica that is catching up (R4) ---- */
 

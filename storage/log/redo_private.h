@@ -83,6 +83,7 @@ struct redo_reader {
 
 struct redo {
     struct redo_options options;
+    uint64_t room_bytes; /* the disk space that is free or taken by the log */
     struct redo_map map;
     struct machine writer; /* enum redo_writer_state */
     struct redo_slot slots[REDO_SLOTS_MAX];

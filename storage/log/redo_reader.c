@@ -70,6 +70,19 @@ uint64_t redo_reader_distance(const struct redo *redo, uint32_t reader_index) {
     return reader->is_lost ? UINT64_MAX : redo->append_lsn - reader->lsn;
 }
 
+void redo_on_free_space(struct redo *redo, uint64_t free_bytes) {
+    redo->room_bytes = free_bytes + redo_space_bytes_since(redo, 0);
+}
+
+uint64_t redo_held_bytes_max(const struct redo *redo) {
+    const uint64_t segment_bytes = redo->map.segment_bytes;
+    /* LSNs skip the unused end of a segment, so even a prompt reader may lag by one. Writes would
+     * stop if the table of segments became full. */
+    const uint64_t bytes = MIN(MAX(redo->room_bytes / 2, 2 * segment_bytes),
+                               segment_bytes * REDO_SEGMENTS_MAX / 4 * 3);
+    return MIN(bytes, redo->options.held_bytes);
+}
+
 /* The result is one segment before the slowest reader, because a replica may ask again for records
  * that it was just sent (REDO-READER-3). */
 uint64_t redo_readers_hold(struct redo *redo) {
@@ -78,7 +91,7 @@ uint64_t redo_readers_hold(struct redo *redo) {
         struct redo_reader *reader = &redo->readers[i];
         if (!reader->is_open && !reader->is_reading) continue;
         CHECK(reader->lsn > 0 && reader->lsn <= redo->append_lsn);
-        bool is_far = redo->append_lsn - reader->lsn > redo->options.held_bytes;
+        bool is_far = redo->append_lsn - reader->lsn > redo_held_bytes_max(redo);
         if (is_far && !reader->holds_nothing) reader->is_lost = true;
         if ((reader->is_lost || reader->holds_nothing) && !reader->is_reading) continue;
         lsn = MIN(lsn, reader->lsn - MIN(reader->lsn, redo->map.segment_bytes));

@@ -1,4 +1,4 @@
-/* storage/log/space.h: keeps enough disk space for the redo log and the next checkpoint (D6).
+/* storage/log/space.h: keeps enough disk space for the log, a checkpoint and a compaction (D6).
  *
  * The store asks for the current level (enum disk_level) and refuses writes accordingly. It also
  * lets this module decide when a checkpoint may or must begin. space.c describes the design.
@@ -13,20 +13,17 @@ struct space;
 struct space_options {
     struct redo *redo;
     struct checkpoint *checkpoint;
+    struct lsm *lsm;
     uint64_t reserve_bytes; /* disk space to preallocate for the log; 0 disables all checks */
 };
 struct space *space_open(struct arena *arena, const struct space_options *options);
 
-/* What the store knows about the size of its next checkpoint. */
-struct space_rows {
-    uint64_t memory_bytes; /* the memory that all rows and indexes use */
-    bool has_unlogged;     /* rows are being copied from a primary, and bypass the log */
-};
 /* Returns whether space_measure should be called now. Ask at the end of each turn. The module has
  * no deadline of its own, because the store's heartbeats are frequent enough. */
 bool space_is_due(const struct space *space, uint64_t now_us);
-/* Starts to measure the free disk space, and to resize the space that is held in reserve. */
-void space_measure(struct space *space, struct space_rows rows, uint64_t now_us,
+/* Starts to measure the free disk space, and to resize the space that is held in reserve.
+ * `memory_bytes` is the memory that all rows and indexes use. */
+void space_measure(struct space *space, uint64_t memory_bytes, uint64_t now_us,
                    struct effects *out);
 /* Handles a finished measurement of the disk, which may change which writes are refused. */
 void space_on_measured(struct space *space, const struct event *event, struct effects *out);

@@ -15,6 +15,7 @@
 #include "row/format/stub.h"
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
@@ -257,6 +258,8 @@ void import_on_step(struct shard *shard, const struct message *message, struct e
 
 static void import_acknowledge(struct shard *shard, struct effects *out) {
     struct move_import *import = &shard->move->import;
+    /* Withholding the acknowledgement closes the source's window, which pauses the copy (L9). */
+    if (fragments_await_room(shard->fragments, LSM_PRESSED) != STATUS_OK) return;
     uint64_t before = import->stored;
     while (import->stored < import->accepted) {
         uint32_t place = (import->stored + 1) % MOVE_WINDOW_STEPS;

@@ -16,6 +16,7 @@
  */
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
@@ -155,6 +156,7 @@ enum status move_apply_step(struct shard *shard, const struct record *record, st
 }
 
 enum status move_apply_import(struct shard *shard, const struct record *record) {
+    if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
     /* A lack of memory may leave the record partly applied (STATE-LOG-3). */
     shard->log.reach = MAX(shard->log.reach, record->position);
     struct reader rows = reader_of(record->import.rows);

@@ -43,6 +43,7 @@ struct move_purge {
     struct bucket_set stale;   /* buckets no longer owned or imported, but not yet deleted */
     struct bucket_set passing; /* the subset of `stale` that the running scan deletes */
     struct move_walk walk;
+    uint64_t generation; /* the flush that follows the scan, or 0 (PURGE-3) */
     uint64_t resume_us;
 };
 

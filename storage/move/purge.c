@@ -9,11 +9,13 @@
  *       (STORAGE-MOVE-4). The primary accepts only buckets that it has purged itself, so backups
  *       rarely wait.
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
- *       rows that the scan found after their bucket had returned, but then imports them again.
+ *       rows that reached the files after their bucket had returned, but then imports them again.
+ *   (PURGE-3) A bucket stays stale until the sorted files have the tombstones of its rows.
  */
 #include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_persist.h"
 
 #define PURGE_DELAY_US 100000
 /* The pause for each row while the node serves clients, and the pause when a row cannot be removed
@@ -41,6 +43,7 @@ void purge_forget(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     purge->stale = (struct bucket_set){0};
     walk_reset(&purge->walk);
+    purge->generation = 0;
     if (purge->machine.state != PURGE_CLEAN) machine_move(&purge->machine, PURGE_CLEAN);
 }
 
@@ -74,6 +77,7 @@ static void purge_end_pass(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     bucket_set_subtract(&purge->stale, &purge->passing);
     walk_reset(&purge->walk);
+    purge->generation = 0;
     ledger_hide(shard);
     if (bucket_set_is_empty(&purge->stale))
         machine_move(&purge->machine, PURGE_CLEAN);
@@ -81,9 +85,12 @@ static void purge_end_pass(struct shard *shard) {
         purge_wait(shard);
 }
 
-/* Removes one chunk of rows. Returns FULL or BUSY if the next row cannot be removed yet. */
-static enum status purge_chunk(struct shard *shard) {
+/* Removes one chunk of rows. Returns FULL or BUSY if the next row cannot be removed yet, and
+ * NOT_CACHED if it waits for the LSM tree. */
+static enum status purge_chunk(struct shard *shard, enum lsm_pressure limit) {
     struct move_purge *purge = &shard->move->purge;
+    if (purge->generation == 0 && fragments_await_room(shard->fragments, limit) != STATUS_OK)
+        return STATUS_NOT_CACHED;
     if (purge->machine.state == PURGE_WAITING) {
         machine_move(&purge->machine, PURGE_PASSING);
         purge->passing = purge->stale;
@@ -96,17 +103,20 @@ static enum status purge_chunk(struct shard *shard) {
         if (status != STATUS_END) return status;
         walk_end_fragment(&purge->walk);
     }
-    if (status == STATUS_END) purge_end_pass(shard);
-    return STATUS_OK;
+    if (status != STATUS_END) return STATUS_OK;
+    purge->walk.is_done = true;
+    status = fragments_await_flush(shard->fragments, &purge->generation);
+    if (status == STATUS_OK) purge_end_pass(shard);
+    return status;
 }
 
 /* Deletion waits while the primary copies the shard here, which may bring more rows to delete. */
 static bool purge_may_work(const struct shard *shard) {
-    return move_has_stale_rows(shard) && backup_replica_follows_log(shard);
+    return move_has_stale_rows(shard) && backup_replica_follows_log(shard) && !shard->is_loading;
 }
 
 bool move_make_room(struct shard *shard) {
-    return purge_may_work(shard) && purge_chunk(shard) == STATUS_OK;
+    return purge_may_work(shard) && purge_chunk(shard, LSM_STALLED) == STATUS_OK;
 }
 
 enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) {
@@ -116,15 +126,16 @@ enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) 
         bucket_set_subtract(&shard->move->purge.passing, buckets);
         return STATUS_OK;
     }
-    return purge_chunk(shard) == STATUS_FULL ? STATUS_FULL : STATUS_END;
+    const enum status status = purge_chunk(shard, LSM_STALLED);
+    return status == STATUS_FULL || status == STATUS_NOT_CACHED ? status : STATUS_END;
 }
 
 void purge_work(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     struct store_common *store = shard->store;
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
-    enum status status = purge_chunk(shard);
-    if (purge->machine.state != PURGE_PASSING) return;
+    enum status status = purge_chunk(shard, LSM_PRESSED);
+    if (status == STATUS_NOT_CACHED || purge->machine.state != PURGE_PASSING) return;
     /* Slow down for client traffic, unless memory is short and the clients need it freed. */
     bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE &&
                   !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT);

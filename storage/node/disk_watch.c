@@ -22,6 +22,7 @@
 
 #include "base/planted.h"
 #include "row/json/json_build.h"
+#include "storage/lsm/lsm.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/replica.h"
 
@@ -30,6 +31,9 @@
 #define PROBES_NEEDED 5
 #define SHARED_FACTOR 10
 #define FORGET_BEATS  10 /* a report that is not repeated for this long is forgotten */
+
+/* The values of disk_report.is_damaged. */
+enum { FILES_UNCHECKED, FILES_DAMAGED, FILES_VERIFIED };
 
 static void disk_log(const struct group_disk *disk, enum log_level level, const char *text,
                      struct effects *out) {
@@ -61,16 +65,19 @@ static void disks_sum_up(struct group_disks *disks) {
 static void report_send(struct store *store, struct effects *out) {
     const struct group_disk *own = &store->common.disks.own;
     struct disk_watch *watch = &store->disk_watch;
-    bool is_troubled =
-        own->level != DISK_AMPLE || own->waited_beats >= SLOW_BEATS || watch->recovery_probes > 0;
-    if (!is_troubled && !watch->was_troubled) return;
-    watch->was_troubled = is_troubled;
+    bool is_troubled = own->level != DISK_AMPLE || own->waited_beats >= SLOW_BEATS ||
+                       watch->recovery_probes > 0 || own->backlog_percent > 0 || own->is_damaged;
+    if (!is_troubled && !own->is_verified && !watch->was_troubled) return;
+    watch->was_troubled = is_troubled || own->is_verified;
+    const uint8_t undamaged = own->is_verified ? FILES_VERIFIED : FILES_UNCHECKED;
     for (uint32_t i = 0; i < store->agent.peer_count; i++)
         agent_message(store, MESSAGE_DISK_REPORT, store->agent.peers[i].node, out)->disk_report =
             (struct disk_report){.level = (uint8_t)own->level,
                                  .waited_beats = own->waited_beats,
                                  .wait_number = own->wait_number,
                                  .has_stalled = watch->recovery_probes > 0,
+                                 .backlog = own->backlog_percent,
+                                 .is_damaged = own->is_damaged ? FILES_DAMAGED : undamaged,
                                  .disk_id = store->common.options.disk_id,
                                  .description = slice_of_text(own->description)};
 }
@@ -103,6 +110,9 @@ static bool own_on_beat(struct store *store, struct effects *out) {
     bool still_waits = progress.is_waiting && progress.done_count == own->wait_number;
     own->waited_beats = still_waits ? own->waited_beats + 1 : 0;
     own->wait_number = progress.done_count;
+    /* The backlog peaks before the end of each flush, so writers follow its moving average. */
+    own->backlog_percent =
+        (uint8_t)((3 * own->backlog_percent + lsm_backlog_percent(store->common.lsm)) / 4);
     watch->sync_count = progress.sync_count;
     if (own->waited_beats == STALL_BEATS) {
         if (watch->recovery_probes == 0)
@@ -185,6 +195,9 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
     if (size > 0) memcpy(disk->description, report->description.data, size);
     disk->description[size] = '\0';
     disk->level = MIN(report->level, DISK_EXHAUSTED);
+    disk->backlog_percent = MIN(report->backlog, 100);
+    disk->is_damaged = report->is_damaged == FILES_DAMAGED;
+    disk->is_verified = report->is_damaged == FILES_VERIFIED;
     if (disk->wait_number != report->wait_number) disk->probe_count = 0;
     disk->wait_number = report->wait_number;
     disk->waited_beats = report->waited_beats;

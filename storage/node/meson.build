@@ -1,5 +1,6 @@
 sources = files(
     'agent.c',
+    'damage.c',
     'defragment.c',
     'directory.c',
     'disk_watch.c',

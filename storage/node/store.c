@@ -23,11 +23,14 @@
 #include "storage/feed/feed.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
+#include "storage/lsm/manifest.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/replica/copy_fetch.h"
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
 #include "storage/txn/follower_read.h"
@@ -37,13 +40,17 @@
 
 #define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
 #define WALL_OFFSET_US      1000000 /* how often the driver reads the wall clock for the store */
+/* Each write buffer and the block cache take these fractions of memory_bytes. */
+#define WRITE_BUFFER_SHARE 32
+#define BLOCK_CACHE_SHARE  16
 
 struct checkpoint_scan {
     struct store *store;
     struct arena scan_arena;
     struct shard_items *items; /* the scan of the current shard */
     uint32_t shard_index;
-    bool is_head_done; /* the node's identity and configuration are written */
+    uint32_t copy_index, copy_file_index; /* the next file of an unfinished copy */
+    bool is_head_done;                    /* the node's identity and configuration are written */
     bool is_open;
 };
 
@@ -60,12 +67,34 @@ static bool store_make_room(struct shard *shard) {
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *other = store->shards[i];
-        /* A shard that is receiving a full copy from its primary is skipped, because it must keep
-         * its tombstones until the copy is complete. */
-        bool may_collect = !store->common.is_recovered || backup_replica_follows_log(other);
-        if (other != shard && may_collect && shard_make_room(other)) return true;
+        if (other != shard && shard_make_room(other)) return true;
     }
     return defragment_insist(store);
+}
+
+static void store_open_files(struct store_common *common) {
+    const struct store_options *options = &common->options;
+    const uint64_t buffer_bytes = options->memory_bytes / WRITE_BUFFER_SHARE;
+    const struct lsm_options lsm = {.source = options->source,
+                                    .tag_owner = DISK_TAG_LSM,
+                                    .buffer_bytes = options->write_buffer_bytes != 0
+                                                        ? options->write_buffer_bytes
+                                                        : buffer_bytes,
+                                    .cache_bytes = options->memory_bytes / BLOCK_CACHE_SHARE,
+                                    .block_bytes = options->sorted_block_bytes};
+    common->lsm = lsm_open(&common->store_arena, &lsm);
+    struct checkpoint_options checkpoint = {.redo = common->redo,
+                                            .source = options->source,
+                                            .block_bytes = options->part_bytes,
+                                            .log_bytes_min = options->checkpoint_log_bytes,
+                                            .lsm = common->lsm};
+    if (options->checkpoint_log_bytes == 0) {
+        /* With the log that arrives during a checkpoint, a restart replays about two buffers. */
+        checkpoint.log_bytes_min = buffer_bytes * 3 / 2;
+        checkpoint.retained_bytes_min =
+            options->log_segment_bytes != 0 ? options->log_segment_bytes : REDO_SEGMENT_BYTES;
+    }
+    common->checkpoint = checkpoint_open(&common->store_arena, &checkpoint);
 }
 
 struct store *store_open(const struct store_options *options, uint64_t now_us,
@@ -104,11 +133,9 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
-    struct checkpoint_options checkpoint = {store->common.redo, options->source,
-                                            options->part_bytes, options->checkpoint_log_bytes};
-    store->common.checkpoint = checkpoint_open(&store->common.store_arena, &checkpoint);
+    store_open_files(&store->common);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
-    struct space_options space = {store->common.redo, store->common.checkpoint,
+    struct space_options space = {store->common.redo, store->common.checkpoint, store->common.lsm,
                                   options->disk_reserve_bytes};
     store->space = space_open(&store->common.store_arena, &space);
     agent_open(&store->agent, store);
@@ -123,6 +150,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
 
 static void checkpoint_scan_close(struct store *store) {
     if (!store->checkpoint_scan->is_open) return;
+    if (store->checkpoint_scan->items != NULL) shard_items_end(store->checkpoint_scan->items);
     arena_close(&store->checkpoint_scan->scan_arena);
     store->checkpoint_scan->is_open = false;
 }
@@ -135,6 +163,7 @@ void store_close(struct store *store) {
         for (uint32_t i = 0; i < store->shard_count; i++) shard_close(store->shards[i]);
         if (store->recovery != NULL) recovery_close(store->recovery);
         checkpoint_close(store->common.checkpoint);
+        lsm_close(store->common.lsm);
         redo_close(store->common.redo);
         schedule_close(&store->schedule);
         agent_close(&store->agent);
@@ -263,12 +292,28 @@ void store_on_beat(struct store *store, struct effects *out) {
     if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
     schedule_enter_all(store);
     store_limit_rows(store);
+    damage_on_beat(store, out);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
     for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
+    for (uint32_t i = 0; i < store->shard_count; i++) shard_copy_on_beat(store->shards[i]);
 }
 
 /* ---- checkpoints and disk space ---- */
+
+/* Names the files of unfinished copies, so that a restart keeps them (COPY-FETCH-2). */
+static enum status checkpoint_next_copied(struct checkpoint_scan *scan, struct buffer *items,
+                                          size_t bytes) {
+    for (; scan->copy_index < scan->store->shard_count; scan->copy_index++) {
+        const struct lsm_manifest *files = copy_fetch_files(scan->store->shards[scan->copy_index]);
+        while (files != NULL && scan->copy_file_index < lsm_manifest_file_count(files)) {
+            if (items->size >= bytes) return STATUS_OK;
+            item_append_file(items, files, scan->copy_file_index++);
+        }
+        scan->copy_file_index = 0;
+    }
+    return STATUS_END;
+}
 
 /* Supplies the next items of a checkpoint: first the store's own, and then those of each shard in
  * turn. */
@@ -283,18 +328,21 @@ static enum status checkpoint_next(void *context, struct buffer *items, size_t b
     while (scan->shard_index < store->shard_count) {
         if (scan->items == NULL)
             scan->items = shard_items_begin(&scan->scan_arena, store->shards[scan->shard_index]);
-        if (shard_items_next(scan->items, items, bytes) == STATUS_OK) return STATUS_OK;
+        enum status status = shard_items_next(scan->items, items, bytes);
+        if (status != STATUS_END) return status;
+        checkpoint_pin(store->common.checkpoint, shard_items_take_manifest(scan->items));
+        shard_items_end(scan->items);
         scan->items = NULL;
         scan->shard_index++;
         arena_reset(&scan->scan_arena);
     }
-    return STATUS_END;
+    return checkpoint_next_copied(scan, items, bytes);
 }
 
 static bool store_has_copy_under_way(const struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         enum copy_stage stage = backup_replica_copy_stage(store->shards[i]);
-        if (stage == COPY_DISCARDING || stage == COPY_RECEIVING || stage == COPY_REPLAYING)
+        if (stage == COPY_DISCARDING || stage == COPY_LOADING || stage == COPY_REPLAYING)
             return true;
     }
     return false;
@@ -338,10 +386,7 @@ static void store_drive_checkpoint(struct store *store, const struct event *even
 }
 
 static void store_measure_space(struct store *store, struct effects *out) {
-    struct space_rows rows = {.memory_bytes = store->common.memory.used_bytes};
-    for (uint32_t i = 0; i < store->shard_count; i++)
-        rows.has_unlogged |= !backup_replica_is_complete(store->shards[i]);
-    space_measure(store->space, rows, store->common.now_us, out);
+    space_measure(store->space, store->common.memory.used_bytes, store->common.now_us, out);
 }
 
 static void store_on_space(struct store *store, const struct event *event, struct effects *out) {
@@ -377,7 +422,10 @@ static enum status sink_apply_item(void *context, uint16_t shard_id, const struc
         return STATUS_OK;
     }
     struct shard *shard = store_shard_take(store, shard_id);
-    return shard == NULL ? STATUS_CORRUPT : shard_apply_item(shard, item);
+    enum status status = shard == NULL ? STATUS_CORRUPT : shard_apply_item(shard, item);
+    if (status == STATUS_DAMAGED && item->kind == ITEM_FILE)
+        store->damaged_file = item->file.number;
+    return status;
 }
 
 static enum status sink_apply_record(void *context, const struct record *record,
@@ -395,14 +443,47 @@ static enum status sink_apply_record(void *context, const struct record *record,
     return shard == NULL ? STATUS_CORRUPT : shard_log_recover(shard, record, bytes);
 }
 
+/* Loads rows or applies records in each shard. A lack of memory counts only when all other shards
+ * have caught up, because their records may free some. */
+static enum status sink_catch_up(void *context) {
+    struct store *store = context;
+    enum status progress = STATUS_OK, lack = STATUS_OK;
+    /* Another node's files must stay as they are (DIRECTORY-2). */
+    if (store->common.stop_reason != NULL) return STATUS_NOT_CACHED;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        const bool is_loading = shard->is_loading;
+        const enum status status = is_loading ? shard_load_rows(shard) : shard_log_replay(shard);
+        if (status == STATUS_END || status == STATUS_NOT_CACHED) {
+            if (progress != STATUS_END) progress = status;
+        } else if (status == STATUS_FULL) {
+            lack = status;
+        } else if (status != STATUS_OK) {
+            if (status == STATUS_DAMAGED) store->damaged_file = lsm_damaged_file(store->common.lsm);
+            return status;
+        }
+    }
+    return progress != STATUS_OK ? progress : lack;
+}
+
 static struct recovery_sink store_recovery_sink(struct store *store) {
-    return (struct recovery_sink){store, sink_forget, sink_apply_item, sink_apply_record};
+    return (struct recovery_sink){store, sink_forget, sink_apply_item, sink_apply_record,
+                                  sink_catch_up};
 }
 
 static void store_recovered(struct store *store, struct effects *out) {
+    if (recovery_totals(store->recovery).checkpoints_damaged > 0) {
+        effects_log(
+            out, LOG_LEVEL_WARNING,
+            SLICE_LITERAL("the newest checkpoint or one of its sorted files is damaged. The "
+                          "daemon has recovered from the previous one. Check the disk."));
+        /* No intact checkpoint is spare now, and the damaged one names reusable file numbers. */
+        store_want_checkpoint(&store->common);
+    }
     recovery_close(store->recovery);
     store->recovery = NULL;
     store->common.is_recovered = true;
+    lsm_on_recovered(store->common.lsm);
     for (uint32_t i = 0; i < store->shard_count; i++) {
         struct shard *shard = store->shards[i];
         CHECK(shard->log.appended == redo_appended_position(store->common.redo, shard->id));
@@ -414,13 +495,30 @@ static void store_recovered(struct store *store, struct effects *out) {
     if (space_is_due(store->space, store->common.now_us)) store_measure_space(store, out);
 }
 
+/* Frees the space of the sorted files that the crash has left, as soon as the replay needs some.
+ * After a fallback they include those of the newer checkpoint. An operator may be able to repair
+ * that one if the replay fails, so they stay as long as the disk has room. */
+static void store_release_unclaimed(struct store *store) {
+    const struct lsm_disk_usage usage = lsm_disk_usage(store->common.lsm);
+    const bool has_fallen_back = recovery_totals(store->recovery).checkpoints_damaged > 0;
+    if (has_fallen_back ? usage.is_flush_failing : usage.buffered_bytes > 0)
+        lsm_on_recovered(store->common.lsm);
+}
+
 static void store_recover(struct store *store, const struct event *event, struct effects *out) {
     CHECK(store->recovery != NULL);
+    if (event->kind == EVENT_DISK_DONE) {
+        const struct disk_done *done = &event->disk_done;
+        if (disk_tag_owner(done->tag) == DISK_TAG_LSM)
+            lsm_on_disk_done(store->common.lsm, done, out);
+        else if (done->kind == DISK_LIST && done->status == STATUS_OK)
+            lsm_on_listed(store->common.lsm, done->listed, done->listed_count);
+    }
     enum recovery_outcome outcome = recovery_step(store->recovery, event, out);
     /* Another node's or cluster's files (DIRECTORY-2). */
     if (store->common.stop_reason != NULL) return;
     switch (outcome) {
-    case RECOVERY_RUNNING: return;
+    case RECOVERY_RUNNING: store_release_unclaimed(store); return;
     case RECOVERY_DONE: store_recovered(store, out); return;
     case RECOVERY_REFUSED:
         store_stop(&store->common,
@@ -431,6 +529,10 @@ static void store_recover(struct store *store, const struct event *event, struct
         /* A store never serves from a damaged log (D3). It registers all the same, because only the
          * controller knows whether another replica has its rows. */
         store->directory.damage = recovery_reason(store->recovery);
+        if (store->damaged_file != 0)
+            store->directory.damage = arena_printf(
+                &store->common.store_arena, "the file sorted/%020lu.sorted is damaged or missing",
+                (unsigned long)store->damaged_file);
         effects_log(out, LOG_LEVEL_ERROR, slice_of_text(store->directory.damage));
         agent_begin(store, out);
         effects_deadline(out, agent_deadline(store));
@@ -536,6 +638,23 @@ static void store_on_log_moved(struct store *store, struct effects *out) {
     }
 }
 
+/* Retries all work that waits for the LSM trees. */
+static void store_wake_tree_waiters(struct store *store, struct effects *out) {
+    store->pressure = LSM_RELAXED;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        struct shard *shard = store->shards[i];
+        if (!fragments_take_waiting(shard->fragments)) continue;
+        schedule_enter(store, shard);
+        shard_on_tree(shard, out);
+    }
+}
+
+static struct shard *store_enter_copy(struct store *store, const struct disk_done *done) {
+    struct shard *shard = store_shard(store, (uint16_t)(done->tag >> COPY_TAG_SHARD_SHIFT));
+    schedule_enter(store, shard);
+    return shard;
+}
+
 static void store_on_disk_done(struct store *store, const struct event *event,
                                struct effects *out) {
     switch ((enum disk_tag_owner)disk_tag_owner(event->disk_done.tag)) {
@@ -550,6 +669,16 @@ static void store_on_disk_done(struct store *store, const struct event *event,
         return;
     case DISK_TAG_CHECKPOINT: store_drive_checkpoint(store, event, out); return;
     case DISK_TAG_SPACE: store_on_space(store, event, out); return;
+    case DISK_TAG_LSM:
+        lsm_on_disk_done(store->common.lsm, &event->disk_done, out);
+        store_wake_tree_waiters(store, out);
+        return;
+    case DISK_TAG_COPY_SEND:
+        replica_on_piece_read(store_enter_copy(store, &event->disk_done), &event->disk_done, out);
+        return;
+    case DISK_TAG_COPY_FETCH:
+        copy_fetch_on_disk_done(store_enter_copy(store, &event->disk_done), &event->disk_done, out);
+        return;
     case DISK_TAG_RECOVERY: return; /* a late completion from the finished recovery */
     }
 }
@@ -560,6 +689,8 @@ static void store_on_deadline(struct store *store, const struct event *event, st
     bool is_turn_end = store->schedule.is_turn_end_due;
     agent_on_deadline(store, out);
     drain_on_deadline(store, out);
+    /* The pressure can fall without a disk operation, as when a file only changes its level. */
+    if (lsm_pressure(store->common.lsm) < store->pressure) store_wake_tree_waiters(store, out);
     schedule_on_deadline(store, out);
     if (is_turn_end) schedule_turn_end(store, out);
     redo_step(store->common.redo, event, out);
@@ -570,6 +701,9 @@ static void store_on_deadline(struct store *store, const struct event *event, st
 
 static void store_end_step(struct store *store, struct effects *out) {
     schedule_end_step(store, out);
+    const enum lsm_pressure pressure = lsm_pressure(store->common.lsm);
+    store->pressure = MAX(store->pressure, pressure);
+    lsm_end_step(store->common.lsm, store->common.now_us, out);
     effects_deadline(out, agent_deadline(store));
     effects_deadline(out, redo_deadline_us(store->common.redo));
     effects_deadline(out, defragment_deadline(store));
@@ -611,6 +745,22 @@ static void store_on_message_recovering(struct store *store, const struct messag
         store_refuse(message, out);
 }
 
+static void store_step_recovering(struct store *store, const struct event *event,
+                                  struct effects *out) {
+    if (event->kind == EVENT_MESSAGE) {
+        store_on_message_recovering(store, event->message, out);
+    } else {
+        redo_step(store->common.redo, event, out);
+        store_recover(store, event, out);
+    }
+    if (store->common.is_recovered) {
+        store_end_step(store, out);
+    } else if (store->common.stop_reason == NULL && store->directory.damage == NULL) {
+        lsm_end_step(store->common.lsm, store->common.now_us, out);
+        effects_deadline(out, recovery_deadline_us(store->recovery));
+    }
+}
+
 void store_step(struct store *store, const struct event *event, struct effects *out) {
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
@@ -621,19 +771,14 @@ void store_step(struct store *store, const struct event *event, struct effects *
     const struct event nothing = {.now_us = event->now_us, .kind = EVENT_DEADLINE};
     if (event->kind == EVENT_MESSAGE && leader_is_concerned(event->message) &&
         !agent_follow_leader(store, event->message, out)) {
-        if (!store->common.is_recovered && store->directory.damage == NULL) return;
         event = &nothing;
     }
     if (store->common.is_recovered) {
         store_step_recovered(store, event, out);
     } else if (store->directory.damage != NULL) {
         store_step_damaged(store, event, out);
-    } else if (event->kind == EVENT_MESSAGE) {
-        store_on_message_recovering(store, event->message, out);
     } else {
-        redo_step(store->common.redo, event, out);
-        store_recover(store, event, out);
-        if (store->common.is_recovered) store_end_step(store, out);
+        store_step_recovering(store, event, out);
     }
     if (store->common.stop_reason != NULL)
         effects_stop_as(out, store->common.stop_kind, store->common.stop_reason);
@@ -689,6 +834,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "garbage_bytes", fragments_garbage_bytes(shard->fragments));
     json_add_number(&json, "backup_reads", follower_read_count(shard));
     orphan_resolver_describe(shard, &json);
+    copy_fetch_describe(shard, &json);
     compare_describe(shard, &json);
     retirement_describe(shard, &json);
     hand_over_describe(shard, &json);
@@ -732,11 +878,14 @@ void store_describe(const struct store *store, struct json_builder *json) {
         struct recovery_totals totals = recovery_totals(store->recovery);
         json_add_number(json, "recovery_read_bytes", totals.read_bytes);
         json_add_number(json, "recovery_file_bytes", totals.file_bytes);
+        json_add_number(json, "recovery_loaded_rows", store->common.loaded_rows);
         json_add_number(json, "recovery_records", totals.record_count);
     }
     redo_describe(store->common.redo, json);
     checkpoint_describe(store->common.checkpoint, json);
+    lsm_describe(store->common.lsm, json);
     space_describe(store->space, json);
+    damage_describe(store, json);
     disk_watch_describe(store, json);
     json_add(json, "shards", &shards.value);
 }

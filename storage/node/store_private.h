@@ -2,7 +2,9 @@
 #ifndef STORAGE_NODE_STORE_PRIVATE_H
 #define STORAGE_NODE_STORE_PRIVATE_H
 
+#include "storage/lsm/lsm.h"
 #include "storage/node/agent.h"
+#include "storage/node/damage.h"
 #include "storage/node/defragment.h"
 #include "storage/node/directory.h"
 #include "storage/node/disk_watch.h"
@@ -17,6 +19,7 @@ struct space;
 struct store {
     struct store_common common; /* the part of the store that its shards can see */
     struct agent agent;
+    struct damage damage;
     struct defragment defragment;
     struct directory directory;
     struct disk_watch disk_watch;
@@ -26,8 +29,10 @@ struct store {
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;
     uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
+    enum lsm_pressure pressure;       /* the highest since the waiting work was last retried */
     struct checkpoint_scan *checkpoint_scan;
     struct recovery *recovery; /* NULL once recovery has finished */
+    uint64_t damaged_file;     /* a sorted file that recovery has found damaged or missing, or 0 */
 };
 
 /* Returns the shard with this id, and creates it if necessary. Returns NULL if the store has too

@@ -20,7 +20,9 @@ struct following *backup_replica_open(struct shard *shard) {
     return following;
 }
 
-void backup_replica_forget(struct shard *shard) { *shard->following = (struct following){0}; }
+void backup_replica_forget(struct shard *shard) {
+    *shard->following = (struct following){.fetch = shard->following->fetch};
+}
 
 void backup_replica_take_over(struct shard *shard) {
     CHECK(shard_leads(shard));
@@ -42,13 +44,17 @@ bool backup_replica_follows_log(const struct shard *shard) {
     case COPY_CHECKPOINTING: return true;
     case COPY_DISCARDING:
     case COPY_EMPTY:
-    case COPY_RECEIVING: return false;
+    case COPY_RECEIVING:
+    case COPY_FETCHING:
+    case COPY_LOADING: return false;
     }
     UNREACHABLE();
 }
 
 void backup_replica_give_up(struct shard *shard) {
-    shard->following->copy_stage = COPY_DISCARDING;
+    const enum copy_stage stage = shard->following->copy_stage;
+    const bool is_empty = stage == COPY_RECEIVING || stage == COPY_FETCHING;
+    shard->following->copy_stage = is_empty ? COPY_EMPTY : COPY_DISCARDING;
     store_want_turn_end(shard->store);
     backup_replica_rejoin(shard);
 }
@@ -65,7 +71,7 @@ void backup_replica_join_again(struct shard *shard) {
     if (following->join_sent_us != following->joined_us) backup_replica_rejoin(shard);
 }
 
-#define COPY_FULL_US 10000000 /* delay before a copy that ran out of memory is requested again */
+#define COPY_RETRY_US 10000000 /* delay after a copy has lacked memory or had a damaged file */
 
 static struct confirm *backup_answer(struct shard *shard, enum status status, struct effects *out) {
     struct following *following = shard->following;
@@ -174,8 +180,6 @@ static void backup_follow(struct shard *shard, const struct message *message) {
     following->confirm_sent = following->synced_sent = 0;
 }
 
-/* The rows of a full copy are read while commits continue. They are consistent once the log is
- * applied up to the newest copied row, and a checkpoint can then save them. */
 void backup_replica_on_applied(struct shard *shard) {
     struct following *following = shard->following;
     if (following->copy_stage != COPY_REPLAYING || shard->log.applied < shard->log.reach) return;
@@ -246,8 +250,12 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
 void backup_replica_join(struct shard *shard, struct effects *out) {
     struct following *following = shard->following;
     uint16_t primary = shard->configured.primary;
+    /* An interrupted copy cannot go on, and would keep the daemon from writing checkpoints. */
+    if (following->copy_stage >= COPY_RECEIVING && following->copy_stage <= COPY_REPLAYING)
+        backup_replica_give_up(shard);
+    if (following->copy_stage == COPY_DISCARDING) return;
     following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
-    if (primary == 0 || primary == shard->store->options.node) return;
+    if (primary == 0 || primary == shard->store->options.node || following->is_leaving) return;
     struct message *message = shard_message(shard, MESSAGE_JOIN, primary, shard->id, out);
     message->join.last_position =
         backup_replica_is_complete(shard) ? shard->log.appended : JOIN_NOTHING;
@@ -339,46 +347,49 @@ void backup_replica_on_joined(struct shard *shard, const struct message *message
 
 /* ---- the copy ---- */
 
-static void backup_answer_part(struct shard *shard, const struct message *message,
-                               enum status status, struct effects *out) {
-    CHECK(message->header.kind == MESSAGE_COPY);
-    struct message *copied = shard_answer(shard, message, MESSAGE_COPIED, out);
-    copied->copied.status = (uint8_t)status;
-    copied->copied.part_number = message->copy.part_number;
-}
-
-bool backup_replica_wants_part(struct shard *shard, const struct message *message,
-                               struct effects *out) {
-    CHECK(message->header.kind == MESSAGE_COPY);
-    const struct copy *copy = &message->copy;
+bool backup_replica_hears_copy(struct shard *shard, const struct message *message) {
     struct following *following = shard->following;
-    if (shard->role.state != SHARD_LEARNER || following->copy_stage != COPY_RECEIVING) return false;
-    if (message->header.term != shard->term) return false;
-    /* Ignore the parts of an earlier copy of the shard, which carry the request id of an earlier
-     * JOIN (BACKUP-REPLICA-5). */
+    if (shard->role.state != SHARD_LEARNER || message->header.term != shard->term) return false;
+    if (following->copy_stage < COPY_RECEIVING || following->copy_stage > COPY_LOADING)
+        return false;
+    /* An earlier copy carries the request id of an earlier JOIN (BACKUP-REPLICA-5). */
     if (message->header.request_id != following->joined_us) return false;
     following->heard_us = shard->store->now_us;
-    if (copy->part_number == following->copy_part + 1) return true;
-    struct message *copied = shard_answer(shard, message, MESSAGE_COPIED, out);
-    copied->copied.part_number = MIN(copy->part_number, following->copy_part);
-    return false; /* the part is a duplicate, or an earlier one was lost */
+    return true;
 }
 
-void backup_replica_on_part(struct shard *shard, const struct message *message, enum status status,
-                            struct effects *out) {
+struct message *backup_replica_copy_message(struct shard *shard, enum message_kind kind,
+                                            struct effects *out) {
+    const struct following *following = shard->following;
+    struct message *message = shard_message(shard, kind, following->node, shard->id, out);
+    message->header.to_incarnation = following->incarnation;
+    message->header.request_id = following->joined_us;
+    return message;
+}
+
+static void backup_postpone_copy(struct shard *shard, enum status status, struct effects *out) {
     struct following *following = shard->following;
-    CHECK(following->copy_stage == COPY_RECEIVING);
-    backup_answer_part(shard, message, status, out);
+    following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
+    following->heard_us = shard->store->now_us + COPY_RETRY_US;
+    const char *text = arena_printf(
+        out->arena, "the copy of shard %u from node %u has failed, and will be repeated. %s",
+        shard->id, following->node,
+        status == STATUS_FULL ? "Start this node with a larger --memory."
+                              : "A file is damaged, so check the disks of both nodes.");
+    effects_log(out, LOG_LEVEL_WARNING, slice_of_text(text));
+}
+
+void backup_replica_end_copy(struct shard *shard, enum status status, struct effects *out) {
+    struct following *following = shard->following;
+    backup_replica_copy_message(shard, MESSAGE_COPIED, out)->copied =
+        (struct copied){(uint8_t)status, following->copy_part};
     if (status != STATUS_OK) {
-        backup_replica_give_up(shard); /* starts over with a new copy */
-        if (status == STATUS_FULL) {   /* wait first, because an immediate retry would fail too */
-            following->join_sent_us = MAX(shard->store->now_us, (uint64_t)1);
-            following->heard_us = shard->store->now_us + COPY_FULL_US;
-        }
+        backup_replica_give_up(shard);
+        if (status != STATUS_BUSY) backup_postpone_copy(shard, status, out);
         return;
     }
-    following->copy_part = message->copy.part_number;
-    if (!message->copy.last) return;
+    CHECK(following->copy_stage == COPY_LOADING);
+    following->heard_us = shard->store->now_us;
     following->copy_stage = COPY_REPLAYING;
     following->matched = shard->log.appended;
     following->is_confirm_owed = true;
@@ -410,11 +421,16 @@ void backup_replica_on_checkpoint(struct shard *shard, struct effects *out) {
  * Otherwise each JOIN would start a new copy and restart that checkpoint, and none would finish. */
 static uint64_t backup_join_at(const struct shard *shard) {
     const struct following *following = shard->following;
-    if (shard->role.state != SHARD_LEARNER || shard->store->is_draining) return UINT64_MAX;
+    if (shard->role.state != SHARD_LEARNER || shard->store->is_draining || following->is_leaving)
+        return UINT64_MAX;
     if (following->copy_stage == COPY_CHECKPOINTING || following->copy_stage == COPY_DISCARDING)
         return UINT64_MAX;
     if (following->join_sent_us == 0) return 0;
-    return MAX(following->join_sent_us, following->heard_us) + BACKUP_JOIN_US;
+    const struct shard_log *log = &shard->log;
+    /* An idle primary is silent while this learner applies the records that complete its copy. */
+    if (following->copy_stage == COPY_REPLAYING && log->confirmed >= log->reach) return UINT64_MAX;
+    return MAX(following->join_sent_us, following->heard_us) +
+           (following->copy_stage >= COPY_FETCHING ? COPY_SILENCE_US : BACKUP_JOIN_US);
 }
 
 void backup_replica_on_deadline(struct shard *shard, struct effects *out) {

@@ -39,6 +39,8 @@
  * which slows the primary down (BACKUP-REPLICA-3). */
 #define BACKUP_TAIL_BYTES_MAX ((size_t)32 << 20)
 
+struct copy_fetch;
+
 /* A backup's or learner's replication state towards its current primary. */
 struct following {
     uint16_t node; /* the primary's node, or 0 if no primary has contacted this replica */
@@ -51,11 +53,13 @@ struct following {
      * confirm that it knows no newer primary (T10). */
     uint64_t round;
     bool is_confirm_owed;
+    bool is_leaving; /* the daemon awaits its rebuild, so it neither joins nor takes over (R13) */
     /* when the request to catch up (JOIN) was last sent, which is also its id; 0 if one is due */
     uint64_t join_sent_us;
     uint64_t joined_us; /* the request id of the last JOIN that was answered (BACKUP-REPLICA-5) */
     enum copy_stage copy_stage;
-    uint64_t copy_part; /* the number of the last applied part of a full copy of the shard */
+    struct copy_fetch *fetch; /* the items and files of a copy, or NULL (copy_fetch.h) */
+    uint64_t copy_part;       /* the number of the last received part of a full copy of the shard */
     /* A received copy of the shard becomes durable with a checkpoint. In COPY_CHECKPOINTING, this
      * is the value that the store's count of published checkpoints must reach. */
     uint64_t copy_checkpoint;
@@ -92,15 +96,17 @@ void backup_replica_on_append(struct shard *shard, const struct message *message
                               struct effects *out);
 void backup_replica_on_joined(struct shard *shard, const struct message *message,
                               struct effects *out);
-/* Returns whether this is the next expected part of the shard's copy. If so, the caller applies its
- * items and reports the result to backup_replica_on_part. A part that is out of order is answered
- * here. */
-bool backup_replica_wants_part(struct shard *shard, const struct message *message,
-                               struct effects *out);
-void backup_replica_on_part(struct shard *shard, const struct message *message, enum status status,
-                            struct effects *out);
-/* While a full copy of the shard is being received, moves on to checkpointing it once the log is
- * applied up to the newest copied row. */
+/* Returns whether a message belongs to the copy that this learner receives, and if so notes that
+ * the primary is alive. */
+bool backup_replica_hears_copy(struct shard *shard, const struct message *message);
+/* Emits a message about that copy to the primary. */
+struct message *backup_replica_copy_message(struct shard *shard, enum message_kind kind,
+                                            struct effects *out);
+/* Goes on to replay the log if the copy was loaded with the status OK, and otherwise starts
+ * over. */
+void backup_replica_end_copy(struct shard *shard, enum status status, struct effects *out);
+/* Moves on to checkpointing a loaded copy once the log is applied up to the position of its
+ * files. */
 void backup_replica_on_applied(struct shard *shard);
 /* Acknowledges to the primary any further log records that the local disk has stored. */
 void backup_replica_on_kept(struct shard *shard, struct effects *out);

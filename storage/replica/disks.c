@@ -27,6 +27,8 @@ static const struct group_disk *fullest_disk(const struct shard *shard) {
     return fullest;
 }
 
+enum disk_level replica_disk_level(const struct shard *shard) { return fullest_disk(shard)->level; }
+
 enum status replica_check_disks(struct shard *shard, enum disk_level refusing,
                                 const struct message_header *request, struct effects *out) {
     const struct group_disk *disk = fullest_disk(shard);
@@ -34,6 +36,17 @@ enum status replica_check_disks(struct shard *shard, enum disk_level refusing,
     struct message *message = shard_message(shard, MESSAGE_DISK_FULL, request->from_node, 0, out);
     message->disk_full.description = arena_copy(out->arena, slice_of_text(disk->description));
     return STATUS_DISK_FULL;
+}
+
+uint8_t replica_backlog_percent(const struct shard *shard) {
+    uint8_t percent = shard->store->disks.own.backlog_percent;
+    if (shard->store->disks.other_count == 0) return percent;
+    for (uint32_t i = 0; i < shard->replication->peer_count; i++) {
+        const struct replica_peer *peer = &shard->replication->peers[i];
+        const struct group_disk *disk = disk_of(shard, peer->node, peer->incarnation);
+        if (disk != NULL && replica_may_leave(peer)) percent = MAX(percent, disk->backlog_percent);
+    }
+    return percent;
 }
 
 bool replica_disk_can_learn(const struct shard *shard, uint16_t node, uint32_t incarnation) {

@@ -5,17 +5,14 @@
  *     caught up -> required -> proposed to the controller -> in sync
  *     silent or dead -> leaving -> removal proposed to the controller -> gone
  *
- * A learner corresponds to PacificA's candidate replica. Commits continue throughout. A copy reads
- * some rows in each turn, and the log on disk retains the changes that are made meanwhile (gap.c).
+ * A learner corresponds to PacificA's candidate replica. Commits continue throughout. The log on
+ * disk retains the changes that are made during a copy (gap.c).
  * If a part of a copy is lost, the learner joins again. README.md describes the design under
  * "Catching up".
  */
 #include "storage/log/redo.h"
 #include "storage/replica/private.h"
 #include "storage/state/message.h"
-
-#define COPY_PART_BYTES ((size_t)128 << 10)
-#define COPY_WINDOW     4 /* copy parts that may be unacknowledged */
 
 /* ---- following the configuration's in-sync set ---- */
 
@@ -44,10 +41,12 @@ static void replica_add_in_sync(struct shard *shard) {
 void replica_take_over(struct shard *shard) {
     CHECK(shard->role.state == SHARD_EQUALISING);
     replication_close(shard);
-    *shard->replication = (struct replication){.round = shard->replication->round,
-                                               .round_checked = shard->replication->round,
-                                               .gap_count = shard->replication->gap_count,
-                                               .hold_count = shard->replication->hold_count};
+    *shard->replication =
+        (struct replication){.round = shard->replication->round,
+                             .round_checked = shard->replication->round,
+                             .gap_count = shard->replication->gap_count,
+                             .copy_read_count = shard->replication->copy_read_count,
+                             .hold_count = shard->replication->hold_count};
     replica_add_in_sync(shard);
     store_want_turn_end(shard->store);
 }
@@ -356,78 +355,4 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     else
         replica_copy_end(peer);
     store_want_turn_end(shard->store);
-}
-
-/* ---- the copy ---- */
-
-size_t replica_copy_part_bytes(const struct shard *shard) {
-    uint32_t bytes = shard->store->options.part_bytes;
-    return bytes == 0 ? COPY_PART_BYTES : bytes;
-}
-
-struct replica_copy *replica_copy_next(struct shard *shard, const struct replica_copy *copy) {
-    struct replication *replication = shard->replication;
-    bool is_behind = copy == NULL;
-    for (uint32_t i = 0; i < replication->peer_count; i++) {
-        struct replica_peer *peer = &replication->peers[i];
-        bool wants_part = peer->machine.state == REPLICA_COPYING && !peer->copy.is_read &&
-                          peer->copy.part_sent < peer->copy.part_kept + COPY_WINDOW;
-        if (is_behind && wants_part) return &peer->copy;
-        if (&peer->copy == copy) is_behind = true;
-    }
-    return NULL;
-}
-
-void replica_copy_give(struct replica_copy *copy, struct slice part, enum status status) {
-    CHECK(!copy->is_read && copy->part_read == copy->part_sent);
-    CHECK(status == STATUS_OK || status == STATUS_END);
-    copy->part = part;
-    copy->part_read++;
-    copy->is_read = status == STATUS_END;
-}
-
-void replica_copy_send(struct shard *shard, struct replica_peer *peer, struct effects *out) {
-    struct replica_copy *copy = &peer->copy;
-    CHECK(peer->machine.state == REPLICA_COPYING && copy->arena != NULL);
-    /* Abandon the copy if the log written since it began is no longer retained, because the learner
-     * could not catch up afterwards (REPLICA-GAP-2). */
-    if (gap_distance(shard, peer) == UINT64_MAX) {
-        replica_lose(shard, peer);
-        return;
-    }
-    if (copy->part_read == copy->part_sent) return;
-    struct message *message = shard_message(shard, MESSAGE_COPY, peer->node, shard->id, out);
-    message->header.to_incarnation = peer->incarnation;
-    message->header.request_id = peer->join_id;
-    message->copy = (struct copy){.part_number = ++copy->part_sent,
-                                  .as_of_position = copy->position,
-                                  .last = copy->is_read,
-                                  .items = copy->part};
-    if (peer->asked_us == 0) peer->asked_us = shard->store->now_us;
-    if (!copy->is_read) store_want_turn_end(shard->store);
-}
-
-void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out) {
-    CHECK(message->header.kind == MESSAGE_COPIED);
-    (void)out;
-    struct replica_peer *peer =
-        replica_find(shard, message->header.from_node, message->header.from_incarnation);
-    if (peer == NULL || peer->machine.state != REPLICA_COPYING) return;
-    if (message->header.request_id != peer->join_id) return; /* a reply to an earlier copy */
-    if (message->copied.status != STATUS_OK) {
-        machine_move(&peer->machine, REPLICA_GONE); /* the learner will join again */
-        replica_forget_gone(shard);
-        return;
-    }
-    struct replica_copy *copy = &peer->copy;
-    copy->part_kept = MAX(copy->part_kept, message->copied.part_number);
-    peer->asked_us = copy->part_kept < copy->part_sent ? shard->store->now_us : 0;
-    store_want_turn_end(shard->store);
-    if (!copy->is_read || copy->part_kept < copy->part_sent) return;
-    peer->sent = peer->base = peer->window = copy->position;
-    /* The learner's log begins where the copy's scan did, which may be after copy->position. The
-     * applied position is a safe upper bound. */
-    peer->joined_at = shard->log.applied;
-    replica_copy_end(peer);
-    machine_move(&peer->machine, REPLICA_CATCHING);
 }

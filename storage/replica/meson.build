@@ -1,5 +1,7 @@
 sources = files(
     'backup_replica.c',
+    'copy_fetch.c',
+    'copy_send.c',
     'disks.c',
     'durable.c',
     'gap.c',

@@ -1,4 +1,4 @@
-/* pace.c: write throttling while a learner cannot catch up.
+/* pace.c: write throttling while a learner cannot catch up, or while compactions fall behind.
  *
  * If clients write faster than a learner receives, the learner never gets in sync. The primary then
  * delays the confirmation of commits. It releases all waiting commits together, and then waits for
@@ -13,6 +13,9 @@
  *       would take more than PACE_LOOKS measurements. A copy is too slow if the log retained for it
  *       has reached half of the limit.
  *   (REPLICA-PACE-2) Throttling delays a commit by at most PACE_US_MAX.
+ *   (REPLICA-PACE-3) The delay per MiB, in microseconds, is at least the cube of the largest
+ *       backlog among the replicas that commits wait for (L9). A backlog of 20% thus allows 125 MiB
+ *       a second, and one of 100% allows 1 MiB. Writers settle at the rate that the disk sustains.
  *
  * Leader checks (T10) are never throttled.
  */
@@ -40,8 +43,7 @@ static enum pace_gain learner_gain(const struct shard *shard, struct replica_pee
 }
 
 static enum pace_gain copy_gain(const struct shard *shard, const struct replica_peer *peer) {
-    uint64_t held_bytes = shard->store->options.log_held_bytes;
-    if (held_bytes == 0) held_bytes = REDO_HELD_BYTES;
+    uint64_t held_bytes = redo_held_bytes_max(shard->store->redo);
     bool is_late = peer->gap.is_open && gap_distance(shard, peer) > held_bytes / 2;
     return is_late ? GAIN_TOO_LITTLE : GAIN_ENOUGH;
 }
@@ -89,7 +91,9 @@ bool pace_admits(struct shard *shard) {
         return false;
     }
     pace->is_holding = false;
-    pace->open_us = now_us + MIN(pace->bytes * pace->us_a_mib / MIB, PACE_US_MAX);
+    const uint64_t backlog = replica_backlog_percent(shard);
+    const uint64_t us_a_mib = MAX(pace->us_a_mib, backlog * backlog * backlog); /* REPLICA-PACE-3 */
+    pace->open_us = now_us + MIN(pace->bytes * us_a_mib / MIB, PACE_US_MAX);
     pace->bytes = 0;
     return true;
 }

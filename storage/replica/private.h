@@ -45,6 +45,8 @@ void replica_copy_end(struct replica_peer *peer);
 
 /* Returns whether a node's disk can store the log, so that the node may catch up (disks.c). */
 bool replica_disk_can_learn(const struct shard *shard, uint16_t node, uint32_t incarnation);
+/* Returns the largest compaction backlog among the replicas that commits wait for (L9). */
+uint8_t replica_backlog_percent(const struct shard *shard);
 
 /* ---- gap.c: catch-up from the log on disk ---- */
 

@@ -29,15 +29,6 @@ struct replication *replication_open(struct shard *shard) {
     return replication;
 }
 
-void replica_copy_end(struct replica_peer *peer) {
-    struct arena *arena = peer->copy.arena;
-    if (arena == NULL) return;
-    struct chunk_source *source = arena->source;
-    arena_close(arena);
-    source->give(source, arena, sizeof *arena);
-    peer->copy = (struct replica_copy){0};
-}
-
 void replication_close(struct shard *shard) {
     struct replication *replication = shard->replication;
     for (uint32_t i = 0; i < replication->peer_count; i++) {
@@ -333,7 +324,8 @@ static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer
     CHECK(peer->node != shard->store->options.node);
     if (peer->machine.state == REPLICA_GONE) return;
     uint64_t now_us = shard->store->now_us;
-    bool is_late = peer->asked_us != 0 && now_us >= peer->asked_us + REPLICA_LEAVE_US;
+    uint64_t silence_us = peer->copy.is_read ? COPY_SILENCE_US : REPLICA_LEAVE_US;
+    bool is_late = peer->asked_us != 0 && now_us >= peer->asked_us + silence_us;
     if (is_late && replica_may_leave(peer)) {
         replica_leave(shard, peer, out);
     } else if (is_late && !replica_is_required(peer)) {

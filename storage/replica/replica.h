@@ -118,7 +118,8 @@ struct replication {
     struct replica_pace pace;
     /* Statistics: disk reads for lagging peers, and throttled commits. */
     uint64_t gap_count, hold_count;
-    uint64_t tell_us; /* when to announce the confirmed position to the peers, or 0 */
+    uint32_t copy_read_count; /* numbers the disk reads for full copies */
+    uint64_t tell_us;         /* when to announce the confirmed position to the peers, or 0 */
     uint64_t awaited; /* readers on a backup wait to hear that this position is confirmed (T11) */
     /* Before its last backup is removed, a primary must sync its log up to this position, because
      * it will then hold the only copy (R7). It is 0 if no such removal is pending. */
@@ -137,6 +138,9 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
 /* Asks the controller to remove a backup that is about to stop from the in-sync set. */
 void replica_on_resign(struct shard *shard, const struct message *message, struct effects *out);
 void replica_on_copied(struct shard *shard, const struct message *message, struct effects *out);
+/* These begin to read a piece of a sorted file for a learner, and send it. */
+void replica_on_copy_read(struct shard *shard, const struct message *message, struct effects *out);
+void replica_on_piece_read(struct shard *shard, const struct disk_done *done, struct effects *out);
 /* A learner may not become in sync while the binlog still needs records that it lacks (S6). The
  * first function returns whether one waits for that, and the second promotes those that can go
  * on. */
@@ -183,6 +187,8 @@ void replica_announce_soon(struct shard *shard);
 
 /* ---- disks.c: full and stalled disks ---- */
 
+/* Returns the level of the fullest disk among this replica and those that its commits wait for. */
+enum disk_level replica_disk_level(const struct shard *shard);
 /* Returns DISK_FULL if the disk of a replica that commits wait for has reached the level
  * `refusing`, and tells the sender of `request` which disk that is. Returns OK otherwise (D6). */
 MUST_USE enum status replica_check_disks(struct shard *shard, enum disk_level refusing,

@@ -31,6 +31,9 @@ struct fragments *fragments_open(const struct fragments_options *options) {
     fragments->blocks = arena_array(arena, struct fragment *, block_count);
     fragments->key = buffer_of(arena);
     fragments->other_key = buffer_of(arena);
+    fragments->prefix = fragments->chain = buffer_of(arena);
+    fragments->tree = options->tree;
+    list_open(&fragments->watchers);
     writers_open(&fragments->writers, options->memory, arena, options->writer_count);
     return fragments;
 }
@@ -157,6 +160,7 @@ static enum status indexes_make(struct fragment *fragment, const struct fragment
     struct fragment_index *indexes = memset(memory_at(memory, *allocation_out), 0, size);
     for (uint32_t i = 0; i < count; i++) {
         indexes[i].id = schema->definition->indexes[i].id;
+        indexes[i].had_rows = fragment->stored_count > 0;
         ordered_index_open(&indexes[i].tree, memory);
         for (uint32_t old = 0; old < fragment->index_count; old++)
             if (fragment->indexes[old].id == indexes[i].id) indexes[i] = fragment->indexes[old];
@@ -198,9 +202,11 @@ static enum status indexes_leave(struct fragment *fragment, const struct fragmen
         memcpy(trees->trees, gone, gone_count * sizeof gone[0]);
         owner->trees_first = allocation;
     }
-    for (uint32_t old = 0; old < fragment->index_count; old++)
-        if (!indexes_hold(indexes, count, fragment->indexes[old].id))
-            index_give_distinct(fragment, &fragment->indexes[old]);
+    for (uint32_t old = 0; old < fragment->index_count; old++) {
+        if (indexes_hold(indexes, count, fragment->indexes[old].id)) continue;
+        index_give_distinct(fragment, &fragment->indexes[old]);
+        index_drop_space(fragment, &fragment->indexes[old]);
+    }
     return STATUS_OK;
 }
 
@@ -223,6 +229,7 @@ enum status fragment_set_schema(struct fragment *fragment, const struct fragment
     fragment->indexes_handle = allocation;
     fragment->index_count = count;
     fragment->schema = schema;
+    fragment_persist_schema(fragment);
     return STATUS_OK;
 }
 
@@ -286,6 +293,8 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     if (fragment->state == FRAGMENT_OPEN) place_remove(fragment->owner, fragment->table_id);
     fragment->state = FRAGMENT_DROPPING;
     fragment->count_scan = NULL;
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        index_drop_space(fragment, &fragment->indexes[i]);
     while (budget > 0) {
         uint32_t row = hash_index_take(&fragment->hash, &budget);
         if (row == MEMORY_NONE) break;
@@ -315,6 +324,7 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
 }
 
 void fragments_close(struct fragments *fragments) {
+    LIST_EACH(link, &fragments->watchers) list_remove(link);
     for (uint32_t slot = 0; slot < fragments->slot_count; slot++) {
         struct fragment *fragment = fragment_at(fragments, slot);
         bool has_memory = fragment->state == FRAGMENT_OPEN || fragment->state == FRAGMENT_DROPPING;
@@ -560,6 +570,7 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
     int32_t live = row_live(fragment, parts->row);
     version_set_older(version, parts->older);
     version_set_committed(version, image->timestamp, image->position);
+    if (!image->is_stored) row_persist_version(fragment, parts->row, version, image->position);
     if (above == MEMORY_NONE) {
         row_at(memory, parts->row)->newest = parts->version;
     } else {

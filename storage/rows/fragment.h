@@ -38,6 +38,7 @@
 
 struct fragment;
 struct fragments;
+struct lsm_tree;
 
 #define FRAGMENTS_MAX (1u << 18) /* per shard: enough for 100,000 tables and a unique index each */
 
@@ -46,6 +47,7 @@ struct fragments;
 struct fragments_options {
     struct memory *memory; /* the store's row memory; must outlive the fragments */
     struct arena *arena;   /* holds the bookkeeping; must live as long as the shard */
+    struct lsm_tree *tree; /* receives all committed changes; must outlive the fragments */
     uint32_t writer_count; /* initial number of slots for concurrent transactions */
     /* The most fragments at one time, including index tables and tables that are being dropped. It
      * must not exceed FRAGMENTS_MAX. */
@@ -266,8 +268,8 @@ struct fragment_pending {
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
                                              struct arena *arena);
 
-/* Returns a running count of the work spent searching version chains for index keys, in units of
- * rows. That work counts against the budgets of fragment_commit and fragment_undo. */
+/* Returns a running count of the work spent searching version chains for index keys and copying
+ * wide rows, in units of rows. It counts against the budgets of commits and rollbacks. */
 uint64_t fragments_search_work(const struct fragments *fragments);
 /* Writes the commit timestamp into up to `budget` pending row versions of a committed transaction.
  * Returns true when all are done and the transaction's slot, `writer`, may be closed. Readers see
@@ -293,13 +295,12 @@ struct fragment_image {
     /* The image replaces a version with the same timestamp and position. A bucket move needs this,
      * because it may log several versions of a row in one record (T5). */
     bool wins_tie;
+    bool is_stored; /* The image comes from the LSM tree, so it is not appended again. */
     uint64_t timestamp, position;
 };
 /* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
  * already has this version or a newer one (D4). Dropped columns are not stored. Returns FULL or
- * TOO_LARGE if it cannot be stored. Images can arrive out of order while a replica receives a full
- * copy beside the log. The shard must not collect garbage then, or an older image could revive a
- * row whose tombstone is gone. */
+ * TOO_LARGE if it cannot be stored. */
 MUST_USE enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image);
 
 /* ---- fully replicated tables (E9) ---- */
@@ -384,8 +385,8 @@ struct fragment_scan {
     enum scan_direction direction;
     enum scan_want want;
     uint32_t range_flags; /* enum range_flags; bounds compare bytewise with entry keys */
-    /* Whether to also return the internal records that hold the pieces of long rows. A checkpoint
-     * or a copy of the shard needs them. */
+    /* Whether to also return the internal records that hold the pieces of long rows. The
+     * comparison of replicas needs them. */
     bool has_parts;
     struct slice lower, upper;
     struct version_view view;

@@ -142,8 +142,11 @@ struct fragment_pending *fragment_pending_of(const struct fragments *fragments, 
 
 /* ---- commit ---- */
 
+/* A commit copies its rows into the write buffer, and one row may have many megabytes. */
+#define COPIED_BYTES_PER_WORK_ROW 2048
+
 uint64_t fragments_search_work(const struct fragments *fragments) {
-    return fragments->compared_count / KEYS_PER_WORK_ROW;
+    return fragments->compared_count / KEYS_PER_WORK_ROW + fragments->copy_work;
 }
 
 /* Drops the pending version right below the newest. */
@@ -183,6 +186,8 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
         return;
     }
     version_set_committed(newest, slot->timestamp, slot->position);
+    row_persist_version(fragment, entry->row, newest, slot->position);
+    fragments->copy_work += version_row(newest).size / COPIED_BYTES_PER_WORK_ROW;
     if (fragments->listener != NULL) fragment_tell_listener(fragment, entry->row, newest);
     if (older == MEMORY_NONE) {
         if (entry->garbage != MEMORY_NONE) garbage_give(fragments, entry->garbage);

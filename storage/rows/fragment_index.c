@@ -23,6 +23,7 @@
  *     maintains.
  */
 #include "base/hash.h"
+#include "row/format/dropped.h"
 #include "row/format/shard_key.h"
 #include "storage/rows/fragment_private.h"
 
@@ -55,7 +56,7 @@ struct fragment_schema *fragment_schema_make(const struct table_definition *defi
     schema->primary = parts[0];
     schema->parts = parts;
     schema->entries = entries;
-    schema->may_reclaim = table_row_version(definition) > 0 && !definition->slots->is_provisional;
+    schema->may_reclaim = dropped_may_be_removed(definition);
     schema->is_movable = !table_is_in_system_shard(definition);
     schema->is_index_table = fragment_is_index_table(definition->options, definition->name);
     schema->shard_key = key_layout_of_partition(definition, schema->row, arena);
@@ -118,6 +119,7 @@ static uint32_t index_mark(const struct fragment *fragment, uint32_t index) {
 
 static bool index_takes_entries(const struct fragment *fragment, uint32_t index) {
     CHECK(index < fragment->index_count);
+    if ((fragment->owner->unfilled_indexes >> (index - 1) & 1) != 0) return false;
     /* An index in state DELETE_ONLY, the first stage of its creation and the last of its removal,
      * gets no new entries (FRAGMENT-INDEX-2). */
     return fragment->schema->definition->indexes[index].state != INDEX_DELETE_ONLY;
@@ -136,9 +138,7 @@ static uint64_t index_parts_hash(const struct fragment *fragment, uint32_t index
     return hash_bytes(buffer_slice(key));
 }
 
-/* Returns the index's sketch of distinct keys, which it allocates on first use. Returns NULL if
- * there is no memory, which only makes the planner's estimates worse. */
-static struct distinct *index_distinct(struct fragment *fragment, struct fragment_index *at) {
+struct distinct *index_distinct(struct fragment *fragment, struct fragment_index *at) {
     struct memory *memory = fragment_memory(fragment);
     if (at->distinct == MEMORY_NONE) {
         if (memory_take(memory, sizeof(struct distinct), MEMORY_GROW, &at->distinct) != STATUS_OK)
@@ -387,6 +387,7 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
         uint32_t row = ordered_row(&cursor);
         enum status status = backfill_row(fragment, index, row, need);
         if (status != STATUS_OK) return status;
+        row_persist_backfill(fragment, index, row);
         resume->size = 0;
         buffer_append(resume, row_key(row_at(memory, row)));
         more = ordered_next(&cursor); /* still valid, because the primary tree is unchanged */

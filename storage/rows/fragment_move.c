@@ -11,8 +11,7 @@
 #include "storage/rows/fragment_private.h"
 
 /* Copying this many bytes costs about as much as skipping one key. */
-#define BYTES_PER_KEY    64
-#define TIMESTAMP_LOWEST 1
+#define BYTES_PER_KEY 64
 
 static void walk_charge(struct fragment_walk *walk, size_t keys) {
     walk->keys_left -= (uint32_t)MIN(keys, (size_t)walk->keys_left);
@@ -107,9 +106,12 @@ static enum status row_replace_by_tombstone(struct fragment *fragment, uint32_t 
         uint32_t tombstone;
         enum status status = version_make(fragment, row, &make, &tombstone);
         if (status != STATUS_OK) return status;
+        row_erase(fragment, row, position);
         fragment_count_row(fragment, row, -row_live(fragment, row));
         version_drop(fragment, row, MEMORY_NONE, anchor->newest);
         anchor->newest = tombstone;
+    } else {
+        row_erase(fragment, row, position);
     }
     version_set_committed(version_at(memory, anchor->newest), TIMESTAMP_LOWEST, position);
     return STATUS_OK;
@@ -121,12 +123,14 @@ static enum status row_purge(struct fragment *fragment, uint32_t row, uint64_t p
     const struct memory *memory = fragment_memory(fragment);
     const struct row_anchor *anchor = row_at(memory, row);
     if (version_is_pending(version_at(memory, anchor->newest))) return STATUS_BUSY;
+    row_erase_history(fragment, row);
     size_t version_count = (size_t)row_drop_history(fragment, row) + 1;
     walk_charge(walk, version_count * fragment->index_count * WALK_KEYS_PER_ROW);
     if (version_older(version_at(memory, anchor->newest)) != MEMORY_NONE) return STATUS_END;
     if ((anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) != 0)
         return row_replace_by_tombstone(fragment, row,
                                         position); /* a garbage queue still refers to the row */
+    row_erase(fragment, row, position);
     fragment_count_row(fragment, row, -row_live(fragment, row));
     version_drop(fragment, row, MEMORY_NONE, anchor->newest);
     row_remove(fragment, row);

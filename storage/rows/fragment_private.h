@@ -3,6 +3,7 @@
 #ifndef STORAGE_ROWS_FRAGMENT_PRIVATE_H
 #define STORAGE_ROWS_FRAGMENT_PRIVATE_H
 
+#include "base/list.h"
 #include "storage/rows/distinct.h"
 #include "storage/rows/fragment.h"
 #include "storage/rows/hash_index.h"
@@ -99,6 +100,8 @@ struct fragment_index {
     /* The memory handle of the sketch that estimates the index's number of distinct keys (struct
      * distinct). It is MEMORY_NONE if no key was added or there was no memory. */
     uint32_t distinct;
+    bool had_rows;  /* whether the table had rows when it gained the index */
+    uint64_t space; /* the key space in the LSM tree, or 0 before the first entry */
 };
 
 enum fragment_state {
@@ -125,6 +128,8 @@ struct fragment {
     uint64_t pending_count;                 /* write set entries that refer to this slot */
     struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
+    uint64_t stored_count;      /* the rows in the LSM tree, including its write buffers */
+    bool tree_needs_definition; /* whether rows may have dropped columns or expire */
 };
 
 /* The trees of dropped indexes that still have to be freed. It is allocated in row memory. */
@@ -155,11 +160,18 @@ struct fragments {
     struct fragment_place *places; /* the directory of open fragments, sorted by table id */
     uint32_t place_count, place_capacity;
     struct garbage garbage;
-    uint32_t retired_first;  /* list of allocations to free at the end of the step */
-    uint32_t trees_first;    /* list of struct fragment_trees, for fragments_empty */
+    uint32_t retired_first; /* list of allocations to free at the end of the step */
+    uint32_t trees_first;   /* list of struct fragment_trees, for fragments_empty */
+    uint64_t copy_work; /* the cost of copying wide rows into the write buffer so far, in rows */
     uint64_t compared_count; /* keys compared so far while removing index entries */
     const struct fragment_listener *listener; /* gets committed versions during a bucket move */
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
+    struct buffer prefix, chain;  /* scratch buffers of fragment_persist.c */
+    struct lsm_tree *tree;
+    struct list watchers;    /* struct fragment_watcher */
+    uint64_t unlogged_bytes; /* see fragments_take_unlogged_bytes */
+    bool awaits_tree;
+    uint64_t unfilled_indexes; /* the argument of a running fragment_load_image, or 0 */
 };
 
 #define FRAGMENT_BLOCK 64
@@ -246,6 +258,26 @@ void fragment_index_forget(struct fragment *fragment, uint32_t row, uint32_t ver
 /* Returns true if the VERSION_SAME_KEYS flags prove that all versions of the row have the same
  * secondary keys. It gives up on long chains. */
 bool row_keys_are_same(const struct fragment *fragment, uint32_t row);
+/* Returns the index's sketch of distinct keys, which it allocates on first use. Returns NULL if
+ * there is no memory, which only makes the planner's estimates worse. */
+struct distinct *index_distinct(struct fragment *fragment, struct fragment_index *at);
+
+/* ---- fragment_persist.c: the entries of the LSM tree ---- */
+
+#define TIMESTAMP_LOWEST 1 /* of the tombstones that a purge leaves (FRAGMENT-MOVE-1) */
+
+/* Tells the tree about the definition that the fragment has just received. */
+void fragment_persist_schema(struct fragment *fragment);
+void index_drop_space(struct fragment *fragment, struct fragment_index *index);
+/* Appends a newly committed version, which is linked above its predecessor. */
+void row_persist_version(struct fragment *fragment, uint32_t row, const struct version *version,
+                         uint64_t position);
+/* Appends the entries of all committed versions of a row to a new index. */
+void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t row);
+/* Erases the index entries of the versions that row_drop_history will free. */
+void row_erase_history(struct fragment *fragment, uint32_t row);
+/* Erases a row at all snapshots, with the index entries of its only version. */
+void row_erase(struct fragment *fragment, uint32_t row, uint64_t position);
 
 /* ---- fragment_inverted.c: indexes with an entry for each key in a list ---- */
 

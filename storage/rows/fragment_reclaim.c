@@ -21,7 +21,7 @@
  */
 #include "base/hash.h"
 #include "base/planted.h"
-#include "row/format/stub.h"
+#include "row/format/dropped.h"
 #include "storage/rows/fragment_private.h"
 
 /* Copying this many bytes costs about as much as processing one row. */
@@ -32,11 +32,7 @@
 
 struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
                                  struct slice stored, struct arena *scratch) {
-    const struct row_layout *layout = fragment->schema->row;
-    if (row_is_part(stored)) return stub_part_is_dropped(layout, key) ? SLICE_EMPTY : stored;
-    if (!row_is_outdated(layout, stored)) return stored;
-    const struct slice renewed = stub_renew(layout, stored, scratch);
-    return renewed.size < stored.size ? renewed : stored; /* never let a row grow */
+    return dropped_remove(fragment->schema->row, key, stored, scratch);
 }
 
 struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,

@@ -7,6 +7,7 @@ sources = files(
     'fragment_index.c',
     'fragment_inverted.c',
     'fragment_move.c',
+    'fragment_persist.c',
     'fragment_reclaim.c',
     'fragment_row.c',
     'fragment_sample.c',
@@ -25,6 +26,7 @@ sources = files(
     'range_tree.c',
     'request_queue.c',
     'schema.c',
+    'schema_snapshot.c',
     'version.c',
     'wait_graph.c',
 )

@@ -20,6 +20,8 @@
 
 #include "base/hash.h"
 #include "base/machine.h"
+#include "storage/log/checkpoint.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
 
@@ -404,7 +406,7 @@ static void table_backfill_begin(struct shard_schema *schema, struct shard_table
 
 static void table_backfill_end(struct shard_schema *schema, struct shard_table *table) {
     table->backfill_index_id = 0;
-    table->backfill_rows = 0;
+    table->backfill_rows = table->backfill_generation = 0;
     table->is_backfill_stuck = false;
     arena_close(&table->backfill_arena);
     table_note_work(schema, table);
@@ -426,22 +428,32 @@ static void table_reclaim_follow(struct shard_schema *schema, struct shard_table
         return;
     table_reclaim_end(schema, table);
     table->is_reclaiming = next->may_reclaim;
+    if (next->may_reclaim) fragment_want_compaction(table->fragment);
     table->reclaim_resume = buffer_of(&table->reclaim_arena);
     table_note_work(schema, table);
 }
 
 /* Continues the table's index backfill for up to `budget` rows. Returns END when the index is
- * complete, or FULL. */
-static enum status table_backfill_work(struct shard_table *table, uint32_t budget,
-                                       enum memory_need need) {
+ * complete, FULL or NOT_CACHED. */
+static enum status table_backfill_work(struct shard_schema *schema, struct shard_table *table,
+                                       uint32_t budget, enum memory_need need) {
     CHECK(table->backfill_index_id != 0 && table->fragment != NULL);
     uint32_t ordinal = table_ordinal_any(table, table->backfill_index_id);
     if (ordinal == 0) return STATUS_END; /* the index was dropped */
-    enum status status =
-        fragment_backfill(table->fragment, ordinal, budget, need, &table->backfill_resume);
-    table->is_backfill_stuck = status == STATUS_FULL;
-    if (status == STATUS_OK) table->backfill_rows += budget;
-    if (status != STATUS_END) return status;
+    fragments_tell_watchers(schema->fragments, table->table_id);
+    if (table->backfill_generation == 0) {
+        /* A backfill for which the log waits goes on as long as commits do. */
+        enum status status = fragments_await_room(schema->fragments,
+                                                  need == MEMORY_APPLY ? LSM_STALLED : LSM_PRESSED);
+        if (status != STATUS_OK) return status;
+        status = fragment_backfill(table->fragment, ordinal, budget, need, &table->backfill_resume);
+        table->is_backfill_stuck = status == STATUS_FULL;
+        if (status != STATUS_FULL) table->backfill_rows += budget;
+        if (status != STATUS_END) return status;
+    }
+    if (fragment_space(table->fragment, ordinal) != 0 &&
+        fragments_await_flush(schema->fragments, &table->backfill_generation) != STATUS_OK)
+        return STATUS_NOT_CACHED;
     struct fragment_statistics statistics;
     fragment_statistics_of(table->fragment, &statistics);
     table->backfilled_rows += statistics.row_count;
@@ -458,7 +470,7 @@ static bool table_gains_index(const struct shard_table *table,
 /* Continues a backfill for which a log record waits. Returns END while rows remain. */
 static enum status table_backfill_finish(struct shard_schema *schema, struct shard_table *table) {
     if (table->backfill_index_id == 0) return STATUS_OK;
-    enum status status = table_backfill_work(table, schema->apply_rows, MEMORY_APPLY);
+    enum status status = table_backfill_work(schema, table, schema->apply_rows, MEMORY_APPLY);
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
     table_backfill_end(schema, table);
     return STATUS_OK;
@@ -549,38 +561,17 @@ static enum status schema_reclaim(struct shard_schema *schema, struct shard_tabl
     return status;
 }
 
-/* Gives a table whose rows are being loaded a newer definition. The log records of the changes in
- * between will be skipped, so this fills the indexes that took no entries so far. */
-static enum status table_catch_up(struct shard_schema *schema, struct shard_table *table,
-                                  const struct record_schema *change) {
-    const struct table_definition *definition = table->layout->definition;
-    uint32_t filled[TABLE_INDEX_COUNT_MAX], filled_count = 0;
-    for (uint32_t i = 1; i < definition->index_count; i++)
-        if (definition->indexes[i].state != INDEX_DELETE_ONLY)
-            filled[filled_count++] = definition->indexes[i].id;
-    enum status status = schema_alter(schema, table, change);
-    definition = table->layout->definition;
-    for (uint32_t i = 1; i < definition->index_count && status == STATUS_OK; i++) {
-        bool is_filled = false;
-        for (uint32_t j = 0; j < filled_count; j++)
-            is_filled |= filled[j] == definition->indexes[i].id;
-        if (is_filled) continue;
-        table_backfill_begin(schema, table, definition->indexes[i].id);
-        while ((status = table_backfill_finish(schema, table)) == STATUS_END) {}
+enum status schema_restore(struct shard_schema *schema, const struct item_table *item) {
+    if (map_find(&schema->tables, item->table_id) != NULL) return STATUS_CORRUPT;
+    enum status status = table_create(schema, item->table_id, item->version, item->definition);
+    if (status != STATUS_OK) return status;
+    struct shard_table *table = schema_peek(schema, item->table_id);
+    table->backfills_begun = item->backfills_begun;
+    if (item->backfill_index_id != 0) {
+        table_backfill_begin(schema, table, item->backfill_index_id);
+        buffer_append(&table->backfill_resume, item->backfill_resume);
     }
-    table->previous = table->version;
-    return status;
-}
-
-enum status schema_restore(struct shard_schema *schema, uint32_t table_id, uint32_t version,
-                           struct slice definition_bytes) {
-    if (map_find(&schema->tables, table_id) == NULL)
-        return table_create(schema, table_id, version, definition_bytes);
-    struct shard_table *table = schema_find(schema, table_id);
-    if (table == NULL || table->version >= version) return STATUS_DUPLICATE;
-    const struct record_schema change = {SCHEMA_ALTER, table_id, version, 0, definition_bytes};
-    schema->version_max = MAX(schema->version_max, version);
-    return table_catch_up(schema, table, &change);
+    return fragment_restore(table->fragment, item->fragment);
 }
 
 static void schema_drop(struct shard_schema *schema, struct shard_table *table) {
@@ -594,6 +585,7 @@ static void schema_drop(struct shard_schema *schema, struct shard_table *table) 
 
 enum status schema_apply(struct shard_schema *schema, const struct record_schema *change) {
     CHECK(change->table_id != 0);
+    fragments_tell_watchers(schema->fragments, change->table_id);
     struct shard_table *table = schema_peek(schema, change->table_id);
     if (table != NULL && change->schema_change != SCHEMA_DROP) table_load(schema, table);
     schema->version_max = MAX(schema->version_max, change->version);
@@ -645,10 +637,12 @@ static bool table_work(struct shard_schema *schema, struct shard_table *table, u
         if (status == STATUS_END) table_reclaim_end(schema, table);
         return status == STATUS_OK;
     }
-    if (table_backfill_work(table, budget, MEMORY_GROW) != STATUS_END) {
-        if (table->is_backfill_stuck) table->is_backfill_stuck = !memory_want_room(schema->memory);
+    enum status status = table_backfill_work(schema, table, budget, MEMORY_GROW);
+    if (status == STATUS_FULL) {
+        table->is_backfill_stuck = !memory_want_room(schema->memory);
         return !table->is_backfill_stuck;
     }
+    if (status != STATUS_END) return status == STATUS_OK;
     table_backfill_end(schema, table);
     return table->is_reclaiming;
 }

@@ -23,6 +23,7 @@
  *       from the table meanwhile (V4).
  *   (ROWS-SCHEMA-7) A replica backfills an index once, however often the request arrives or the log
  *       has it. Writes keep the index complete from then on.
+ *   (ROWS-SCHEMA-8) A backfill is finished only when the sorted files have its entries.
  */
 #ifndef STORAGE_ROWS_SCHEMA_H
 #define STORAGE_ROWS_SCHEMA_H
@@ -69,6 +70,7 @@ struct shard_table {
     bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
     struct buffer backfill_resume; /* the primary key after which the backfill continues */
     struct arena backfill_arena;
+    uint64_t backfill_generation; /* the flush that follows the last row, or 0 (ROWS-SCHEMA-8) */
     /* Bit i - 1 is set once the backfill of the index at position i has begun (ROWS-SCHEMA-7). */
     uint64_t backfills_begun;
     bool is_reclaiming;           /* a pass is freeing the space of dropped columns (V8) */
@@ -134,14 +136,12 @@ MUST_USE enum status table_program_open(struct shard_schema *schema, struct shar
 MUST_USE enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
                                   struct arena *scratch);
 /* Applies a confirmed schema change. Every replica calls it. Returns FULL if row memory is
- * exhausted, or BUSY if dropped tables still occupy all fragment slots. Returns END if this replica
- * has not finished an earlier backfill, which each further call continues. */
+ * exhausted, or BUSY if dropped tables still occupy all fragment slots. A change that first has to
+ * finish a backfill returns END or NOT_CACHED (fragment_persist.h), and must be passed again. */
 MUST_USE enum status schema_apply(struct shard_schema *schema, const struct record_schema *change);
-/* Creates a table with an empty fragment from an encoded definition, such as one in a checkpoint.
- * A checkpoint or copy repeats a table that was altered while its rows were read. The table then
- * keeps its rows and gets the newer definition (SHARD-ITEMS-4). */
-MUST_USE enum status schema_restore(struct shard_schema *schema, uint32_t table_id,
-                                    uint32_t version, struct slice definition);
+/* Creates a table from its item in a checkpoint. Its rows are only in the LSM tree so far. */
+struct item_table;
+MUST_USE enum status schema_restore(struct shard_schema *schema, const struct item_table *item);
 /* Continues the running table drops, index backfills and column drops for about `budget` rows.
  * Returns whether more work can be done now. */
 bool schema_work(struct shard_schema *schema, uint32_t budget);

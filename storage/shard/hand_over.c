@@ -148,7 +148,7 @@ static bool serves_snapshots_from(const struct shard *shard, uint64_t from) {
 static enum status successor_status(const struct shard *shard, const struct message *check) {
     const struct store_common *store = shard->store;
     if (store->is_draining) return STATUS_UNAVAILABLE;
-    if (store_prepares_to_stop(store)) return STATUS_BUSY;
+    if (store_prepares_to_stop(store) || shard->following->is_leaving) return STATUS_BUSY;
     if (shard->role.state != SHARD_BACKUP || check->header.term != shard->term ||
         shard->log.applied < shard->log.confirmed || !participant_has_left(shard) ||
         store->disks.own.waited_beats > 1)

@@ -11,9 +11,11 @@
 
 #include "base/deadline.h"
 #include "storage/feed/feed.h"
+#include "storage/lsm/manifest.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/replica/copy_fetch.h"
 #include "storage/replica/durable.h"
 #include "storage/report/compare.h"
 #include "storage/report/table_sizes.h"
@@ -38,12 +40,31 @@ static uint32_t shard_transaction_count_max(const struct shard *shard) {
     return count == 0 ? TXN_COUNT_MAX : count;
 }
 
+/* The replica refuses snapshots below its history start, so the files need not serve them. That is
+ * the only bound during recovery, when no GC horizon is known. */
+static struct lsm_horizon owner_horizon(void *context) {
+    const struct shard *shard = context;
+    const struct fragment_horizon horizon = shard_horizon(shard);
+    return (struct lsm_horizon){MAX(horizon.complete_below, shard->times.history_start),
+                                horizon.snapshots, horizon.snapshot_count};
+}
+
+static struct slice owner_definition(void *context, uint32_t table_id) {
+    const struct shard *shard = context;
+    /* A dropped table keeps its key spaces until the freeing of its rows begins. */
+    return schema_definition_of(&shard->schema, map_find(&shard->schema.tables, table_id));
+}
+
 static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
     struct store_common *store = shard->store;
     arena_open(&shard->rows_arena, store->options.source, 0);
     uint32_t table_count = store->options.table_count;
+    const struct lsm_owner owner = {
+        .context = shard, .horizon = owner_horizon, .definition = owner_definition};
+    shard->tree = lsm_tree_open(store->lsm, &owner);
     struct fragments_options options = {.memory = &store->memory,
                                         .arena = &shard->rows_arena,
+                                        .tree = shard->tree,
                                         .writer_count = slot_count,
                                         .fragment_count_max =
                                             table_count == 0 ? FRAGMENTS_MAX : table_count};
@@ -60,6 +81,11 @@ static void shard_close_rows(struct shard *shard) {
     schema_close(&shard->schema);
     lock_table_close(shard->locks);
     fragments_close(shard->fragments);
+    lsm_tree_close(shard->tree);
+    if (shard->restored_files != NULL) lsm_manifest_release(shard->restored_files);
+    shard->restored_files = NULL;
+    shard->loader = NULL;
+    shard->is_loading = false;
     arena_close(&shard->rows_arena);
 }
 
@@ -105,6 +131,7 @@ void shard_close(struct shard *shard) {
     leader_check_close(shard->leader_check);
     follower_reads_close(shard->follower_reads);
     replication_close(shard);
+    copy_fetch_close(shard);
     inherited_range_forget(shard);
     bucket_use_abandon(shard);
     participants_close(shard->participants);
@@ -325,11 +352,9 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_DECIDED:
     case MESSAGE_RECALL:
     case MESSAGE_RESENT: hand_over_on_message(shard, message, out); return;
-    case MESSAGE_COPY:
-        if (backup_replica_wants_part(shard, message, out))
-            backup_replica_on_part(shard, message, shard_take_part(shard, &message->copy, out),
-                                   out);
-        return;
+    case MESSAGE_COPY: copy_fetch_on_part(shard, message, out); return;
+    case MESSAGE_COPY_PIECE: copy_fetch_on_piece(shard, message, out); return;
+    case MESSAGE_COPY_READ: replica_on_copy_read(shard, message, out); return;
     case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
     case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
     case MESSAGE_COMPARED: compare_on_compared(shard, message, out); return;
@@ -382,11 +407,19 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     }
     shard_work(shard, out);
     move_work(shard, out);
-    if (backup_replica_copy_stage(shard) == COPY_DISCARDING) shard_discard_data(shard, out);
+    shard_receive_copy(shard, out);
     if (!shard_leads(shard)) return;
     shard_read_copies(shard, out);
     replica_turn_end(shard, out);
     shard_settle(shard, out);
+}
+
+void shard_on_tree(struct shard *shard, struct effects *out) {
+    /* A record is retried in this step, in which its blocks are still cached (LSM-CURSOR-2). */
+    shard->log.is_apply_due = true;
+    shard_settle(shard, out);
+    if (shard->is_loading) shard_receive_copy(shard, out);
+    store_want_turn_end(shard->store);
 }
 
 void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct effects *out) {

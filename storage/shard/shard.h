@@ -33,6 +33,8 @@ void shard_on_peer(struct shard *shard, const struct peer *peer, struct effects 
 /* Reports that the local disk has stored the log up to `kept`, as far as the durability mode
  * requires, and has synced it up to `synced`. */
 void shard_on_kept(struct shard *shard, uint64_t kept, uint64_t synced, struct effects *out);
+/* Retries the work that waits for the LSM tree (storage/rows/fragment_persist.h). */
+void shard_on_tree(struct shard *shard, struct effects *out);
 /* Runs at the end of each turn of the event loop. It does background work and sends the batched log
  * records and leader checks (D2, T10). */
 void shard_turn_end(struct shard *shard, struct effects *out);
@@ -104,35 +106,50 @@ void shard_end_incarnations(struct shard *shard, const struct cluster_configurat
 
 /* ---- shard_log.c, shard_apply.c: applying the log to the rows ---- */
 
-/* Applies a bounded number of confirmed records. Returns false if more are left. */
+/* Applies a bounded number of confirmed records. Returns false if more can be applied now. */
 bool shard_log_apply(struct shard *shard, struct effects *out);
-/* Replays one record of the local redo log during recovery. */
+/* Does one step of applying the confirmed records during recovery. Returns OK if none is left, END
+ * if it can go on at once, NOT_CACHED if it waits for the LSM tree, or the error of a record. */
+MUST_USE enum status shard_log_replay(struct shard *shard);
+/* Takes one record of the local redo log during recovery. */
 MUST_USE enum status shard_log_recover(struct shard *shard, const struct record *record,
                                        struct slice bytes);
 /* Applies a log record to the rows, transaction outcomes, schema and counters. It is used for every
  * record except those whose transaction finishes its own work on the primary. Returns FULL if
  * memory is lacking. Returns END if the record is not fully applied yet, and the caller must then
- * pass it again. */
+ * pass it again. NOT_CACHED means the same, but the record waits for the LSM tree first. */
 MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
                                         struct slice bytes);
+
+/* ---- shard_load.c: loading the rows of sorted files ---- */
+
+void shard_load_begin(struct shard *shard);
+/* Loads some more rows after SHARD_END. Returns OK when all are in memory, END if it can go on at
+ * once, and NOT_CACHED if it waits for the LSM tree. The errors are FULL, DAMAGED and CORRUPT. */
+MUST_USE enum status shard_load_rows(struct shard *shard);
 
 /* ---- shard_items.c: the shard's state as a stream of checkpoint items ---- */
 
 struct shard_items; /* the state of one scan over a shard */
 /* Starts a scan of the whole shard. The scan allocates all of its memory in `arena`. */
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard);
-/* Appends the next items until `items` holds about `bytes`. Returns END after the last item. */
+/* Appends the next items until `items` holds about `bytes`. Returns END after the last item.
+ * NOT_CACHED means that the scan waits, and a turn ends when it can go on. */
 MUST_USE enum status shard_items_next(struct shard_items *scan, struct buffer *items, size_t bytes);
+/* Passes the complete manifest of a finished scan to the caller, who must release it. */
+struct lsm_manifest *shard_items_take_manifest(struct shard_items *scan);
+/* Ends a scan in any stage, before its arena is closed. The shard may have been closed already. */
+void shard_items_end(struct shard_items *scan);
 MUST_USE enum status shard_apply_item(struct shard *shard, const struct item *item);
+
+/* ---- shard_copy.c: full copies ---- */
+
 /* For each learner that is being sent a full copy of the shard and can accept more, serializes the
  * next part of that copy. The parts are sent at the end of the event loop's turn. */
 void shard_read_copies(struct shard *shard, struct effects *out);
-/* Discards some of this replica's data in each turn of the event loop. When the replica is empty,
- * it can request a full copy of the shard from the primary (BACKUP-REPLICA-6). */
-void shard_discard_data(struct shard *shard, struct effects *out);
-/* Applies one part of a full copy of the shard that the primary is sending. The first part discards
- * the replica's previous state. */
-MUST_USE enum status shard_take_part(struct shard *shard, const struct copy *copy,
-                                     struct effects *out);
+/* Does one step of discarding this replica's data, or of fetching or loading a copy. */
+void shard_receive_copy(struct shard *shard, struct effects *out);
+/* Wakes the copies that wait, so that they repeat requests and send signs of life. */
+void shard_copy_on_beat(struct shard *shard);
 
 #endif

@@ -19,10 +19,6 @@ static enum status apply_outcome(struct shard *shard, struct outcome_entry outco
     /* Run garbage collection again. The GC horizon may already be above this commit, so the
      * versions that it superseded may be free to go. */
     shard->is_collect_due = true;
-    /* A fuzzy checkpoint or copy may lack the rows that this commit deleted, so refuse older
-     * snapshots (SHARD-ITEMS-5). */
-    if (outcome.position <= shard->times.scan_end_position)
-        times_raise_history(&shard->times, outcome.timestamp);
     if (outcome.id.txn_number == 0 || outcome_is_over(&shard->outcomes, outcome.id))
         return STATUS_OK;
     outcome.kind = outcome.timestamp == 0 ? OUTCOME_KIND_ABORTED : OUTCOME_KIND_COMMITTED;
@@ -73,6 +69,25 @@ static enum status apply_term(struct shard *shard, const struct record *record) 
     return STATUS_OK;
 }
 
+static enum status apply_schema(struct shard *shard, const struct record *record) {
+    /* A replica that has stepped down as primary must finish cleaning up the uncommitted row
+     * versions of its transactions before the schema changes. */
+    if (!participant_has_left(shard)) return STATUS_END;
+    if (record->schema.schema_change == SCHEMA_DROP)
+        system_drop_sequence(shard, record->schema.table_id);
+    /* The restored tables have this change already (SHARD-ITEMS-4). */
+    if (record->position <= shard->log.restored) return STATUS_OK;
+    if (record->schema.schema_change == SCHEMA_RECLAIM && !shard_is_primary(shard) &&
+        PLANTED(KEEP_DROPPED))
+        return STATUS_OK;
+    shard->schema.apply_rows = shard->store->step_rows;
+    const enum status status = schema_apply(&shard->schema, &record->schema);
+    /* Schedule background work even on an idle backup replica, because the change may leave
+     * rows to free or an index to fill. */
+    if (status == STATUS_OK) store_want_turn_end(shard->store);
+    return status;
+}
+
 enum status shard_apply_record(struct shard *shard, const struct record *record,
                                struct slice bytes) {
     CHECK(record->shard == shard->id);
@@ -87,20 +102,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         return apply_outcome(shard, (struct outcome_entry){.id = {record->abort_marker.incarnation,
                                                                   record->abort_marker.txn_number},
                                                            .position = record->position});
-    case RECORD_SCHEMA:
-        /* A replica that has stepped down as primary must finish cleaning up the uncommitted row
-         * versions of its transactions before the schema changes. */
-        if (!participant_has_left(shard)) return STATUS_END;
-        /* Schedule background work even on an idle backup replica, because the change may leave
-         * rows to free or an index to fill. */
-        store_want_turn_end(shard->store);
-        if (record->schema.schema_change == SCHEMA_DROP)
-            system_drop_sequence(shard, record->schema.table_id);
-        if (record->schema.schema_change == SCHEMA_RECLAIM && !shard_is_primary(shard) &&
-            PLANTED(KEEP_DROPPED))
-            return STATUS_OK;
-        shard->schema.apply_rows = shard->store->step_rows;
-        return schema_apply(&shard->schema, &record->schema);
+    case RECORD_SCHEMA: return apply_schema(shard, record);
     case RECORD_LOW_WATERMARK:
         return outcome_low_watermark(&shard->outcomes, record->low_watermark.incarnation,
                                      record->low_watermark.low_watermark,

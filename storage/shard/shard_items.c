@@ -2,54 +2,54 @@
  * the loading of such items (D4).
  *
  *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
- *     INHERITED_RANGES* | BINLOG? | (PART* PREPARED?)* | (TABLE ROW*)* | SHARD_END
+ *     INHERITED_RANGES* | BINLOG? | (PART* PREPARED?)* | TABLE* | FILE* | SHARD_END
  *
  * LOW_WATERMARK tells which transactions a SQL daemon has finished, and ENDED that the daemon is
  * dead. A PART holds some changes of a transaction that is too large for one log record.
  *
  * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
- * the rows and the undecided transactions. Later calls read some rows each, while commits continue,
- * and every row carries its log position. Replaying the log after the SHARD item's position makes
- * the state consistent.
+ * the undecided transactions, the tables and the sorted files. Later calls capture those, while
+ * commits continue. Replaying the log after the SHARD item's position makes the state consistent.
  *
  *   (SHARD-ITEMS-1) A call exceeds the requested size by at most one item. A checkpoint block or a
  *       message therefore needs room for only one item of the largest size beyond that.
  *   (SHARD-ITEMS-2) A prepared transaction that is decided before the scan reaches it is left out.
- *       The rows are scanned later and contain its writes, so replaying its outcome changes
- *       nothing. The same holds for a transaction that is logged in parts, and a further PART item
- *       then cancels those that were already emitted.
+ *       The same holds for a transaction that is logged in parts, and a further PART item then
+ *       cancels those that were already emitted. No replay can restore the writes of either. The
+ *       manifest is therefore captured afterwards, when all commits up to there are stamped.
  *   (SHARD-ITEMS-3) Only a replica that has discarded its data (COPY_EMPTY) has a log position
  *       without a term. A replica that loads such a checkpoint therefore knows that it needs a
  *       copy.
- *   (SHARD-ITEMS-4) A table that is altered while its rows are read gets another TABLE item. The
- *       later rows may have columns or a row version that the earlier definition cannot read.
- *   (SHARD-ITEMS-5) A row that is deleted during the scan may leave no item. A replica that loads
- *       the items must therefore refuse snapshots older than any commit logged before the scan
- *       ended.
+ *   (SHARD-ITEMS-4) The TABLE items show the same moment as the manifest, because row formats, key
+ *       spaces, row counts and backfills must match the files. A replay skips the schema changes up
+ *       to that moment.
+ *   (SHARD-ITEMS-5) The files may have lost the tombstone of a row that the replay then inserts and
+ *       deletes again. A replica that loads the items therefore refuses snapshots older than any
+ *       commit in the files.
  */
+#include "base/planted.h"
 #include "storage/feed/feed.h"
 #include "storage/log/redo.h"
+#include "storage/lsm/manifest.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
-#include "storage/replica/replica.h"
+#include "storage/rows/fragment_persist.h"
+#include "storage/rows/schema_snapshot.h"
 #include "storage/shard/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
-#define ITEMS_BATCH_ROWS 64
-/* the work limit of one shard_items_next call, counted in rows */
-#define ITEMS_WORK_MAX   (STEP_ROWS_MAX / 2)
-#define ITEMS_ROW_BYTES  64 /* the assumed size of the smallest row item */
-#define ITEMS_TABLE_ROWS 4  /* the cost of an item other than a row, in rows */
+#define ITEMS_PER_CALL_MAX 128
 
 enum items_stage {
     ITEMS_BEGIN,
     ITEMS_HEAD,     /* emits the header that the first call captured */
     ITEMS_PREPARED, /* emits the undecided transactions (SHARD-ITEMS-2) */
+    ITEMS_STAMPING, /* waits for the commits that are decided by now */
     ITEMS_TABLES,
-    ITEMS_ROWS,
+    ITEMS_FILES, /* waits for the flush, and emits the manifest */
     ITEMS_DONE
 };
 
@@ -69,9 +69,12 @@ struct shard_items {
     struct slice head; /* the part of the header that is not emitted yet */
     struct items_open *open;
     uint32_t open_count, open_next;
-    uint32_t table_id;      /* the table being scanned, or a lower bound for the next table's id */
-    uint32_t table_version; /* the schema version in that table's last TABLE item */
-    struct buffer resume;   /* the key after which the row scan resumes */
+    uint64_t stamp_position;        /* the files must have all commits up to here */
+    struct schema_snapshot *tables; /* NULL outside of ITEMS_TABLES */
+    struct lsm_manifest *manifest;
+    uint32_t file_next;
+    uint64_t resume_us; /* see store_options.capture_pause_us */
+    struct item_shard_end end;
 };
 
 struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) {
@@ -80,7 +83,6 @@ struct shard_items *shard_items_begin(struct arena *arena, struct shard *shard) 
     scan->shard = shard;
     scan->stage = ITEMS_BEGIN;
     scan->arena = arena;
-    scan->resume = buffer_of(arena);
     return scan;
 }
 
@@ -134,6 +136,22 @@ static void items_take_open(struct shard_items *scan) {
     }
 }
 
+static void items_pause_before(struct shard_items *scan, enum items_stage stage) {
+    const struct store_common *store = scan->shard->store;
+    scan->resume_us = store->now_us + store->options.capture_pause_us;
+    scan->stage = stage;
+}
+
+static void items_capture(struct shard_items *scan) {
+    struct shard *shard = scan->shard;
+    scan->manifest = lsm_manifest_capture(shard->tree);
+    scan->tables = schema_snapshot_open(&shard->schema, scan->arena);
+    scan->end = (struct item_shard_end){.shard = shard->id,
+                                        .position = MAX(shard->log.applied, shard->log.reach),
+                                        .decided = shard->times.max_commit_timestamp,
+                                        .history = shard->times.history_start};
+}
+
 static void items_take_head(struct shard_items *scan) {
     CHECK(scan->stage == ITEMS_BEGIN);
     struct shard *shard = scan->shard;
@@ -143,8 +161,6 @@ static void items_take_head(struct shard_items *scan) {
                         .shard = {.shard = shard->id,
                                   .term = shard_log_term(shard, log->applied),
                                   .position = log->applied,
-                                  .decided = shard->times.max_commit_timestamp,
-                                  .history = shard->times.history_start,
                                   .durability = shard->configured.durability}};
     item_append(items, &item);
     for (uint32_t i = 0; i < log->term_count; i++) {
@@ -162,6 +178,7 @@ static void items_take_head(struct shard_items *scan) {
     inherited_range_items(shard, items);
     feed_items(shard, items);
     items_take_open(scan);
+    if (PLANTED(CAPTURE_EARLY)) items_capture(scan);
     scan->head = buffer_slice(&head);
     scan->stage = ITEMS_HEAD;
 }
@@ -177,7 +194,7 @@ static void items_append_head(struct shard_items *scan, struct buffer *items, si
     }
     buffer_append(items, slice_part(scan->head, 0, scan->head.size - rest.size));
     scan->head = rest;
-    if (rest.size == 0) scan->stage = ITEMS_PREPARED;
+    if (rest.size == 0) items_pause_before(scan, ITEMS_PREPARED);
 }
 
 /* Appends the next log record of a transaction that needs several. Returns false at the end. */
@@ -207,7 +224,8 @@ static bool items_append_part(struct shard_items *scan, struct items_open *open,
 static void items_append_open(struct shard_items *scan, struct buffer *items) {
     CHECK(scan->stage == ITEMS_PREPARED);
     if (scan->open_next == scan->open_count) {
-        scan->stage = ITEMS_TABLES;
+        scan->stamp_position = scan->shard->log.applied;
+        items_pause_before(scan, ITEMS_STAMPING);
         return;
     }
     struct items_open *open = &scan->open[scan->open_next];
@@ -216,102 +234,41 @@ static void items_append_open(struct shard_items *scan, struct buffer *items) {
     scan->open_next++;
 }
 
-static void items_append_definition(struct shard_items *scan, const struct shard_table *table,
-                                    struct buffer *items) {
-    struct item item = {.kind = ITEM_TABLE,
-                        .table = {table->table_id, table->version,
-                                  schema_definition_of(&scan->shard->schema, table)}};
-    item_append(items, &item);
-    scan->table_version = table->version;
+static void items_append_table(struct shard_items *scan, struct buffer *items) {
+    if (schema_snapshot_next(scan->tables, items)) return;
+    schema_snapshot_close(scan->tables);
+    scan->tables = NULL;
+    scan->stage = ITEMS_FILES;
 }
 
-static void items_append_table(struct shard_items *scan, struct buffer *items) {
-    CHECK(scan->stage == ITEMS_TABLES);
-    const struct shard_table *table = schema_next(&scan->shard->schema, scan->table_id);
-    if (table == NULL) {
-        const struct shard_log *log = &scan->shard->log;
-        struct item end = {.kind = ITEM_SHARD_END,
-                           /* Rows that were loaded from a checkpoint or a copy may contain changes
-                            * after `applied`, up to `reach` (STATE-LOG-3). */
-                           .shard_end = {scan->shard->id, MAX(log->applied, log->reach)}};
-        item_append(items, &end);
-        scan->stage = ITEMS_DONE;
+static void items_append_file(struct shard_items *scan, struct buffer *items) {
+    if (scan->file_next < lsm_manifest_file_count(scan->manifest)) {
+        item_append_file(items, scan->manifest, scan->file_next++);
         return;
     }
-    items_append_definition(scan, table, items);
-    scan->table_id = table->table_id;
-    scan->resume.size = 0;
-    scan->stage = ITEMS_ROWS;
-}
-
-static void items_append_batch(struct shard_items *scan, const struct fragment_batch *batch,
-                               struct buffer *items) {
-    uint64_t position_max = MAX(scan->shard->log.applied, scan->shard->log.reach);
-    for (uint32_t i = 0; i < batch->row_count; i++) {
-        const struct fragment_row *row = &batch->rows[i];
-        /* A row version keeps only the low bits of its log position, so the full position is
-         * reconstructed here. A very old row then gets a later position than its true one
-         * (VERSION-5). That is harmless, because the row has not changed since. */
-        uint64_t position = version_widen(row->position, POSITION_MASK, position_max);
-        CHECK(position <= position_max); /* rows contain only confirmed changes (R3) */
-        struct item item = {.kind = ITEM_ROW,
-                            .row = {.table_id = scan->table_id,
-                                    .term = shard_log_term(scan->shard, position),
-                                    .position = position,
-                                    .timestamp = row->timestamp,
-                                    .key = row->key,
-                                    .row = row->row}};
-        item_append(items, &item);
-    }
-}
-
-/* Appends the next batch of rows. Returns false if the table has no more. */
-static bool items_append_rows(struct shard_items *scan, struct buffer *items, size_t room) {
-    const struct shard_table *table = schema_peek(&scan->shard->schema, scan->table_id);
-    if (table == NULL) return false; /* the table was dropped during the scan */
-    if (table->version != scan->table_version) {
-        /* later rows need the altered definition (SHARD-ITEMS-4) */
-        items_append_definition(scan, table, items);
-        return true;
-    }
-    struct fragment_row rows[ITEMS_BATCH_ROWS];
-    struct fragment_scan rows_scan = {
-        .fragment = table->fragment,
-        .direction = SCAN_FORWARD,
-        .want = SCAN_VISIBLE,
-        .range_flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE,
-        .has_parts = true,
-        .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
-        .resume = buffer_slice(&scan->resume),
-    };
-    struct fragment_batch batch = {.rows = rows,
-                                   .row_capacity =
-                                       (uint32_t)MIN(room / ITEMS_ROW_BYTES + 1, ITEMS_BATCH_ROWS),
-                                   /* bounds the size of the result (SHARD-ITEMS-1) */
-                                   .bytes_max = room,
-                                   .examine_max = STEP_ROWS_MAX / 4,
-                                   .arena = items->arena};
-    enum scan_result result = fragment_scan_next(&rows_scan, &batch);
-    CHECK(result != SCAN_MUST_WAIT);
-    items_append_batch(scan, &batch, items);
-    scan->resume.size = 0;
-    buffer_append(&scan->resume, batch.resume);
-    return result == SCAN_MORE;
+    scan->end.space_end = lsm_manifest_space_end(scan->manifest);
+    item_append(items, &(struct item){.kind = ITEM_SHARD_END, .shard_end = scan->end});
+    scan->stage = ITEMS_DONE;
 }
 
 enum status shard_items_next(struct shard_items *scan, struct buffer *items, size_t bytes) {
-    uint32_t work = 0;
-    while (items->size < bytes && work < ITEMS_WORK_MAX) {
-        work += scan->stage == ITEMS_ROWS ? ITEMS_BATCH_ROWS : ITEMS_TABLE_ROWS;
+    for (uint32_t i = 0; items->size < bytes && i < ITEMS_PER_CALL_MAX; i++) {
+        if (scan->shard->store->now_us < scan->resume_us) return STATUS_NOT_CACHED;
         switch (scan->stage) {
         case ITEMS_BEGIN: items_take_head(scan); break;
         case ITEMS_HEAD: items_append_head(scan, items, bytes - items->size); break;
         case ITEMS_PREPARED: items_append_open(scan, items); break;
+        case ITEMS_STAMPING:
+            if (!participant_has_stamped(scan->shard, scan->stamp_position))
+                return STATUS_NOT_CACHED;
+            if (!PLANTED(CAPTURE_EARLY)) items_capture(scan);
+            items_pause_before(scan, ITEMS_TABLES);
+            break;
         case ITEMS_TABLES: items_append_table(scan, items); break;
-        case ITEMS_ROWS:
-            if (items_append_rows(scan, items, bytes - items->size)) break;
-            scan->stage = ITEMS_TABLES;
-            scan->table_id++;
+        case ITEMS_FILES:
+            if (!lsm_manifest_is_complete(scan->manifest))
+                return fragments_await_tree(scan->shard->fragments);
+            items_append_file(scan, items);
             break;
         case ITEMS_DONE: return STATUS_END;
         }
@@ -319,45 +276,55 @@ enum status shard_items_next(struct shard_items *scan, struct buffer *items, siz
     return scan->stage == ITEMS_DONE ? STATUS_END : STATUS_OK;
 }
 
-/* ---- loading items ---- */
-
-static enum status apply_row_item(struct shard *shard, const struct item_row *row) {
-    CHECK(shard->role.state < SHARD_EQUALISING);
-    struct shard_table *table = schema_find(&shard->schema, row->table_id);
-    if (table == NULL) return STATUS_CORRUPT;
-    struct fragment_image image = {.key = fragment_key_of(row->key),
-                                   .row = row->row,
-                                   .timestamp = row->timestamp,
-                                   .position = row->position};
-    times_raise_max_commit(&shard->times, row->timestamp);
-    shard->log.reach = MAX(shard->log.reach, row->position);
-    /* A checkpoint or copy has only the newest version of each row, so this replica cannot serve
-     * snapshots older than that version. */
-    times_raise_history(&shard->times, row->timestamp);
-    return fragment_apply(table->fragment, &image);
+struct lsm_manifest *shard_items_take_manifest(struct shard_items *scan) {
+    CHECK(scan->stage == ITEMS_DONE);
+    struct lsm_manifest *manifest = scan->manifest;
+    scan->manifest = NULL;
+    return manifest;
 }
 
+void shard_items_end(struct shard_items *scan) {
+    if (scan->tables != NULL) schema_snapshot_close(scan->tables);
+    if (scan->manifest != NULL) lsm_manifest_release(scan->manifest);
+}
+
+/* ---- loading items ---- */
+
 static enum status apply_shard_item(struct shard *shard, const struct item_shard *item) {
-    if (item->shard != shard->id || item->durability > DURABILITY_REPLICATED) return STATUS_CORRUPT;
-    times_raise_max_commit(&shard->times, item->decided);
-    times_raise_history(&shard->times, MAX(item->history, item->decided));
+    if (item->shard != shard->id || item->durability > DURABILITY_REPLICATED || shard->is_loading)
+        return STATUS_CORRUPT;
     shard_log_begin_at(shard, item->position);
+    shard->is_loading = true;
+    shard->restored_files = lsm_manifest_open(shard->store->lsm);
+    return STATUS_OK;
+}
+
+static enum status apply_end_item(struct shard *shard, const struct item_shard_end *end) {
+    if (MAX(end->decided, end->history) > TIMESTAMP_MAX) return STATUS_CORRUPT;
+    times_raise_max_commit(&shard->times, end->decided);
+    times_raise_history(&shard->times, MAX(end->history, end->decided)); /* SHARD-ITEMS-5 */
+    shard->log.reach = shard->log.restored = end->position;
+    enum status status = lsm_tree_restore(shard->tree, shard->restored_files, end->space_end);
+    if (status != STATUS_OK) return status;
+    if (shard->store->is_recovered)
+        lsm_manifest_release(shard->restored_files); /* No checkpoint names a received copy yet. */
+    else
+        checkpoint_pin(shard->store->checkpoint, shard->restored_files);
+    shard->restored_files = NULL;
+    shard_load_begin(shard);
+    /* A log position without any term means that the replica had discarded its data, so it must
+     * request a full copy from the primary (SHARD-ITEMS-3). */
+    if (shard->log.applied > 0 && shard->log.term_count == 0) backup_replica_give_up(shard);
     return STATUS_OK;
 }
 
 enum status shard_apply_item(struct shard *shard, const struct item *item) {
+    if (item->kind != ITEM_SHARD && shard->restored_files == NULL) return STATUS_CORRUPT;
     switch ((enum item_kind)item->kind) {
     case ITEM_SHARD: return apply_shard_item(shard, &item->shard);
-    case ITEM_SHARD_END:
-        times_end_scan(&shard->times, item->shard_end.position);
-        /* A log position without any term means that the replica had discarded its data, so it must
-         * request a full copy from the primary (SHARD-ITEMS-3). */
-        if (shard->log.applied > 0 && shard->log.term_count == 0) backup_replica_give_up(shard);
-        return STATUS_OK;
-    case ITEM_TABLE:
-        return schema_restore(&shard->schema, item->table.table_id, item->table.version,
-                              item->table.definition);
-    case ITEM_ROW: return apply_row_item(shard, &item->row);
+    case ITEM_SHARD_END: return apply_end_item(shard, &item->shard_end);
+    case ITEM_TABLE: return schema_restore(&shard->schema, &item->table);
+    case ITEM_FILE: return item_claim_file(&item->file, shard->restored_files);
     case ITEM_PREPARED: {
         struct record record;
         enum status status = record_decode(item->prepared.record, &record);
@@ -413,60 +380,4 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
     case ITEM_REVISION: return STATUS_CORRUPT;
     }
     return STATUS_CORRUPT;
-}
-
-/* ---- a full copy of the shard for a replica that catches up (storage/replica/copy.h) ---- */
-
-void shard_read_copies(struct shard *shard, struct effects *out) {
-    struct replica_copy *copy = NULL;
-    while ((copy = replica_copy_next(shard, copy)) != NULL) {
-        if (copy->scan == NULL) copy->scan = shard_items_begin(copy->arena, shard);
-        struct buffer items = buffer_of(out->arena);
-        enum status status = shard_items_next(copy->scan, &items, replica_copy_part_bytes(shard));
-        replica_copy_give(copy, buffer_slice(&items), status);
-    }
-}
-
-/* Discards the replica's data, a bounded amount in each call. The log on disk is reset last, so
- * that a crash before that point leaves the old data intact. */
-void shard_discard_data(struct shard *shard, struct effects *out) {
-    CHECK(backup_replica_copy_stage(shard) == COPY_DISCARDING);
-    struct redo *redo = shard->store->redo;
-    uint64_t position = redo_appended_position(redo, shard->id);
-    store_abandon_checkpoint(shard->store, out);
-    bool is_empty = shard_empty(shard);
-    if (is_empty && position > 0)
-        is_empty =
-            redo_reset(redo, shard->id, redo_appended_term(redo, shard->id), position) == STATUS_OK;
-    store_want_turn_end(shard->store);
-    if (!is_empty) return;
-    shard_forget(shard);
-    shard_log_begin_at(shard, position);
-    backup_replica_on_emptied(shard);
-}
-
-/* Discards the replica's state and restarts its log at the copy's position. `item` must be the
- * SHARD item that begins the copy (BACKUP-REPLICA-4). */
-static enum status copy_begin(struct shard *shard, const struct item *item, struct effects *out) {
-    CHECK(backup_replica_copy_stage(shard) == COPY_RECEIVING);
-    if (item->kind != ITEM_SHARD || item->shard.shard != shard->id) return STATUS_CORRUPT;
-    store_abandon_checkpoint(shard->store, out);
-    shard_forget(shard);
-    return redo_reset(shard->store->redo, shard->id, item->shard.term, item->shard.position);
-}
-
-enum status shard_take_part(struct shard *shard, const struct copy *copy, struct effects *out) {
-    CHECK(shard->role.state == SHARD_LEARNER);
-    struct slice stream = copy->items;
-    struct item item;
-    enum status status = STATUS_OK;
-    bool is_first = copy->part_number == 1;
-    while (status == STATUS_OK) {
-        status = item_next(&stream, &item);
-        if (status != STATUS_OK) break;
-        if (is_first) status = copy_begin(shard, &item, out);
-        is_first = false;
-        if (status == STATUS_OK) status = shard_apply_item(shard, &item);
-    }
-    return status == STATUS_END ? STATUS_OK : status;
 }

@@ -8,6 +8,7 @@
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
 #include "storage/report/compare.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/orphan_resolver.h"
@@ -57,12 +58,15 @@ static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes
     /* Freeing the remains of this attempt must not count as progress, or it would repeat
      * forever. */
     fragments_free_retired(shard->fragments);
-    return had_retired || shard->store->make_room(shard) ? STATUS_END : status;
+    if (had_retired || shard->store->make_room(shard)) return STATUS_END;
+    /* A purge or a commit that would free memory may be waiting for the write buffer. */
+    return fragments_await_room(shard->fragments, LSM_PRESSED) == STATUS_OK ? status
+                                                                            : STATUS_NOT_CACHED;
 }
 
-/* Applies the record at the next position and notifies its waiter. Returns false if the record
- * needs more steps or cannot be applied. */
-static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
+/* Applies the record at the next position and notifies its waiter. Returns the status of
+ * shard_log_apply_bytes. */
+static enum status shard_log_apply_next(struct shard *shard, struct effects *out) {
     CHECK(shard->log.applied < shard->log.confirmed);
     struct shard_log *log = &shard->log;
     uint64_t position = log->applied + 1;
@@ -70,9 +74,9 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
     if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
         enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
         /* The record is only partly applied. Applying continues in a later step. */
-        if (status == STATUS_END) {
+        if (status == STATUS_END || status == STATUS_NOT_CACHED) {
             redo_reached(shard->store->redo, shard->id, position);
-            return false;
+            return status;
         }
         if (status != STATUS_OK) {
             shard->store->stop_reason =
@@ -81,7 +85,7 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
                       "--memory."
                     : "a replicated log record is damaged and cannot be applied. If a restart does "
                       "not help, rebuild this node from another replica.";
-            return false;
+            return status;
         }
     }
     log->applied = position;
@@ -90,7 +94,7 @@ static bool shard_log_apply_next(struct shard *shard, struct effects *out) {
         log_waiter_notify(shard, waiter, out);
     }
     if (position == shard->compare_position) compare_on_applied(shard, out);
-    return true;
+    return STATUS_OK;
 }
 
 static size_t tail_bytes(const struct shard *shard) {
@@ -104,20 +108,23 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log->is_apply_due = false;
     /* A replica that is receiving a full copy of the shard applies no log records until all rows
      * have arrived. */
-    if (!backup_replica_follows_log(shard)) return true;
+    if (!backup_replica_follows_log(shard) || shard->is_loading) return true;
     /* A former primary must first finish marking the rows of its earlier commits as committed,
      * before it applies later records (PARTICIPANT-REPLICA-2). */
-    if (shard->participants->leaving_committed > 0) return false;
+    if (shard->participants->leaving_committed > 0) return true;
     /* Apply only records that were already handed to the redo log (`fed`), because a checkpoint
      * must not contain a change that the redo log lacks. */
     uint64_t until = MIN(log->confirmed, log->fed);
+    const uint64_t applied_before = log->applied;
     size_t bytes = 0;
     const struct memory *memory = &shard->store->memory;
     uint64_t touched_max = memory->touch_count + shard->store->step_rows;
-    for (uint32_t i = 0; i < APPLY_RECORDS_MAX && log->applied < until; i++) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < APPLY_RECORDS_MAX && status == STATUS_OK && log->applied < until;
+         i++) {
         bytes += log_tail_record(&log->tail, log->applied + 1).size;
         if (i > 0 && (bytes > APPLY_BYTES_MAX || memory->touch_count > touched_max)) break;
-        if (!shard_log_apply_next(shard, out)) break;
+        status = shard_log_apply_next(shard, out);
     }
     redo_applied(shard->store->redo, shard->id, log->applied);
     bool has_peers = shard->configured.replica_count > 1 || shard->replication->peer_count > 0 ||
@@ -127,9 +134,10 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
     log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
     /* A large transaction that waits for the replicas to catch up may now be able to log more of
      * its changes (PARTICIPANT-COMMIT-5). */
-    if (bytes > 0 && !list_is_empty(&shard->participants->awaiting_log))
+    if (log->applied > applied_before && !list_is_empty(&shard->participants->awaiting_log))
         store_want_turn_end(shard->store);
-    if (log->applied == until || shard->store->stop_reason != NULL) return true;
+    if (log->applied == until || status == STATUS_NOT_CACHED || shard->store->stop_reason != NULL)
+        return true;
     store_want_turn_end(shard->store);
     return false;
 }
@@ -138,27 +146,30 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
 
 /* Collects garbage during replay. Replay creates old versions and dropped tables as the original
  * writers did, and a node must be able to restart in the memory in which it ran. Old versions stay
- * while half of the memory is free, because a live snapshot may still need them. */
-static void shard_log_recover_collect(struct shard *shard) {
-    schema_evict(&shard->schema);
-    while (schema_work(&shard->schema, STEP_ROWS_MAX)) {}
-    const struct memory *memory = &shard->store->memory;
-    while (memory_is_filled(memory, 50) && shard_make_room(shard)) {}
+ * while half of the memory is free, because a live snapshot may still need them. Returns whether
+ * more can be freed. */
+static bool shard_log_replay_collect(struct shard *shard) {
+    fragments_free_retired(shard->fragments);
+    if (schema_make_room(&shard->schema, shard->store->step_rows)) return true;
+    return memory_is_filled(&shard->store->memory, 50) && shard_make_room(shard);
 }
 
-static enum status shard_log_recover_confirmed(struct shard *shard, uint64_t position) {
+enum status shard_log_replay(struct shard *shard) {
     struct shard_log *log = &shard->log;
-    log->confirmed = MAX(log->confirmed, MIN(position, log->appended));
-    while (log->applied < log->confirmed) {
-        enum status status =
-            shard_log_apply_bytes(shard, log_tail_record(&log->tail, log->applied + 1));
-        if (status == STATUS_END) continue; /* the record is only partly applied */
-        if (status != STATUS_OK) return status;
+    if (shard_log_replay_collect(shard)) return STATUS_END;
+    if (log->applied == log->confirmed) return STATUS_OK;
+    const struct memory *memory = &shard->store->memory;
+    const uint64_t touched_max = memory->touch_count + shard->store->step_rows;
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < APPLY_RECORDS_MAX && log->applied < log->confirmed; i++) {
+        status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, log->applied + 1));
+        if (status != STATUS_OK) break;
         log->applied++;
-        shard_log_recover_collect(shard);
+        schema_evict(&shard->schema);
+        if (memory->touch_count > touched_max) break;
     }
     log_tail_trim(&log->tail, log->applied, tail_bytes(shard));
-    return STATUS_OK;
+    return status == STATUS_OK ? STATUS_END : status;
 }
 
 static void shard_log_recover_reset(struct shard *shard, uint64_t position) {
@@ -174,11 +185,12 @@ enum status shard_log_recover(struct shard *shard, const struct record *record,
     CHECK(!shard_leads(shard) && list_is_empty(&shard->log.waiters));
     struct shard_log *log = &shard->log;
     switch ((enum record_kind)record->kind) {
-    case RECORD_CONFIRMED: return shard_log_recover_confirmed(shard, record->position);
+    case RECORD_CONFIRMED:
+        log->confirmed = MAX(log->confirmed, MIN(record->position, log->appended));
+        return STATUS_OK;
     case RECORD_CUT:
         if (record->position >= log->appended) return STATUS_OK;
-        if (record->position < log->applied) return STATUS_CORRUPT;
-        log->confirmed = MIN(log->confirmed, record->position);
+        if (record->position < log->confirmed) return STATUS_CORRUPT;
         /* Lowering `fed` keeps shard_log_cut from writing this truncation to the redo log a second
          * time. */
         log->fed = record->position;

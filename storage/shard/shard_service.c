@@ -29,14 +29,16 @@
  */
 #include "base/backoff.h"
 #include "storage/move/move.h"
-#include "storage/replica/backup_replica.h"
+#include "storage/replica/replica.h"
 #include "storage/report/row_count.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
 #include "storage/txn/run.h"
 
-#define SCHEMA_WAITS_MAX 1024
-#define WRITER_WAITS_MAX 128 /* twice the controller's limit of schema change jobs */
-#define CLOSED_US        30000u
+#define SCHEMA_WAITS_MAX   1024
+#define FULL_DISK_PAUSE_US 100000u
+#define WRITER_WAITS_MAX   128 /* twice the controller's limit of schema change jobs */
+#define CLOSED_US          30000u
 /* How often a schema change may close a table to new writers for CLOSED_US, before that time begins
  * to double. */
 #define CLOSED_SHORT_COUNT   8
@@ -266,6 +268,8 @@ static void schema_waits_check(struct shard *shard, struct effects *out) {
         if (is_open) continue;
         if (table == NULL || table->backfill_index_id != wait->change.index_id)
             schema_wait_end(shard, wait, STATUS_OK, out);
+        else if (replica_disk_level(shard) != DISK_AMPLE)
+            schema_wait_end(shard, wait, STATUS_FULL, out);
         else if (table->is_backfill_stuck)
             schema_wait_end(shard, wait, STATUS_FULL, out);
     }
@@ -294,10 +298,7 @@ static bool shard_end_snapshot(struct shard *shard) {
 }
 
 static void shard_collect(struct shard *shard) {
-    /* A full copy of the shard delivers rows out of log order. While this replica receives one, it
-     * collects no garbage, because tombstones must stay until the copy is complete. */
-    bool may_collect = shard->horizon.complete_below > 0 && backup_replica_follows_log(shard);
-    if (!shard->is_collect_due || !may_collect) return;
+    if (!shard->is_collect_due || shard->horizon.complete_below == 0) return;
     const struct fragment_horizon horizon = shard_horizon(shard);
     uint32_t budget = shard->store->step_rows;
     bool is_urgent = memory_is_filled(&shard->store->memory, MEMORY_SHORT_PERCENT) ||
@@ -328,14 +329,23 @@ bool shard_make_room(struct shard *shard) {
     return has_more || memory->touch_count > touched || shard_end_snapshot(shard);
 }
 
+/* Like schema_work, but backfills pause on a full disk, whose reserve they would use up (D6). */
+static bool shard_advance_schema(struct shard *shard, uint32_t budget) {
+    if (shard->store->disks.own.level == DISK_AMPLE) return schema_work(&shard->schema, budget);
+    if (schema_make_room(&shard->schema, budget)) return true;
+    if (!list_is_empty(&shard->schema.working))
+        shard->service->work_resume_us = shard->store->now_us + FULL_DISK_PAUSE_US;
+    return false;
+}
+
 /* Does one chunk of background work, such as an index backfill, and then pauses for clients
  * (SHARD-SERVICE-2). It does not pause while memory is short, because the work may free some. */
 static void shard_work_on_schema(struct shard *shard) {
     struct store_common *store = shard->store;
-    if (store->now_us < shard->service->work_resume_us) return;
+    if (store->now_us < shard->service->work_resume_us || shard->is_loading) return;
     shard->service->work_resume_us = 0;
     bool has_count_scan = row_count_work(shard, store->step_rows / 2 + 1);
-    if (!schema_work(&shard->schema, store->step_rows / 2 + 1) && !has_count_scan) return;
+    if (!shard_advance_schema(shard, store->step_rows / 2 + 1) && !has_count_scan) return;
     bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
     if (serves_clients && !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT))
         shard->service->work_resume_us =
@@ -359,6 +369,8 @@ void shard_work(struct shard *shard, struct effects *out) {
      * eviction waits until they are gone. */
     if (participant_has_left(shard)) schema_evict(&shard->schema);
     shard_work_on_schema(shard);
+    checkpoint_note_unlogged(shard->store->checkpoint,
+                             fragments_take_unlogged_bytes(shard->fragments));
     if (!list_is_empty(&shard->service->schema_waiting)) schema_waits_check(shard, out);
     shard_collect(shard);
     if (shard_leads(shard)) participant_on_freed(shard);

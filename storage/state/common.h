@@ -12,6 +12,7 @@
 #include "wire/leader.h"
 #include "wire/node_clock.h"
 
+struct lsm;
 struct redo;
 struct shard;
 struct checkpoint;
@@ -25,6 +26,8 @@ struct store_common {
     bool (*make_room)(struct shard *shard);
     struct redo *redo;
     struct checkpoint *checkpoint;
+    struct lsm *lsm;
+    uint64_t loaded_rows; /* the rows that were loaded from sorted files so far */
     struct group_disks disks;
     struct leader leader; /* the controller to which requests go */
     uint32_t incarnation; /* identifies this run of the node; 0 before it has registered */

@@ -16,11 +16,14 @@ struct group_disk {
     /* The disk has stalled while this store's disk worked, and has not recovered since. It is never
      * set for the store's own disk. */
     bool is_stalled;
+    bool is_damaged;         /* whether a sorted file has failed its checksum, or is missing */
+    uint8_t backlog_percent; /* how far flushes and compactions have fallen behind (L9) */
     uint32_t waited_beats; /* for how many heartbeats the node's log has waited for one operation */
     uint64_t wait_number;  /* identifies that operation */
     /* The heartbeats in which this store has synced its own log during that wait, and how many of
      * them prove a stall. */
     uint32_t probe_count, probe_count_needed;
+    bool is_verified; /* whether it has checked all its sorted files since a peer reported damage */
     uint32_t silent_beats; /* the heartbeats since the node's last report */
     char description[DISK_DESCRIPTION_BYTES_MAX + 1];
 };

@@ -25,7 +25,7 @@ void shard_log_forget(struct shard *shard) {
     CHECK(list_is_empty(&log->waiters));
     log_tail_reset(&log->tail, 0);
     log->appended = log->fed = log->kept = log->synced = log->confirmed = log->applied = 0;
-    log->reach = 0;
+    log->reach = log->restored = 0;
     log->term_count = 0;
 }
 

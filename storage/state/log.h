@@ -63,6 +63,7 @@ struct shard_log {
     /* The highest log position whose changes any row may contain. It exceeds `applied` after a
      * fuzzy checkpoint was loaded, or while a long transaction is partly applied (STATE-LOG-3). */
     uint64_t reach;
+    uint64_t restored; /* the position of the tables and files that were loaded, or 0 */
     struct log_tail tail;
     struct shard_term *terms; /* in ascending order */
     uint32_t term_count;

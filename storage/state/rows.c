@@ -1,11 +1,16 @@
 /* rows.c: applies the row changes of a log record as committed versions. */
 #include "base/planted.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/state/state.h"
 #include "wire/record.h"
 
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
     CHECK(timestamp > 0 && position > 0);
+    if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
+    /* A checkpoint may capture the rows while the record is only partly applied (STATE-LOG-3). */
+    shard->log.reach = MAX(shard->log.reach, position);
+    times_raise_max_commit(&shard->times, timestamp);
     bool omits = PLANTED(DIVERGE) && position % 256 == 0 && shard->role.state == SHARD_BACKUP;
     shard->store->client_rows_us = shard->store->now_us;
     struct reader reader = reader_of(omits ? SLICE_EMPTY : ops);
@@ -26,6 +31,5 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
         enum status status = fragment_apply(table->fragment, &image);
         if (status != STATUS_OK) return status;
     }
-    times_raise_max_commit(&shard->times, timestamp);
     return STATUS_OK;
 }

@@ -50,6 +50,8 @@ struct move;
 struct inheritances;
 struct row_counts;
 struct feed;
+struct lsm_manifest;
+struct shard_loader;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -90,6 +92,11 @@ struct shard {
     struct arena rows_arena; /* holds fragments, writers and locks, and is freed with the rows */
     struct shard_schema schema;
     struct fragments *fragments;
+    struct lsm_tree *tree;
+    /* The shard is being restored from items, and not all of its rows are in memory yet. */
+    bool is_loading;
+    struct lsm_manifest *restored_files; /* collects the FILE items until SHARD_END, or NULL */
+    struct shard_loader *loader;         /* NULL before SHARD_END */
     struct writers *writers;
     struct lock_table *locks;
     struct outcomes outcomes;
@@ -134,7 +141,8 @@ bool shard_term_is_old(const struct shard *shard, uint32_t term);
 /* Passes the configured durability mode to the redo log. A shard with one in-sync replica always
  * syncs (R7). */
 void shard_set_durability(struct shard *shard);
-/* Applies a record's row changes as committed at `timestamp`. Returns FULL if memory is lacking. */
+/* Applies a record's row changes as committed at `timestamp`. Returns FULL if memory is lacking,
+ * and NOT_CACHED if it waits for the LSM tree. */
 MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                                      uint64_t position);
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must

@@ -18,8 +18,6 @@ struct shard_times {
      * the shard proposes no lower commit timestamp afterwards (LOG-FEED-3). */
     uint64_t max_logged_timestamp;
     uint64_t history_start; /* the oldest snapshot whose row versions are all present */
-    /* The log position at the end of the fuzzy checkpoint or copy that the rows came from. */
-    uint64_t scan_end_position;
     uint64_t fence_known; /* the highest fence (count of failovers) that this shard has seen (T9) */
     /* The value of fence_known when the backups last confirmed that this replica is the primary, as
      * of the start of that check. A read with a higher count of failovers needs a new check
@@ -40,17 +38,9 @@ static inline void times_raise_max_logged(struct shard_times *times, uint64_t ti
 static inline void times_raise_history(struct shard_times *times, uint64_t timestamp) {
     times->history_start = MAX(times->history_start, timestamp);
 }
-/* Records that a fuzzy checkpoint or copy ended at `position`. It may lack rows that were deleted
- * during its scan, so snapshots from before its end cannot be served. */
-static inline void times_end_scan(struct shard_times *times, uint64_t position) {
-    times->scan_end_position = position;
-    times_raise_history(times, times->max_commit_timestamp);
-}
 /* Resets the history start, the oldest snapshot that this replica can serve, when the rows are
  * discarded. Loading the next checkpoint or copy sets it again. */
-static inline void times_forget_history(struct shard_times *times) {
-    times->history_start = times->scan_end_position = 0;
-}
+static inline void times_forget_history(struct shard_times *times) { times->history_start = 0; }
 static inline void times_raise_fence(struct shard_times *times, uint64_t fence) {
     times->fence_known = MAX(times->fence_known, fence);
 }

@@ -102,9 +102,6 @@ struct slice chain_part_ops(const struct chain *chain, uint32_t part) {
 enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                         uint64_t position) {
     if (chain == NULL || chain->applied_count == chain->part_count) return STATUS_OK;
-    /* The rows now get changes of the record at `position` before that record counts as applied, so
-     * note how far they reach (STATE-LOG-3). */
-    shard->log.reach = MAX(shard->log.reach, position);
     enum status status =
         shard_apply_ops(shard, chain_part_ops(chain, chain->applied_count), timestamp, position);
     if (status != STATUS_OK) return status;

@@ -601,15 +601,22 @@ static void participant_take_grants(struct shard *shard) {
  * once, in round-robin order (PARTICIPANT-END-3). */
 static void run_stamping(struct shard *shard) {
     struct participants *participants = shard->participants;
+    if (list_is_empty(&participants->stamping)) return;
+    struct list paused;
+    list_open(&paused);
     uint32_t kept = 0; /* budget reserved for the requests that are ready */
     if (!list_is_empty(&participants->requests.ready))
         kept = participants->work_left - MIN(participants->work_left, txn_stamp_share(shard));
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
         struct shard_txn *txn =
             CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
-        if (!txn_stamp(shard, txn, participants->work_left - kept))
+        if (!slot_may_stamp(shard, txn->slot))
+            list_push_last(&paused, &txn->work_link);
+        else if (!txn_stamp(shard, txn, participants->work_left - kept))
             list_push_last(&participants->stamping, &txn->work_link);
     }
+    if (!list_is_empty(&participants->stamping)) store_want_turn_end(shard->store);
+    list_append(&participants->stamping, &paused);
 }
 
 void participant_run(struct shard *shard, struct effects *out) {
@@ -634,6 +641,5 @@ void participant_run(struct shard *shard, struct effects *out) {
     }
     participants->is_budget_spent = participants->work_left == 0;
     participant_log_waiting(shard, out);
-    if (!list_is_empty(&participants->requests.ready) || !list_is_empty(&participants->stamping))
-        store_want_turn_end(shard->store);
+    if (!list_is_empty(&participants->requests.ready)) store_want_turn_end(shard->store);
 }

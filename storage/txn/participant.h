@@ -319,6 +319,8 @@ void participant_step_down(struct shard *shard, struct effects *out);
  * whether that cleanup is complete. */
 void participant_leave(struct shard *shard);
 bool participant_has_left(const struct shard *shard);
+/* Returns whether the LSM tree has all rows of the commits up to an applied position. */
+bool participant_has_stamped(const struct shard *shard, uint64_t position);
 /* Restores the pending versions and locks of prepared transactions on a new primary (X6). Returns
  * END if the caller must call again, and FULL or BUSY if it must first free memory or slots. */
 MUST_USE enum status participant_take_over(struct shard *shard);

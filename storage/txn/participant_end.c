@@ -14,7 +14,9 @@
  *       requests.
  */
 #include "base/planted.h"
+#include "storage/log/checkpoint.h"
 #include "storage/replica/durable.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -87,6 +89,26 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
     return is_done;
 }
 
+bool slot_may_stamp(struct shard *shard, uint32_t slot) {
+    if (slot == WRITER_NONE) return true;
+    const struct writer_slot *writer = writer_at(shard->writers, slot);
+    if (writer->state != WRITER_COMMITTED || writer->write_count == 0) return true;
+    /* A large commit leaves the rest of the write buffer to small ones. They cannot starve it,
+     * because their log soon makes the checkpoint late that waits for it. */
+    const bool yields = writer->write_count > shard->store->options.step_rows &&
+                        !checkpoint_is_late(shard->store->checkpoint);
+    return fragments_await_room(shard->fragments, yields ? LSM_PRESSED : LSM_STALLED) == STATUS_OK;
+}
+
+bool participant_has_stamped(const struct shard *shard, uint64_t position) {
+    LIST_EACH(link, &shard->participants->stamping) {
+        const uint32_t slot = CONTAINER_OF(link, struct shard_txn, work_link)->slot;
+        const struct writer_slot *writer = writer_at(shard->writers, slot);
+        if (writer->state == WRITER_COMMITTED && writer->position <= position) return false;
+    }
+    return shard->participants->leaving_committed == 0;
+}
+
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget) {
     CHECK(txn->machine.state == TXN_STAMPING);
     if (txn->slot != WRITER_NONE) {
@@ -103,7 +125,7 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn) {
     CHECK(txn->suspended == NULL);
     machine_move(&txn->machine, TXN_STAMPING);
     txn_wake_waiters(shard, txn);
-    if (txn_stamp(shard, txn, txn_stamp_share(shard))) return;
+    if (slot_may_stamp(shard, txn->slot) && txn_stamp(shard, txn, txn_stamp_share(shard))) return;
     list_push_last(&shard->participants->stamping, &txn->work_link);
     store_want_turn_end(shard->store);
 }

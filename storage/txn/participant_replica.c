@@ -122,6 +122,8 @@ static bool leaving_work(struct shard *shard) {
         uint32_t slot = *first, budget = (uint32_t)left;
         struct writer_slot *writer = writer_at(shard->writers, slot);
         uint64_t work = writer->write_count + lock_count_of(shard->locks, slot) + 1;
+        if (!slot_may_stamp(shard, slot)) return false;
+        store_want_turn_end(shard->store); /* for the rest, or for the log that has waited */
         bool is_committed = writer->state == WRITER_COMMITTED;
         bool is_done = is_committed ? fragment_commit(shard->fragments, slot, budget)
                                     : fragment_undo(shard->fragments, slot, 0, budget);
@@ -136,7 +138,7 @@ static bool leaving_work(struct shard *shard) {
 
 void participant_leave(struct shard *shard) {
     if (participant_has_left(shard)) return;
-    if (!leaving_work(shard)) store_want_turn_end(shard->store);
+    leaving_work(shard);
 }
 
 bool participant_has_left(const struct shard *shard) {

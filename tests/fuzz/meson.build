@@ -20,6 +20,7 @@ fuzzers = {
         sources: files('../sql/session_world.c', '../sql/sql_pool.c')),
     'ring': io_dep,
     'row': row_dep,
+    'sorted_file': storage_dep,
 }
 
 foreach name, library : fuzzers

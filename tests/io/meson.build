@@ -30,6 +30,7 @@ io_thread_tests = [
     'channel',
     'liveness',
     'mailbox',
+    'sorted_files',
 ]
 
 foreach name : io_thread_tests

@@ -34,6 +34,7 @@ LIBRARIES = {
                   r"(EVP_(MD|Digest|Cipher|CIPHER|Encrypt|Decrypt|sha|md5|aes|Q_)|SHA\d*|MD5|AES|HMAC)\w*"
                   r"|CRYPTO_memcmp|OPENSSL_cleanse"),
     "zlib": (["libz.so"], r"(deflate|inflate|compress|uncompress|crc32|adler32|zError)\w*"),
+    "LZ4": (["liblz4.so"], r"LZ4_\w+"),
     "zstd": (["libzstd.so"], r"ZSTD_\w+"),
     "ICU": (["libicuuc.so", "libicui18n.so"], r"(u_|ucol_|uregex_|utext_|unorm2?_|uset_|ucnv_|uloc_)\w+"),
     "GMP": (["libgmp.so"], r"__gmpn_\w+"),

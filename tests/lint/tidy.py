@@ -76,6 +76,7 @@ LIBRARY_HEADERS = {
     "xxhash": re.compile(r"xxhash\.h$"),
     "libcrypto": re.compile(r"openssl/"),
     "zlib": re.compile(r"zlib\.h$"),
+    "LZ4": re.compile(r"lz4\.h$"),
     "zstd": re.compile(r"zstd(_errors)?\.h$"),
     "ICU": re.compile(r"unicode/"),
     "GMP": re.compile(r"gmp\.h$"),

@@ -72,6 +72,7 @@ live_tests = {
     'failures/redo_directory': [],
     'failures/replica_checksums': ['extended'],
     'failures/restart': [],
+    'failures/sorted_files': ['extended'],
     'failures/stalled_disk': ['full', 'alone'],
     'hosts/addresses': ['extended'],
     'hosts/encryption': ['extended'],

@@ -161,6 +161,49 @@ static void op_sync(struct fake_disk *disk, const struct disk_op *op) {
     if (op->kind == DISK_PUBLISH) file->is_visible = true;
 }
 
+static enum status task_read(struct task_disk *task_disk, struct disk_file name, uint64_t offset,
+                             uint8_t *bytes_out, size_t size) {
+    struct fake_disk *disk = CONTAINER_OF(task_disk, struct fake_disk, task_disk);
+    const struct fake_file *file = fake_disk_file(disk, name.kind, name.number);
+    disk->task_read_count++;
+    if (file == NULL || offset > file->now_bytes || size > file->now_bytes - offset)
+        return STATUS_DAMAGED;
+    for (uint64_t at = offset / FAKE_SECTOR_BYTES; at * FAKE_SECTOR_BYTES < offset + size; at++)
+        if (file->rotten[at]) return STATUS_DAMAGED;
+    if (size > 0) memcpy(bytes_out, file->now + offset, size);
+    return STATUS_OK;
+}
+
+static enum status task_write(struct task_disk *task_disk, struct disk_file name, uint64_t offset,
+                              struct slice bytes) {
+    struct fake_disk *disk = CONTAINER_OF(task_disk, struct fake_disk, task_disk);
+    struct fake_file *file = file_find(disk, &name);
+    if (file == NULL) file = file_make(disk, &name);
+    CHECK(!file->is_visible);
+    if (disk->is_full) return STATUS_DISK_FULL;
+    disk->task_written_bytes += bytes.size;
+    if (bytes.size > 0) file_write(file, offset, bytes);
+    return STATUS_OK;
+}
+
+static enum status task_publish(struct task_disk *task_disk, struct disk_file name) {
+    op_sync(CONTAINER_OF(task_disk, struct fake_disk, task_disk),
+            &(struct disk_op){.kind = DISK_PUBLISH, .file = name});
+    return STATUS_OK;
+}
+
+struct task_disk *fake_disk_task_disk(struct fake_disk *disk, struct chunk_source *source) {
+    disk->task_disk = (struct task_disk){source, task_read, task_write, task_publish};
+    return &disk->task_disk;
+}
+
+static void op_run(struct fake_disk *disk, struct disk_task *task, struct arena *arena,
+                   struct disk_done *done) {
+    struct buffer result = buffer_of(arena);
+    done->status = task->run(task, fake_disk_task_disk(disk, arena->source), &result);
+    done->bytes = buffer_slice(&result);
+}
+
 static void op_carry_out(struct fake_disk *disk, const struct fake_op *op, struct arena *arena,
                          struct disk_done *done) {
     struct fake_file *file;
@@ -174,7 +217,7 @@ static void op_carry_out(struct fake_disk *disk, const struct fake_op *op, struc
         break;
     case DISK_SYNC:
     case DISK_PUBLISH: op_sync(disk, &op->op); break;
-    case DISK_TASK: UNREACHABLE();
+    case DISK_TASK: op_run(disk, op->op.task, arena, done); break;
     case DISK_RESERVE:
         done->free_bytes = UINT32_MAX;
         done->reserved_bytes = op->op.size;
@@ -192,7 +235,10 @@ bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *e
     struct fake_op *op = &disk->ops[at];
     event_out->kind = EVENT_DISK_DONE;
     event_out->disk_done = (struct disk_done){.tag = op->op.tag, .kind = op->op.kind};
-    op_carry_out(disk, op, arena, &event_out->disk_done);
+    if (disk->is_full && op->op.kind == DISK_WRITE && op->op.file.kind == DISK_SORTED)
+        event_out->disk_done.status = STATUS_FULL;
+    else
+        op_carry_out(disk, op, arena, &event_out->disk_done);
     op_forget(disk, at);
     return true;
 }
@@ -230,9 +276,10 @@ static void ops_finish(struct fake_disk *disk) {
 static void files_unpublished_go(struct fake_disk *disk) {
     for (uint32_t i = 0; i < FAKE_FILES_MAX; i++) {
         struct fake_file *file = &disk->files[i];
-        /* An unpublished file may survive under its temporary name, where a later writer of that
-         * file finds it. */
-        if (file->is_there && !file->is_visible && random_chance(&disk->random, 0.5)) {
+        if (!file->is_there || file->is_visible) continue;
+        /* An unpublished checkpoint may survive under its temporary name, where a later writer of
+         * that file finds it. */
+        if (file->file.kind == DISK_SORTED || random_chance(&disk->random, 0.5)) {
             file_forget(file);
         }
     }

@@ -13,11 +13,11 @@
 #define TESTS_STORAGE_FAKE_DISK_H
 
 #include "base/random.h"
-#include "wire/step.h"
+#include "wire/disk_task.h"
 
 #define FAKE_SECTOR_BYTES 512
-#define FAKE_FILES_MAX    256
-#define FAKE_OPS_MAX      256
+#define FAKE_FILES_MAX    1024
+#define FAKE_OPS_MAX      1024
 
 struct fake_file {
     struct disk_file file;
@@ -45,6 +45,9 @@ struct fake_disk {
     uint32_t op_count;
     struct disk_listed listed[FAKE_FILES_MAX];
     uint64_t write_count, sync_count, lost_count, kept_count, torn_count;
+    struct task_disk task_disk;
+    uint64_t task_read_count, task_written_bytes;
+    bool is_full;  /* makes the writes of sorted files fail */
     bool in_order; /* makes operations complete in the order of submission */
 };
 
@@ -56,6 +59,8 @@ void fake_disk_take(struct fake_disk *disk, const struct effects *effects);
  * valid until the next call, and data that was read lives in `arena`. Returns false if nothing is
  * queued. */
 bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *event_out);
+/* Returns the interface of tasks, through which a test can read and write sorted files at once. */
+struct task_disk *fake_disk_task_disk(struct fake_disk *disk, struct chunk_source *source);
 /* Simulates a power loss. */
 void fake_disk_crash(struct fake_disk *disk);
 /* Simulates a killed process. The page cache survives, and each operation in progress may or may

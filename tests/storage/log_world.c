@@ -42,13 +42,12 @@ static enum status sink_item(void *context, uint16_t shard, const struct item *i
         sunk->is_known = sunk->is_whole = true;
         sunk->tail_base = sunk->confirmed = item->shard.position;
         sunk->tail_term = item->shard.term;
-    } else if (item->kind == ITEM_ROW) {
-        struct world_row *row = &sunk->rows[item->row.key.data[0]];
-        *row = (struct world_row){item->row.position, item->row.timestamp,
-                                  (uint32_t)item->row.row.size};
-        struct slice expected =
-            history_row_bytes(&world->turn_arena, item->row.timestamp, row->size);
-        if (!slice_equal(expected, item->row.row)) world_fail(world, "a row's bytes", shard, 0);
+    } else if (item->kind == ITEM_FILE) {
+        const struct item_file *file = &item->file;
+        struct world_row *row = &sunk->rows[file->number];
+        *row = (struct world_row){file->size, file->fingerprint, (uint32_t)file->description.size};
+        struct slice expected = history_row_bytes(&world->turn_arena, row->value, row->size);
+        if (!slice_equal(expected, file->description)) world_fail(world, "a row's bytes", shard, 0);
     }
     return STATUS_OK;
 }
@@ -110,6 +109,12 @@ static enum status sink_record(void *context, const struct record *record, struc
         sunk_add(world, sunk, record);
     }
     return STATUS_OK;
+}
+
+/* Makes recovery pause now and then. */
+static enum status sink_catch_up(void *context) {
+    const struct log_world *world = context;
+    return world->now_us % 3 == 0 ? STATUS_END : STATUS_OK;
 }
 
 /* ---- opening ---- */
@@ -183,19 +188,20 @@ enum recovery_outcome world_recover(struct log_world *world) {
     struct checkpoint_options checkpoint = {
         .redo = world->redo, .source = &world->chunks.source, .block_bytes = world->block_bytes};
     world->checkpoint = checkpoint_open(&world->node_arena, &checkpoint);
-    struct recovery_options options = {.redo = world->redo,
-                                       .checkpoint = world->checkpoint,
-                                       .source = &world->chunks.source,
-                                       .sink = {world, sink_forget, sink_item, sink_record}};
+    struct recovery_options options = {
+        .redo = world->redo,
+        .checkpoint = world->checkpoint,
+        .source = &world->chunks.source,
+        .sink = {world, sink_forget, sink_item, sink_record, sink_catch_up}};
     turn_begin(world);
     world->recovery = recovery_open(&world->node_arena, &options, &world->out);
     turn_end(world);
     enum recovery_outcome outcome = RECOVERY_RUNNING;
     while (outcome == RECOVERY_RUNNING) {
         turn_begin(world);
-        struct event event = {.now_us = ++world->now_us};
+        struct event event = {.now_us = ++world->now_us, .kind = EVENT_DEADLINE};
         bool done = fake_disk_next(world->disk, &world->turn_arena, &event);
-        CHECK(done);
+        CHECK(done || recovery_deadline_us(world->recovery) == 0);
         outcome = recovery_step(world->recovery, &event, &world->out);
         turn_end(world);
     }
@@ -421,18 +427,14 @@ static void shard_reset(struct log_world *world, uint32_t index) {
 
 /* ---- checkpoints ---- */
 
+/* The model has no sorted files, so a FILE item stands for a file and carries its only row. */
 static void scan_row(struct log_world *world, struct buffer *items) {
     const struct world_row *row = &world->shards[world->scan_shard].rows[world->scan_key];
     uint8_t key = (uint8_t)world->scan_key++;
     if (row->position == 0) return;
-    struct item item = {.kind = ITEM_ROW};
-    item.row =
-        (struct item_row){.table_id = 7,
-                          .term = 1,
-                          .position = row->position,
-                          .timestamp = row->value,
-                          .key = slice_of(&key, 1),
-                          .row = history_row_bytes(&world->turn_arena, row->value, row->size)};
+    struct item item = {.kind = ITEM_FILE};
+    item.file = (struct item_file){key, row->position, row->value,
+                                   history_row_bytes(&world->turn_arena, row->value, row->size)};
     item_append(items, &item);
 }
 

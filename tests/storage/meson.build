@@ -31,6 +31,10 @@ foreach name : ['checkpoint', 'log_tail', 'record', 'recovery', 'redo']
         suite: ['unit', 'storage'], timeout: 300)
 endforeach
 
+test('lsm/tree',
+    executable('test_lsm_tree', 'lsm/test_tree.c', 'lsm/tree_world.c', dependencies: [storage_dep, criterion_dep]),
+    suite: ['unit', 'storage'], timeout: 300)
+
 # The tests of shards drive whole storage nodes by sending them events.
 shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: storage_dep)
 shard_tests = {
@@ -41,6 +45,7 @@ shard_tests = {
     'shard/shard': 'shard/test_shard.c',
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',
+    'replica/copy': 'replica/test_copy.c',
     'replica/replica': 'replica/test_replica.c',
     'rows/outcome': 'rows/test_outcome.c',
     'system/deadlock': 'system/test_deadlock.c',
@@ -61,3 +66,7 @@ foreach name, source : shard_tests
             link_with: [shard_world_lib, log_world_lib], dependencies: [storage_dep, criterion_dep]),
         suite: ['unit', 'storage'], timeout: 300)
 endforeach
+
+test('lsm/files',
+    executable('test_lsm_files', 'lsm/test_files.c', dependencies: [storage_dep, criterion_dep]),
+    suite: ['unit', 'storage'], timeout: 120)

@@ -96,6 +96,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
                                     .memory_spare_bytes = world->memory_spare_bytes,
                                     .source = &world->chunks,
                                     .log_segment_bytes = world->log_segment_bytes,
+                                    .checkpoint_log_bytes = world->log_segment_bytes,
                                     .transaction_count = world->transaction_count,
                                     .table_count = world->table_count};
     node->stopped = NULL;

@@ -11,6 +11,7 @@
 #include "storage/inspect.h"
 #include "storage/rows/fragment.h"
 #include "tests/storage/test_region.h"
+#include "tests/storage/test_tree.h"
 
 enum { TEST_INDEX_K = 1, TEST_INDEX_NOTE = 2, TEST_NO_K = INT32_MIN };
 
@@ -19,6 +20,7 @@ struct test_table {
     struct chunk_source chunks;
     struct arena arena;   /* lives as long as the test */
     struct arena scratch; /* each function that uses it resets it */
+    struct lsm_tree *tree;
     struct fragments *fragments;
     struct fragment *fragment;
     struct fragment_schema *schema;
@@ -68,8 +70,10 @@ static inline void test_fragments_open(struct test_table *table, size_t region_b
     table->chunks = region_chunks();
     arena_open(&table->arena, &table->chunks, 0);
     arena_open(&table->scratch, &table->chunks, 0);
+    table->tree = test_tree_open(&table->arena);
     struct fragments_options options = {.memory = &table->region.memory,
                                         .arena = &table->arena,
+                                        .tree = table->tree,
                                         .writer_count = 64,
                                         .fragment_count_max = 4};
     table->fragments = fragments_open(&options);
@@ -90,6 +94,7 @@ static inline void test_table_open(struct test_table *table, size_t region_bytes
 
 static inline void test_table_close(struct test_table *table) {
     fragments_close(table->fragments);
+    test_tree_close(table->tree);
     CHECK(table->region.memory.allocation_count == 0);
     arena_close(&table->scratch);
     arena_close(&table->arena);

@@ -76,7 +76,8 @@ static void node_add_usage(const struct view *view, const struct node_state *nod
     copy_member(json, store, "memory_bytes");
     json_add_number(json, "disk_used_bytes",
                     node_store_number(node, "redo_bytes") +
-                        node_store_number(node, "checkpoint_bytes"));
+                        node_store_number(node, "checkpoint_bytes") +
+                        node_store_number(node, "sorted_bytes"));
     json_add_number(json, "rows", node_row_count(node));
     if (node_lag(view->report, node, &lag)) json_add_number(json, "lag", lag);
 }

@@ -33,6 +33,11 @@ bool disk_note_is_stalled(const struct json *store) { return json_get_flag(store
 const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_stalled(store))
         return "has a stalled disk, which does not complete writes. Check that disk.";
+    if (json_get(store, "damaged_file_name") != NULL)
+        return arena_printf(arena,
+                            "has the damaged file %s, and is rebuilt once healthy replicas have "
+                            "all its shards. See docs/operating/disks.md.",
+                            text_of(store, "damaged_file_name", arena));
     if (disk_note_is_full(store))
         return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
                "delete rows or drop tables.";

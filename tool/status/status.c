@@ -119,6 +119,14 @@ static void shard_look(struct status_report *report, const struct node_state *no
     }
 }
 
+static uint64_t replicas_sum(const struct node_state *node, const char *key) {
+    const struct json *replicas = json_get(json_get(node->reply, "store"), "shards");
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < json_array_length(replicas); i++)
+        sum += json_get_number(&replicas->items[i], key);
+    return sum;
+}
+
 static void note_of_storage(struct status_report *report, struct node_state *node) {
     char names[200] = "";
     size_t used = 0;
@@ -137,6 +145,10 @@ static void note_of_storage(struct status_report *report, struct node_state *nod
     else if (count > 0)
         node_note(node, "is waiting for %s, which %s the newest rows", names,
                   count == 1 ? "has" : "have");
+    else if (replicas_sum(node, "copy_received_bytes") < replicas_sum(node, "copy_bytes"))
+        node_note(node, "is catching up, and has copied %s of %s of files",
+                  size_text(&report->arena, replicas_sum(node, "copy_received_bytes")),
+                  size_text(&report->arena, replicas_sum(node, "copy_bytes")));
     else if (wait.leader != NULL)
         node_note(node, "is catching up with %s, and has %lu of %lu rows and %lu log records",
                   wait.leader->name, (unsigned long)node_row_count(node),
@@ -157,11 +169,12 @@ static void note_of_recovery(struct status_report *report, struct node_state *no
                   (double)node->cpu_us / 1e6);
         return;
     }
-    node_note(node, "is recovering %s, and has read %s of at most %s",
+    node_note(node, "is recovering %s, and has read %s of at most %s and %lu rows",
               node_store_number(node, "recovery_records") > 0 ? "by replaying its log"
                                                               : "its rows from the disk",
               size_text(&report->arena, node_store_number(node, "recovery_read_bytes")),
-              size_text(&report->arena, node_store_number(node, "recovery_file_bytes")));
+              size_text(&report->arena, node_store_number(node, "recovery_file_bytes")),
+              (unsigned long)node_store_number(node, "recovery_loaded_rows"));
 }
 
 /* Sets the note that explains why a running daemon does not serve yet. */
@@ -258,7 +271,8 @@ static bool has_advanced(const struct status_report *report, const struct node_s
         seen->position = catch_up_position(node);
     if (!node->serves) {
         seen->read_bytes_max =
-            MAX(before.read_bytes_max, node_store_number(node, "recovery_read_bytes"));
+            MAX(before.read_bytes_max, node_store_number(node, "recovery_read_bytes") +
+                                           replicas_sum(node, "copy_received_bytes"));
         seen->row_count_max = MAX(before.row_count_max, node_row_count(node));
     }
     if (is_recovering(report, node) && node->cpu_us <= recovery_cpu_us_max(seen))

@@ -191,8 +191,9 @@ static void usage_add(struct status_report *report, const struct node_state *nod
     cells[6] = duration_text(arena, node_number(node, "uptime_seconds"));
     cells[7] = report_text(report, json_get(node->reply, "version"));
     if (json_get(node->reply, "store") != NULL) {
-        uint64_t disk_bytes =
-            node_store_number(node, "redo_bytes") + node_store_number(node, "checkpoint_bytes");
+        uint64_t disk_bytes = node_store_number(node, "redo_bytes") +
+                              node_store_number(node, "checkpoint_bytes") +
+                              node_store_number(node, "sorted_bytes");
         cells[1] = number_text(arena, node_row_count(node));
         cells[3] = arena_printf(arena, "%s of %s",
                                 size_text(arena, node_store_number(node, "memory_used")),

@@ -104,7 +104,7 @@ static const struct json *file_list(const struct survey *survey, uint32_t index,
 }
 
 enum status info_file_summary_by_kind(struct info_row *row) {
-    static const char *const kinds[] = {"redo", "checkpoint", "binlog"};
+    static const char *const kinds[] = {"redo", "checkpoint", "sorted", "binlog"};
     struct survey survey;
     enum status status = survey_for(row, "file_summary_by_event_name", SURVEY_FILES, &survey);
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds) && status == STATUS_OK; kind++) {

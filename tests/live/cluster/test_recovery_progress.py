@@ -17,7 +17,7 @@ def test_up_waits_as_long_as_the_recovery_advances(tmp_path_factory):
     (programs / "tessera-sqld").write_text(
         f'#!/bin/sh\nexec strace -D -f --seccomp-bpf -o /dev/null -e trace=pread64 -e inject=pread64:delay_enter=500000 $READS {TOOL}-sqld "$@"\n')
     (programs / "tessera-sqld").chmod(0o700)
-    with Cluster("--embedded", "--memory", "256M") as cluster:
+    with Cluster("--embedded", "--memory", "1G") as cluster:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, b BLOB) SHARD_RUN_LENGTH = 1;" +
                       ("INSERT INTO d.t (b) VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 200) + ";") * 80)
         cluster.tool("down")

@@ -1,6 +1,8 @@
 """Tests full disks (D6). Writes must fail with an error that names the disk, while reads, DELETE,
 TRUNCATE and DROP work, and writes must resume by themselves once there is space."""
+import contextlib
 import os
+import pathlib
 
 import pymysql
 import pytest
@@ -143,3 +145,42 @@ def test_a_transaction_that_is_larger_than_the_disk_fails_alone():
         assert run(cluster, "SELECT COUNT(*) FROM d.big") == ((0,),)
         assert wait_until(lambda: load(cluster, "other", 1) is None, 60)
         check_rest_works(cluster, kept)
+
+
+def test_an_index_that_is_larger_than_the_disk_fails_alone():
+    with on_disks(Cluster(*EMBEDDED), {".": SmallDisk("tmpfs", 64)}) as cluster:
+        kept = create_tables(cluster)
+        run(cluster, "INSERT INTO d.big (v) SELECT RANDOM_BYTES(1000) FROM d.kept a, (SELECT id FROM d.kept LIMIT 60) b")
+        assert wait_until(lambda: refusal_of(cluster, "ALTER TABLE d.big ADD KEY (v(1000))"))
+        check_rest_works(cluster, kept)
+        run(cluster, "DROP TABLE d.big")
+        assert wait_until(lambda: load(cluster, "other", 1) is None)
+
+
+def sorted_mebibytes(cluster):
+    total = 0
+    for path in pathlib.Path(cluster.data).glob("**/sorted/*"):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total / 2**20
+
+
+def test_a_scattered_delete_frees_a_disk_that_has_no_room_for_a_second_copy():
+    with on_disks(Cluster(*EMBEDDED, "--memory", "192M"), {".": SmallDisk("tmpfs", 80)}) as cluster:
+        create_tables(cluster)
+        assert wait_until(lambda: load(cluster, "big", 200) and sorted_mebibytes(cluster) > 45)
+        run(cluster, "DELETE FROM d.big WHERE id % 3 = 0")
+        assert wait_until(lambda: sorted_mebibytes(cluster) < 42)
+        assert wait_until(lambda: load(cluster, "other", 2) is None)
+
+
+@pytest.mark.slow
+def test_idle_daemons_return_the_space_of_deleted_rows_and_dropped_tables():
+    with Cluster(*REPLICATED, "--memory", "512M") as cluster:
+        create_tables(cluster)
+        assert load(cluster, "big", 24) is None and load(cluster, "other", 24) is None
+        assert wait_until(lambda: sorted_mebibytes(cluster) > 80)
+        run(cluster, "DELETE FROM d.big")
+        assert wait_until(lambda: sorted_mebibytes(cluster) < 64, 120)
+        run(cluster, "DROP TABLE d.other")
+        assert wait_until(lambda: sorted_mebibytes(cluster) < 10, 120)

@@ -5,7 +5,7 @@ still work, and a restart must recover all rows within the same memory.
 """
 import pymysql
 import pytest
-from commands import sql, sql_error
+from commands import at, attempt, sql, sql_error
 from live import EMBEDDED, Cluster, Stopwatch, promptly
 
 ER_RECORD_FILE_FULL, ER_KEY_DOES_NOT_EXIST = 1114, 1176
@@ -20,6 +20,8 @@ def test_a_full_server_refuses_writes_and_recovers(check):
                   "INSERT INTO d.t (b) VALUES ('first')")
         error = next(filter(None, (sql_error(port, GROW) for _ in range(60))), None)
         check("rows that do not fit are refused", error == ER_RECORD_FILE_FULL, error)
+        refusal = attempt("mariadb", *at(port), input=f"BEGIN; {GROW}; {GROW}").stdout
+        check("the error names the node", "The memory of store" in refusal, refusal)
         count = int(sql(port, COUNT))
         check("reads still work", sql(port, "SELECT b FROM d.t WHERE a = 1") == "first")
 

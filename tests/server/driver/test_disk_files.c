@@ -6,7 +6,7 @@
 
 Test(disk_files, a_name_is_read_back) {
     static const struct disk_file files[] = {
-        {DISK_LOG, 1}, {DISK_CHECKPOINT, UINT64_MAX}, {DISK_CHECKPOINT, 0}};
+        {DISK_LOG, 1}, {DISK_SORTED, 7}, {DISK_CHECKPOINT, UINT64_MAX}, {DISK_CHECKPOINT, 0}};
     for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
         char name[DISK_NAME_BYTES_MAX];
         struct disk_file file;

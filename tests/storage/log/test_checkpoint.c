@@ -16,13 +16,8 @@ static void teardown(void) { arena_close(&arena); }
 
 static void add_items(struct buffer *items, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
-        struct item item = {.kind = ITEM_ROW};
-        item.row = (struct item_row){.table_id = 3,
-                                     .term = 2,
-                                     .position = i,
-                                     .timestamp = i * 7,
-                                     .key = slice_of(&i, 4),
-                                     .row = SLICE_LITERAL("some row bytes")};
+        struct item item = {.kind = ITEM_FILE};
+        item.file = (struct item_file){i, 100, i * 7, SLICE_LITERAL("some description")};
         item_append(items, &item);
     }
 }
@@ -37,7 +32,7 @@ Test(checkpoint, items_round_trip, .init = setup, .fini = teardown) {
     struct item item;
     for (uint32_t i = 0; i < 100; i++) {
         cr_assert_eq(item_next(&rest, &item), STATUS_OK);
-        cr_assert(item.kind == ITEM_ROW && item.row.position == i);
+        cr_assert(item.kind == ITEM_FILE && item.file.number == i);
     }
     cr_assert_eq(item_next(&rest, &item), STATUS_OK);
     cr_assert(item.kind == ITEM_TERM && item.term.first_position == 99);

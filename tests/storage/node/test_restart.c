@@ -2,6 +2,7 @@
  *
  * The sizes are scaled down to 8 MiB of memory and rows of several kilobytes.
  */
+#include "storage/inspect.h"
 #include "storage/system/private.h"
 #include "tests/storage/shard_world.h"
 
@@ -30,6 +31,10 @@ static void restart(struct shard_world *world) {
     world_run_for(world, 3000000);
     cr_assert_null(world->nodes[0].stopped, "%s", world->nodes[0].stopped);
     cr_assert_eq(world_primary(world, 1), 0);
+    struct task_disk *disk = fake_disk_task_disk(world->nodes[0].disk, &world->chunks);
+    const char *difference =
+        inspect_trees_of(world->nodes[0].store, disk, &world->arena).difference;
+    cr_assert_null(difference, "%s", difference);
 }
 
 /* Scans the shard's checkpoint items, requesting `bytes` in each call. Returns the size of the
@@ -40,23 +45,15 @@ static size_t largest_part(struct shard_world *world, size_t bytes) {
     struct shard_items *scan = shard_items_begin(&arena, world_shard(world, 0, 1));
     size_t largest = 0;
     enum status status = STATUS_OK;
-    while (status == STATUS_OK) {
+    while (status != STATUS_END) {
+        if (status == STATUS_NOT_CACHED) world_run_for(world, 100000);
         struct buffer items = buffer_of(&arena);
         status = shard_items_next(scan, &items, bytes);
         largest = MAX(largest, items.size);
     }
-    cr_assert_eq(status, STATUS_END);
+    shard_items_end(scan);
     arena_close(&arena);
     return largest;
-}
-
-Test(restart, a_part_of_items_holds_one_large_row) {
-    struct shard_world *world = world_open(1, 1);
-    world_create_table(world);
-    for (uint32_t id = 0; id < 100; id++) put_row(world, id, 1, WORLD_NOTE_MAX);
-    cr_assert_leq(largest_part(world, 4096), 4096 + WORLD_NOTE_MAX + 1024);
-    cr_assert_leq(largest_part(world, 64 * KIB), 64 * KIB + WORLD_NOTE_MAX + 1024);
-    world_close(world);
 }
 
 static void prepare_rows(struct shard_world *world, uint64_t txn, uint32_t rows) {
@@ -109,17 +106,41 @@ Test(restart, a_transaction_decided_during_a_copy_is_complete_in_the_copy) {
     uint32_t prepared = 0, rows = 0;
     cr_assert_eq(shard_items_next(scan, &items, 1), STATUS_OK);
     complete(world, 2, 1000000);
-    for (size_t room = 1; shard_items_next(scan, &items, room) != STATUS_END;)
-        room = items.size + 1;
+    while (shard_items_next(scan, &items, SIZE_MAX) != STATUS_END) world_run_for(world, 100000);
+    shard_items_end(scan);
     struct slice rest = buffer_slice(&items);
     struct item item;
     while (item_next(&rest, &item) == STATUS_OK) {
         prepared += item.kind == ITEM_PREPARED;
-        rows += item.kind == ITEM_ROW;
+        if (item.kind == ITEM_TABLE) rows += item.table.fragment.data[0];
     }
     cr_assert_eq(prepared, 2);
     cr_assert_eq(rows, 2);
     arena_close(&arena);
+    world_close(world);
+}
+
+Test(restart, the_manifest_waits_for_a_commit_that_is_being_stamped) {
+    enum { ROWS = 100 };
+    struct shard_world *world = world_open(1, 1);
+    world_create_table(world);
+    struct shard *shard = world_shard(world, 0, 1);
+    shard->store->options.step_rows = 4;
+    struct world_write write = {.shard = 1, .txn = 1, .statement = 1, .kind = WRITE_PUT};
+    while ((write.id = ++write.request) < ROWS) cr_assert_eq(world_write(world, &write), STATUS_OK);
+    write.mode = COMMIT_AFTER;
+    world_send(world, world_write_message(world, &write));
+    for (uint32_t i = 0; i < 100 && list_is_empty(&shard->participants->stamping); i++)
+        world_run_messages(world, 1);
+    cr_assert(!list_is_empty(&shard->participants->stamping));
+    struct shard_items *scan = shard_items_begin(&world->arena, shard);
+    struct buffer items = buffer_of(&world->arena);
+    while (shard_items_next(scan, &items, SIZE_MAX) != STATUS_END) world_run_for(world, 100000);
+    shard_items_end(scan);
+    struct slice rest = buffer_slice(&items);
+    struct item item = {0};
+    while (item.kind != ITEM_TABLE) cr_assert_eq(item_next(&rest, &item), STATUS_OK);
+    cr_assert_eq(item.table.fragment.data[0], ROWS, "the row count");
     world_close(world);
 }
 
@@ -252,6 +273,134 @@ Test(restart, a_small_memory_fits_one_allocation_of_each_size_beside_its_rows) {
     for (size_t size = 16; size <= 16384; size = memory_class_bytes(size) + 1)
         cr_assert_eq(memory_take(memory, size, MEMORY_APPLY, &handle), STATUS_OK, "%zu", size);
     cr_assert_eq(memory_take(memory, 100000, MEMORY_APPLY, &handle), STATUS_OK);
+    world_close(world);
+}
+
+static void checkpoint(struct shard_world *world) {
+    struct store_common *store = &world->nodes[0].store->common;
+    const uint64_t count = store_checkpoint_next(store);
+    store_want_checkpoint(store);
+    world_run_for(world, 1000000);
+    cr_assert_geq(store_checkpoint_count(store), count);
+}
+
+/* CHECKPOINT-6 */
+Test(restart, the_files_of_the_older_checkpoint_survive_a_restart) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    for (int32_t round = 1; round <= 9; round++) {
+        for (uint32_t id = 0; id < 40; id++) put_row(world, id, round, ROW_BYTES);
+        tell_horizon(world);
+        if (round == 1) checkpoint(world);
+    }
+    checkpoint(world);
+    const uint64_t newest = store_checkpoint_count(&world->nodes[0].store->common);
+    restart(world);
+    cr_assert_eq(world->nodes[0].store->common.loaded_rows, 40);
+    fake_disk_file(world->nodes[0].disk, DISK_CHECKPOINT, newest)->now[40] ^= 1;
+    restart(world);
+    for (uint32_t id = 0; id < 40; id++) cr_assert_eq(world_read(world, 1, id, 0), 9);
+    cr_assert_null(fake_disk_file(world->nodes[0].disk, DISK_CHECKPOINT, newest));
+    cr_assert_eq(fake_disk_count(world->nodes[0].disk, DISK_CHECKPOINT), 2);
+    world_close(world);
+}
+
+Test(restart, an_index_is_loaded_only_as_far_as_its_backfill_has_come) {
+    struct shard_world *world = world_open(1, 1);
+    world_create_table(world);
+    for (uint32_t id = 0; id < 50; id++) put_row(world, id, 1, 10);
+    struct shard_schema *schema = &world_shard(world, 0, 1)->schema;
+    struct table_definition altered = *schema_find(schema, WORLD_TABLE)->layout->definition;
+    struct index_definition indexes[] = {altered.indexes[0], altered.indexes[1]};
+    indexes[1].id = 9;
+    indexes[1].state = INDEX_WRITE_ONLY;
+    altered.indexes = indexes;
+    altered.index_count = 2;
+    struct buffer bytes = buffer_of(&world->arena);
+    table_encode(&altered, &bytes);
+    const struct record_schema change = {SCHEMA_ALTER, WORLD_TABLE, 100, 0, buffer_slice(&bytes)};
+    cr_assert_eq(schema_apply(schema, &change), STATUS_OK);
+    checkpoint(world);
+    restart(world);
+    struct fragment_index_size sizes[TABLE_INDEX_COUNT_MAX];
+    fragment_index_sizes(inspect_fragment_of(world->nodes[0].store, 1, WORLD_TABLE), sizes);
+    cr_assert(sizes[1].id == 9 && sizes[1].bytes == 0);
+    world_close(world);
+}
+
+Test(restart, a_replay_pauses_while_the_write_buffers_are_full) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    for (uint32_t id = 0; id < 400; id++) put_row(world, id, 1, ROW_BYTES);
+    world_kill(world, 0);
+    world->nodes[0].disk->is_full = true;
+    world_start(world, 0);
+    world_run_for(world, 500000);
+    const struct shard_log *log = &world_shard(world, 0, 1)->log;
+    cr_assert(log->applied > 0 && log->applied < 80 && log->appended < 200);
+    world->nodes[0].disk->is_full = false;
+    world_run_for(world, 3000000);
+    for (uint32_t id = 0; id < 400; id++) cr_assert_eq(world_read(world, 1, id, 0), 1);
+    world_close(world);
+}
+
+static void commit_wide_rows(struct shard_world *world, uint32_t rows) {
+    struct world_write write = {.shard = 1,
+                                .txn = 1,
+                                .statement = 1,
+                                .kind = WRITE_PUT,
+                                .k = 1,
+                                .note_bytes = WORLD_NOTE_MAX};
+    while (write.request < rows) {
+        write.id = write.request++;
+        cr_assert_eq(world_write(world, &write), STATUS_OK);
+    }
+    cr_assert_eq(world_commit(world, 1, 1, rows), STATUS_OK);
+}
+
+Test(restart, a_commit_of_wide_rows_enters_the_write_buffer_in_portions) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    world->nodes[0].disk->is_full = true;
+    commit_wide_rows(world, 100);
+    cr_assert_lt(lsm_disk_usage(world->nodes[0].store->common.lsm).buffered_bytes, MIB);
+    world->nodes[0].disk->is_full = false;
+    checkpoint(world);
+    restart(world);
+    cr_assert_eq(world_read(world, 1, 99, 0), 1);
+    world_close(world);
+}
+
+Test(restart, a_failed_fallback_keeps_the_files_of_the_newer_checkpoint) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    struct fake_disk *disk = world->nodes[0].disk;
+    world_create_table(world);
+    checkpoint(world);
+    for (uint32_t id = 0; id < 250; id++) put_row(world, id, 1, ROW_BYTES);
+    checkpoint(world);
+    world_kill(world, 0);
+    fake_disk_rot(fake_disk_file(disk, DISK_LOG, 1), 3 * MIB / 2);
+    fake_disk_file(disk, DISK_CHECKPOINT, 2)->now[40] ^= 1;
+    world_start(world, 0);
+    world_run_messages(world, 1);
+    cr_assert_not_null(world->nodes[0].store->directory.damage);
+    fake_disk_file(disk, DISK_CHECKPOINT, 2)->now[40] ^= 1;
+    restart(world);
+    cr_assert_eq(world_read(world, 1, 249, 0), 1);
+    world_close(world);
+}
+
+Test(restart, a_damaged_sorted_file_is_named) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    put_row(world, 1, 1, 100);
+    checkpoint(world);
+    world_kill(world, 0);
+    fake_disk_file(world->nodes[0].disk, DISK_SORTED, 1)->now[20] ^= 1;
+    world_start(world, 0);
+    world_run(world);
+    cr_assert_eq(world->nodes[0].store->damaged_file, 1);
+    cr_assert_not_null(world->nodes[0].store->directory.damage);
     world_close(world);
 }
 

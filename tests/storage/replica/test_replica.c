@@ -253,7 +253,8 @@ Test(replica, half_a_copy_does_not_become_whole_by_a_checkpoint_and_a_restart) {
     world->nodes[0].store->common.options.part_bytes = 256;
     for (uint32_t id = 1; id <= 100; id++) cr_assert_eq(put_now(world, id, 5), STATUS_OK);
     begin_copy(world);
-    while (world_shard(world, 1, 1) == NULL || world_shard(world, 1, 1)->following->copy_part < 3)
+    while (world_shard(world, 1, 1) == NULL ||
+           world_shard(world, 1, 1)->following->copy_stage < COPY_REPLAYING)
         world_run_messages(world, 1);
     world->drops = drops_joins;
     backup_replica_give_up(world_shard(world, 1, 1));

@@ -2,7 +2,9 @@
  * on tables. */
 #include <criterion/criterion.h>
 
+#include "storage/log/checkpoint.h"
 #include "storage/rows/schema.h"
+#include "storage/rows/schema_snapshot.h"
 #include "tests/storage/test_table.h"
 #include "wire/meta.h"
 
@@ -34,6 +36,7 @@ struct catalog {
     struct region region;
     struct chunk_source chunks;
     struct arena arena, scratch;
+    struct lsm_tree *tree;
     struct shard_schema schema;
 };
 
@@ -42,8 +45,10 @@ static void catalog_open(struct catalog *catalog, size_t memory_bytes, uint32_t 
     catalog->chunks = region_chunks();
     arena_open(&catalog->arena, &catalog->chunks, 0);
     arena_open(&catalog->scratch, &catalog->chunks, 0);
+    catalog->tree = test_tree_open(&catalog->arena);
     struct fragments_options options = {.memory = &catalog->region.memory,
                                         .arena = &catalog->arena,
+                                        .tree = catalog->tree,
                                         .writer_count = 4,
                                         .fragment_count_max = table_count};
     schema_open(&catalog->schema, &catalog->chunks, &catalog->region.memory,
@@ -53,6 +58,7 @@ static void catalog_open(struct catalog *catalog, size_t memory_bytes, uint32_t 
 static void catalog_close(struct catalog *catalog) {
     schema_close(&catalog->schema);
     fragments_close(catalog->schema.fragments);
+    test_tree_close(catalog->tree);
     cr_assert_eq(catalog->region.memory.allocation_count, 0);
     arena_close(&catalog->scratch);
     arena_close(&catalog->arena);
@@ -197,7 +203,8 @@ static struct fragment_key add_row(struct catalog *catalog, uint32_t id) {
 static struct fragment_key create_with_row(struct catalog *catalog) {
     catalog_open(catalog, (size_t)4 << 20, 64);
     const struct slice bytes = catalog_encode(catalog, table_with_note(catalog, 1));
-    cr_assert_eq(schema_restore(&catalog->schema, TABLE_ID, 1, bytes), STATUS_OK);
+    const struct record_schema create = {SCHEMA_CREATE, TABLE_ID, 1, 0, bytes};
+    cr_assert_eq(schema_apply(&catalog->schema, &create), STATUS_OK);
     return add_row(catalog, 1);
 }
 
@@ -238,19 +245,34 @@ Test(schema, a_dropped_column_keeps_its_values_until_the_drop_is_published) {
 }
 
 /* SHARD-ITEMS-4 */
-Test(schema, a_table_that_a_checkpoint_repeats_gets_the_newer_columns_and_indexes) {
+Test(schema, a_snapshot_keeps_a_table_as_it_was) {
     struct catalog catalog;
-    const struct fragment_key key = create_with_row(&catalog);
-    const struct slice newer = without_note(&catalog, 2, 0);
-    cr_assert_eq(schema_restore(&catalog.schema, TABLE_ID, 9, newer), STATUS_OK);
-    cr_assert_eq(schema_restore(&catalog.schema, TABLE_ID, 9, newer), STATUS_DUPLICATE);
-    inspect_fragment_verify(schema_find(&catalog.schema, TABLE_ID)->fragment, &catalog.scratch);
-    while (schema_work(&catalog.schema, 100)) {}
-    cr_assert_lt(stored_size(&catalog, &key), NOTE_BYTES);
+    const struct fragment_image removal = {
+        .key = create_with_row(&catalog), .is_delete = true, .timestamp = 2, .position = 2};
+    struct schema_snapshot *snapshots[3];
+    snapshots[0] = schema_snapshot_open(&catalog.schema, &catalog.arena);
+    cr_assert_eq(fragment_apply(schema_find(&catalog.schema, TABLE_ID)->fragment, &removal),
+                 STATUS_OK);
+    snapshots[1] = schema_snapshot_open(&catalog.schema, &catalog.arena);
+    apply_and_work(&catalog, SCHEMA_DROP, 2, SLICE_EMPTY);
+    snapshots[2] = schema_snapshot_open(&catalog.schema, &catalog.arena);
+    apply_and_work(&catalog, SCHEMA_CREATE, 3, without_note(&catalog, 1, 0));
+    for (uint32_t i = 0; i < 3; i++) {
+        struct buffer items = buffer_of(&catalog.arena);
+        while (schema_snapshot_next(snapshots[i], &items)) {}
+        schema_snapshot_close(snapshots[i]);
+        struct slice rest = buffer_slice(&items);
+        struct item item;
+        if (i < 2) {
+            cr_assert(item_next(&rest, &item) == STATUS_OK && item.table.version == 1);
+            cr_assert_eq(item.table.fragment.data[0], 1 - i, "the row count");
+        }
+        cr_assert_eq(rest.size, 0);
+    }
     catalog_close(&catalog);
 }
 
-Test(schema, a_replica_that_lags_with_a_backfill_publishes_the_index_in_bounded_steps) {
+Test(schema, a_replica_that_lags_with_a_backfill_fills_the_index_in_bounded_steps) {
     enum { ROWS = 5 * STEP_ROWS_MAX };
     struct catalog catalog;
     create_with_row(&catalog);
@@ -267,7 +289,7 @@ Test(schema, a_replica_that_lags_with_a_backfill_publishes_the_index_in_bounded_
     for (; schema_apply(&catalog.schema, &publish) == STATUS_END; step_count++)
         cr_assert_eq(table->version, 2);
     cr_assert_geq(step_count, ROWS / STEP_ROWS_MAX);
-    cr_assert_eq(table->version, 3);
+    cr_assert_eq(schema_apply(&catalog.schema, &publish), STATUS_NOT_CACHED, "ROWS-SCHEMA-8");
     inspect_fragment_verify(table->fragment, &catalog.scratch);
     catalog_close(&catalog);
 }

@@ -143,7 +143,8 @@ static bool files_print(const struct section *section, const struct section_inpu
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     printf("file\tbytes\tmode\tmodified\n");
     for (uint32_t i = 0, n = deployment_nodes_with_etcd(inputs->deployment, nodes); i < n; i++) {
-        static const char *const folders[] = {"", "redo/", "store/", "store/redo/", "stream/"};
+        static const char *const folders[] = {
+            "", "redo/", "sorted/", "store/", "store/redo/", "store/sorted/", "stream/"};
         for (size_t k = 0; k < ARRAY_COUNT(folders); k++)
             directory_print(inputs->deployment, &nodes[i], folders[k]);
     }

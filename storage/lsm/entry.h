@@ -1,0 +1,54 @@
+/* storage/lsm/entry.h: the entries of an LSM tree, and the rules by which they replace each other.
+ *
+ * A key space holds the keys of one index. Its id is never reused, so dropping an index or a table
+ * only has to forget the id. Entries are ordered by key space, and then by memcmp of their keys.
+ *
+ *   (LSM-ENTRY-1) Of two entries with the same key, the one that was appended later is the newer.
+ *       A snapshot sees the newest entry whose timestamp is not above its own.
+ *   (LSM-ENTRY-2) An entry is therefore shadowed, and never returned, if a newer one has the same
+ *       or a lower timestamp. An index backfill relies on this when it repeats the history of a
+ *       row, and the purge of a bucket when it erases a history with the lowest timestamp.
+ */
+#ifndef STORAGE_LSM_ENTRY_H
+#define STORAGE_LSM_ENTRY_H
+
+#include "base/bytes.h"
+
+#define LSM_EXPIRY_NEVER INT64_MAX
+
+struct lsm_version {
+    uint64_t timestamp;
+    uint64_t position;  /* The row's log position, or 0 for the entry of a secondary index. */
+    struct slice value; /* The row. It is empty for a tombstone and in a secondary index. */
+    bool is_tombstone;
+};
+
+struct lsm_key {
+    uint64_t space;
+    struct slice bytes; /* It has at most UINT16_MAX bytes. */
+    /* The leading bytes that the Bloom filter covers. They are all of a primary key. In a secondary
+     * index they are the index's own columns, and the primary key follows them. */
+    uint16_t prefix_size;
+};
+
+struct lsm_entry {
+    struct lsm_key key;
+    struct lsm_version version;
+};
+
+/* The versions of one key that are not shadowed. Their timestamps decrease strictly. */
+struct lsm_history {
+    struct lsm_key key;
+    const struct lsm_version *versions;
+    uint32_t version_count; /* It is at least 1. */
+};
+
+/* The snapshots whose versions a flush or a compaction must keep (V1, L6): those in the list, and
+ * all from complete_below on. */
+struct lsm_horizon {
+    uint64_t complete_below;
+    const uint64_t *snapshots; /* They are in ascending order. */
+    uint32_t snapshot_count;
+};
+
+#endif

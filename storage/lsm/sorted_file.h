@@ -1,0 +1,74 @@
+/* storage/lsm/sorted_file.h: the description of a sorted file, which is all that stays in memory.
+ *
+ *     file:     | section | section | ... | root |
+ *     section:  | data block | data block | ... | filter page | index page |
+ *
+ * The description refers to the root, the root to the two pages of each section, and an index page
+ * to its data blocks. docs/internals/formats.md has the bytes.
+ *
+ *   (SORTED-FILE-1) A block's checksum is stored in the reference to it, as in ZFS. An intact block
+ *       from another place or another file therefore counts as damaged too.
+ *   (SORTED-FILE-2) The versions of a key are adjacent and newest first. They may span blocks, but
+ *       never the files of a run.
+ */
+#ifndef STORAGE_LSM_SORTED_FILE_H
+#define STORAGE_LSM_SORTED_FILE_H
+
+#include "base/arena.h"
+#include "base/status.h"
+#include "storage/lsm/entry.h"
+
+/* A full key is the key space in big endian and then the key, so slice_compare orders full keys. */
+#define FULL_KEY_SPACE_BYTES 8
+#define FULL_KEY_BYTES_MAX   (FULL_KEY_SPACE_BYTES + UINT16_MAX)
+static inline uint64_t full_key_space(struct slice full_key) { return load_be64(full_key.data); }
+
+struct block_reference {
+    uint64_t offset;
+    uint32_t stored_size, plain_size; /* They are equal unless the block is compressed. */
+    uint32_t entry_count;             /* It is 0 for a filter page. */
+    uint32_t checksum;
+};
+
+#define SORTED_FILE_LISTED_MAX 32
+struct listed_space {
+    uint64_t space, plain_bytes;
+    uint64_t entry_count, tombstone_count;
+};
+
+struct sorted_file {
+    uint64_t number; /* The owner sets it, because it is no part of the encoding. */
+    uint64_t size, fingerprint;
+    struct slice first_key, last_key; /* Both are full keys of entries. */
+    uint64_t entry_count, tombstone_count;
+    uint64_t key_count;   /* It is below entry_count if the file has old versions. */
+    uint64_t plain_bytes; /* The size of the data blocks before compression. */
+    uint64_t timestamp_min, timestamp_max;
+    /* The earliest expiry among the rows whose definition the merge had, or LSM_EXPIRY_NEVER. */
+    int64_t expiry_us_min;
+    uint64_t space_count;
+    struct listed_space *listed; /* The largest key spaces, in no order. */
+    uint32_t listed_count;
+    struct block_reference root;
+    bool is_damaged; /* A cursor sets it when it returns DAMAGED. No task reads it. */
+};
+
+/* Files whose key ranges ascend and do not overlap, such as a level or the output of a flush. */
+struct sorted_run {
+    struct sorted_file *const *files;
+    uint32_t count;
+};
+
+void sorted_file_encode(const struct sorted_file *file, struct buffer *out);
+/* Decodes a description into one allocation, which sorted_file_close frees. Returns CORRUPT, and
+ * then allocates nothing. */
+MUST_USE enum status sorted_file_open(struct slice description, struct chunk_source *source,
+                                      struct sorted_file *file_out);
+void sorted_file_close(struct sorted_file *file, struct chunk_source *source);
+/* These estimate the bytes of a key space in the file, before compression and on disk. */
+uint64_t sorted_file_space_plain_bytes(const struct sorted_file *file, uint64_t space);
+uint64_t sorted_file_space_bytes(const struct sorted_file *file, uint64_t space);
+/* Returns the index of the first file whose last key is not below the full key, or run->count. */
+uint32_t sorted_run_find(const struct sorted_run *run, struct slice full_key);
+
+#endif

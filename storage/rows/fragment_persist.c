@@ -1,0 +1,280 @@
+/* fragment_persist.c: turns committed row versions into entries of the shard's LSM tree (L3).
+ *
+ *     UPDATE t SET k = 8 WHERE id = 1, at timestamp 5
+ *
+ *     primary key:  (1)    @5 the new row
+ *     index on k:   (7, 1) @5 tombstone
+ *                   (8, 1) @5
+ *
+ *   (FRAGMENT-PERSIST-1) The predecessor of a change is the version that was last appended for its
+ *       key. Index entries and stored_count thus follow the rows, even while a replay takes a row
+ *       through older versions again.
+ *   (FRAGMENT-PERSIST-2) A backfill repeats the history of a row from its oldest kept version,
+ *       which shadows whatever commits have appended to the new index so far (LSM-ENTRY-2).
+ *   (FRAGMENT-PERSIST-3) An entry's key omits the primary key columns that the index has already,
+ *       and sorts the others ascending. If the bytes after the index's own columns therefore differ
+ *       from the primary key, the entry has the primary key as its value.
+ *   - An index gets its key space with its first entry, so empty tables cost the tree nothing.
+ */
+#include "storage/rows/fragment_persist.h"
+
+#include "base/planted.h"
+#include "row/format/stub.h"
+#include "storage/lsm/manifest.h"
+#include "storage/rows/fragment_private.h"
+
+/* ---- key spaces ---- */
+
+uint64_t fragment_space(const struct fragment *fragment, uint32_t index) {
+    return fragment->indexes[index].space;
+}
+
+static void declare_table(struct fragment *fragment) {
+    if (fragment->tree_needs_definition && fragment->indexes[0].space != 0)
+        lsm_space_set_table(fragment->owner->tree, fragment->indexes[0].space, fragment->table_id);
+}
+
+void fragment_persist_schema(struct fragment *fragment) {
+    const struct table_definition *definition = fragment->schema->definition;
+    fragment->tree_needs_definition =
+        table_row_version(definition) > 0 || (definition->options & TABLE_EXPIRES) != 0;
+    declare_table(fragment);
+}
+
+static uint64_t index_take_space(struct fragment *fragment, uint32_t index) {
+    struct fragment_index *at = &fragment->indexes[index];
+    if (at->space != 0) return at->space;
+    at->space = lsm_space_create(fragment->owner->tree);
+    if (index == 0) declare_table(fragment);
+    return at->space;
+}
+
+void index_drop_space(struct fragment *fragment, struct fragment_index *index) {
+    if (index->space != 0) lsm_space_drop(fragment->owner->tree, index->space);
+    index->space = 0;
+}
+
+void fragment_want_compaction(struct fragment *fragment) {
+    const uint64_t space = fragment_space(fragment, 0);
+    if (space != 0) lsm_space_want_compaction(fragment->owner->tree, space);
+}
+
+/* ---- appending ---- */
+
+/* A part of a long value has no index entries, and does not count as a row. */
+static bool is_table_row(struct slice row) { return row.size > 0 && !row_is_part(row); }
+
+/* Returns how many bytes of an entry hold the index's own columns. */
+static size_t entry_prefix_size(const struct fragment_entries *entries, struct slice entry) {
+    const struct key_layout *parts = entries->fragment->schema->parts[entries->index];
+    if (parts == NULL) return entry.size - entries->key.size;
+    if (parts->fixed_bytes != 0) return parts->fixed_bytes;
+    struct buffer *prefix = &entries->fragment->owner->prefix;
+    prefix->size = 0;
+    key_of_row(parts, entries->row, prefix);
+    return prefix->size;
+}
+
+static size_t entry_append(struct fragment *fragment, const struct fragment_entries *entries,
+                           struct slice key, struct lsm_version version) {
+    const uint16_t prefix_size = (uint16_t)entry_prefix_size(entries, key);
+    if (!version.is_tombstone && !slice_equal(slice_part(key, prefix_size, key.size), entries->key))
+        version.value = entries->key; /* FRAGMENT-PERSIST-3 */
+    const struct lsm_entry entry = {{index_take_space(fragment, entries->index), key, prefix_size},
+                                    version};
+    lsm_append(fragment->owner->tree, &entry);
+    return key.size;
+}
+
+/* Merges the sorted entries of both versions, and appends those that only one of them has. Returns
+ * the bytes of their keys. */
+static size_t index_append(struct fragment *fragment, uint32_t index,
+                           const struct row_change *change) {
+    struct fragment_entries old = {.fragment = fragment, .index = index, .key = change->key};
+    struct fragment_entries new = old;
+    old.row = change->before;
+    new.row = change->after;
+    struct buffer *old_key = &fragment->owner->other_key, *new_key = &fragment->owner->key;
+    const struct lsm_version present = {.timestamp = change->timestamp};
+    const struct lsm_version absent = {.timestamp = change->timestamp, .is_tombstone = true};
+    const bool takes_entries =
+        fragment->schema->definition->indexes[index].state != INDEX_DELETE_ONLY;
+    bool has_old = is_table_row(old.row) && fragment_entries_next(&old, old_key);
+    bool has_new = is_table_row(new.row) && fragment_entries_next(&new, new_key);
+    if (has_new && PLANTED(KEEP_OLD_ENTRY)) has_old = false;
+    size_t bytes = 0;
+    while (has_old || has_new) {
+        int order = has_old ? -1 : 1;
+        if (has_old && has_new) order = slice_compare(buffer_slice(old_key), buffer_slice(new_key));
+        if (order < 0) bytes += entry_append(fragment, &old, buffer_slice(old_key), absent);
+        if (order > 0 && takes_entries)
+            bytes += entry_append(fragment, &new, buffer_slice(new_key), present);
+        if (order <= 0) has_old = fragment_entries_next(&old, old_key);
+        if (order >= 0) has_new = fragment_entries_next(&new, new_key);
+    }
+    return bytes;
+}
+
+void fragment_persist(struct fragment *fragment, const struct row_change *change) {
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    const struct lsm_entry entry = {
+        {index_take_space(fragment, 0), change->key, (uint16_t)change->key.size},
+        {change->timestamp, change->position, change->after, change->after.size == 0}};
+    lsm_append(fragment->owner->tree, &entry);
+    fragment->stored_count += is_table_row(change->after);
+    fragment->stored_count -= is_table_row(change->before);
+    if (change->has_same_keys) return;
+    for (uint32_t i = 1; i < fragment->index_count; i++) index_append(fragment, i, change);
+}
+
+void fragment_persist_index(struct fragment *fragment, uint32_t index,
+                            const struct row_change *change) {
+    fragments_tell_watchers(fragment->owner, fragment->table_id);
+    fragment->owner->unlogged_bytes += index_append(fragment, index, change);
+}
+
+uint64_t fragments_take_unlogged_bytes(struct fragments *fragments) {
+    const uint64_t bytes = fragments->unlogged_bytes;
+    fragments->unlogged_bytes = 0;
+    return bytes;
+}
+
+/* ---- rows in memory ---- */
+
+static struct row_change change_of(const struct memory *memory, uint32_t row,
+                                   const struct version *version) {
+    const uint32_t older = version_older(version);
+    return (struct row_change){
+        .key = row_key(row_at(memory, row)),
+        .before = older == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, older)),
+        .after = version_row(version),
+        .timestamp = version_timestamp(version),
+        .has_same_keys = (version_flags_of(version) & VERSION_SAME_KEYS) != 0};
+}
+
+void row_persist_version(struct fragment *fragment, uint32_t row, const struct version *version,
+                         uint64_t position) {
+    struct row_change change = change_of(fragment_memory(fragment), row, version);
+    change.position = position;
+    fragment_persist(fragment, &change);
+}
+
+void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    struct buffer *chain = &fragment->owner->chain;
+    for (uint32_t at = row_at(memory, row)->newest; at != MEMORY_NONE;
+         at = version_older(version_at(memory, at)))
+        if (!version_is_pending(version_at(memory, at))) buffer_append_le32(chain, at);
+    while (chain->size > 0) { /* The oldest version comes first (FRAGMENT-PERSIST-2). */
+        chain->size -= sizeof(uint32_t);
+        const struct version *version = version_at(memory, load_le32(chain->data + chain->size));
+        const struct row_change change = change_of(memory, row, version);
+        fragment_persist_index(fragment, index, &change);
+    }
+}
+
+void row_erase_history(struct fragment *fragment, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct version *version = version_at(memory, row_at(memory, row)->newest);
+    struct row_change change = {.key = row_key(row_at(memory, row)), .timestamp = TIMESTAMP_LOWEST};
+    for (uint32_t n = 0; n < STEP_ROWS_MAX && version_older(version) != MEMORY_NONE; n++) {
+        version = version_at(memory, version_older(version));
+        change.before = version_row(version);
+        for (uint32_t i = 1; i < fragment->index_count; i++)
+            fragment_persist_index(fragment, i, &change);
+    }
+}
+
+void row_erase(struct fragment *fragment, uint32_t row, uint64_t position) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, row);
+    const struct row_change change = {.key = row_key(anchor),
+                                      .before = version_row(version_at(memory, anchor->newest)),
+                                      .timestamp = TIMESTAMP_LOWEST,
+                                      .position = position};
+    fragment->owner->unlogged_bytes += change.key.size * fragment->index_count;
+    if (!PLANTED(PURGE_ONLY_MEMORY)) fragment_persist(fragment, &change);
+}
+
+/* ---- waiting for the tree ---- */
+
+enum status fragments_await_tree(struct fragments *fragments) {
+    fragments->awaits_tree = true;
+    return STATUS_NOT_CACHED;
+}
+
+bool fragments_take_waiting(struct fragments *fragments) {
+    const bool awaits_tree = fragments->awaits_tree;
+    fragments->awaits_tree = false;
+    return awaits_tree;
+}
+
+enum status fragments_await_room(struct fragments *fragments, enum lsm_pressure limit) {
+    if (lsm_pressure(lsm_of_tree(fragments->tree)) < limit) return STATUS_OK;
+    return fragments_await_tree(fragments);
+}
+
+enum status fragments_await_flush(struct fragments *fragments, uint64_t *generation_io) {
+    if (*generation_io == 0) *generation_io = lsm_want_flush(fragments->tree);
+    if (lsm_flushed(fragments->tree).generation >= *generation_io) return STATUS_OK;
+    return fragments_await_tree(fragments);
+}
+
+/* ---- checkpoints ---- */
+
+void fragment_save(const struct fragment *fragment, struct buffer *out) {
+    static const struct distinct none;
+    buffer_append_varint(out, fragment->stored_count);
+    for (uint32_t i = 0; i < fragment->index_count; i++) {
+        const struct fragment_index *index = &fragment->indexes[i];
+        const struct distinct *sketch = &none;
+        if (index->distinct != MEMORY_NONE)
+            sketch = memory_at(fragment_memory(fragment), index->distinct);
+        buffer_append_varint(out, index->space);
+        buffer_append_byte(out, index->had_rows);
+        buffer_append_byte(out, (uint8_t)sketch->count);
+        for (uint32_t k = 0; k < sketch->count; k++) buffer_append_le64(out, sketch->smallest[k]);
+    }
+}
+
+enum status fragment_restore(struct fragment *fragment, struct slice saved) {
+    struct reader reader = reader_of(saved);
+    fragment->stored_count = reader_varint(&reader);
+    for (uint32_t i = 0; i < fragment->index_count; i++) {
+        struct fragment_index *index = &fragment->indexes[i];
+        index->space = reader_varint(&reader);
+        index->had_rows = reader_u8(&reader) != 0;
+        if (index->space != 0) lsm_space_restore(fragment->owner->tree, index->space);
+        for (uint32_t left = reader_u8(&reader); left > 0; left--) {
+            const uint64_t hash = reader_u64(&reader);
+            struct distinct *sketch = index_distinct(fragment, index);
+            if (sketch != NULL) distinct_add(sketch, hash);
+        }
+    }
+    declare_table(fragment);
+    return reader.failed || reader_left(&reader) > 0 ? STATUS_CORRUPT : STATUS_OK;
+}
+
+enum status fragment_load_image(struct fragment *fragment, const struct fragment_image *image,
+                                uint64_t unfilled_indexes) {
+    CHECK(image->is_stored);
+    /* An index of an empty table is complete from the start. A shard that was created during the
+     * ALTER may never be asked to backfill it. */
+    for (uint32_t i = 1; unfilled_indexes != 0 && i < fragment->index_count; i++)
+        if (!fragment->indexes[i].had_rows) unfilled_indexes &= ~((uint64_t)1 << (i - 1));
+    fragment->owner->unfilled_indexes = unfilled_indexes;
+    const enum status status = fragment_apply(fragment, image);
+    fragment->owner->unfilled_indexes = 0;
+    return status;
+}
+
+void fragments_watch(struct fragments *fragments, struct fragment_watcher *watcher) {
+    list_push_last(&fragments->watchers, &watcher->link);
+}
+
+void fragments_tell_watchers(struct fragments *fragments, uint32_t table_id) {
+    LIST_EACH(link, &fragments->watchers) {
+        struct fragment_watcher *watcher = CONTAINER_OF(link, struct fragment_watcher, link);
+        watcher->before_change(watcher, table_id);
+    }
+}

@@ -1,0 +1,60 @@
+"""Tests the copy of sorted files to a new replica, and the handling of damaged ones (R12, R13)."""
+import contextlib
+import shutil
+
+from directories import Directories
+from live import wait_until
+
+
+def store_of(cluster, name):
+    return cluster.node(name)["detail"]["store"]
+
+
+def rewrite(cluster):
+    cluster.mysql("UPDATE d.t SET b = REPEAT(RANDOM_BYTES(1000), 50)")
+
+
+def fill(cluster):
+    """Writes until the log no longer reaches back to the beginning, so that only the files have all rows."""
+    for _ in range(32):
+        rewrite(cluster)
+    assert wait_until(lambda: store_of(cluster, "store1")["checkpoints_published"] > 2)
+
+
+def checksum(cluster):
+    return cluster.mysql("SELECT COUNT(*), SUM(CRC32(b)) FROM d.t")
+
+
+def overwrite_files(folder):
+    for path in folder.glob("*.sorted"):
+        with contextlib.suppress(FileNotFoundError), open(path, "r+b") as file:
+            file.write(b"damage")
+
+
+def test_damaged_replicas_are_rebuilt_in_turn():
+    with Directories() as cluster:
+        fill(cluster)
+        expected = checksum(cluster)
+        assert wait_until(cluster.are_all_in_sync)
+        overwrite_files(cluster.path("store1/sorted"))
+        assert wait_until(cluster.path("store1/discarded/sorted").is_dir, 60)
+        assert ".sorted of store1" in cluster.log("store1")
+        for name, damage in (("store2", shutil.rmtree), ("store1", overwrite_files)):
+            cluster.down_in_sync()
+            damage(cluster.path(f"{name}/sorted"))
+            cluster.up()
+            assert ".sorted is damaged or missing" in cluster.log(name)
+            assert checksum(cluster) == expected
+
+
+def test_the_only_replica_reports_its_damage_and_serves():
+    with Directories("--replicas", "1") as cluster:
+        for _ in range(4):
+            rewrite(cluster)
+        assert wait_until(lambda: store_of(cluster, "store1")["flushes"] > 0)
+        expected = checksum(cluster)
+        overwrite_files(cluster.path("store1/sorted"))
+        assert wait_until(lambda: "has the damaged file sorted/" in (cluster.node("store1")["note"] or ""), 60)
+        assert checksum(cluster) == expected
+        cluster.insert()
+        assert cluster.has_all_rows() and not cluster.path("store1/discarded").exists()
