@@ -119,6 +119,11 @@ static inline void buffer_reserve(struct buffer *buffer, size_t more) {
     if (more > buffer->capacity - buffer->size) buffer_grow(buffer, more);
 }
 void buffer_append(struct buffer *buffer, struct slice bytes);
+/* Replaces the contents by bytes that lie outside the buffer. */
+static inline void buffer_replace(struct buffer *buffer, struct slice bytes) {
+    buffer->size = 0;
+    buffer_append(buffer, bytes);
+}
 static inline void buffer_append_text(struct buffer *buffer, const char *text) {
     buffer_append(buffer, slice_of_text(text));
 }

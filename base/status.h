@@ -35,7 +35,7 @@
     S(TRUNCATED, 25, "data was cut or rounded to fit")                                             \
     S(WRONG_ORDER, 26, "a request number repeats, leaves a gap or belongs to an undone statement") \
     S(END, 27, "nothing more")                                                                     \
-    S(SNAPSHOT_ENDED, 28, "old rows that the transaction sees were given up for memory")           \
+    S(SNAPSHOT_ENDED, 28, "old rows that the transaction sees are no longer kept")                 \
     S(DISK_FULL, 29, "the disk of a storage daemon is full")                                       \
     S(NOT_CACHED, 30, "a block must first be read from disk")                                      \
     S(DAMAGED, 31, "a file of a storage daemon is damaged")

@@ -20,7 +20,8 @@ enum wait_reason {
     WAIT_BACKUP,       /* The backup replicas, which confirm a log record or the primary's term. */
     WAIT_FAILOVER,     /* A new primary, or a new leading controller. */
     WAIT_BUCKET_MOVE,
-    WAIT_MEMORY, /* Memory that a shard is freeing. */
+    WAIT_MEMORY,    /* Memory that a shard is freeing. */
+    WAIT_DISK_READ, /* Rows that a shard reads from its sorted files. */
     WAIT_AUTO_INCREMENT,
     WAIT_SCHEMA_CHANGE, /* The controller, which carries out the statement's DDL. */
     WAIT_BINLOG,        /* A stream daemon, or a transaction that has yet to be applied. */

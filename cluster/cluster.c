@@ -466,6 +466,13 @@ static void on_disk_full(struct cluster *cluster, const struct disk_full *disk_f
     cluster->full_disk[size] = '\0';
 }
 
+static void on_read_failed(struct cluster *cluster, struct slice text) {
+    size_t size = MIN(text.size, sizeof cluster->read_failure - 1);
+    if (size > 0) memcpy(cluster->read_failure, text.data, size);
+    cluster->read_failure[size] = '\0';
+}
+
+const char *cluster_read_failure(const struct cluster *cluster) { return cluster->read_failure; }
 const char *cluster_full_disk(const struct cluster *cluster) { return cluster->full_disk; }
 
 /* Treats a change of the leading controller like a new connection to it. Returns false if the
@@ -494,6 +501,7 @@ static void on_message(struct cluster *cluster, const struct message *message) {
     case MESSAGE_CONFIGURATION: on_configuration(cluster, message); return;
     case MESSAGE_DICTIONARY: on_dictionary(cluster, message); return;
     case MESSAGE_BEAT: on_beat(cluster, message); return;
+    case MESSAGE_READ_FAILED: on_read_failed(cluster, message->read_failed.text); return;
     case MESSAGE_DISK_FULL: on_disk_full(cluster, &message->disk_full); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(cluster, message); return;
     case MESSAGE_STATUS_REPLY: on_status_reply(cluster, message); return;

@@ -51,6 +51,7 @@ struct cluster {
      * receiving shard learns of it too (T4). */
     uint64_t timestamp_seen;
     char full_disk[DISK_DESCRIPTION_BYTES_MAX + 1]; /* See cluster_full_disk. */
+    char read_failure[READ_FAILED_BYTES_MAX + 1];   /* See cluster_read_failure. */
     struct leader leader;                           /* The controller to which requests go. */
     struct route route;
     struct reach reach;

@@ -22,6 +22,8 @@ struct key_sample {
 #define SAMPLED_SHARDS 8
 struct table_statistics {
     uint64_t rows, bytes;
+    uint64_t cold_rows; /* The rows that are only on disk. */
+    bool is_sampling;   /* The histograms and sample rows do not cover those yet. */
     /* The rows that the shards have entered into the table's newest indexes, summed over those. */
     uint64_t backfilled_rows;
     /* The estimated number of distinct complete keys, parallel to definition->indexes. */

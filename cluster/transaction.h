@@ -133,6 +133,8 @@ bool txn_is_row_by_row(const struct txn *txn);
 
 /* Names the disk that has caused the latest STATUS_DISK_FULL. It is empty if that is unknown. */
 const char *cluster_full_disk(const struct cluster *cluster);
+/* Returns the error message for the latest STATUS_DAMAGED. It is empty if that is unknown. */
+const char *cluster_read_failure(const struct cluster *cluster);
 /* Chooses what the non-locking reads of the current statement see. Each statement begins with
  * READS_SNAPSHOT, and txn_leave_statement restores the choice of the outer statement. */
 enum statement_reads {

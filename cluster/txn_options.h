@@ -41,5 +41,8 @@ struct txn_options {
     uint64_t *request_count;
     struct txn_work *work; /* If not NULL, the work is added here. It has the same lifetime. */
 };
+/* Opens a transaction, and begins a statement in it, for some writes of the running statement of
+ * `from`. It commits separately, but appears in the binlog with the same settings. */
+struct txn *txn_open_writer(const struct txn *from);
 
 #endif

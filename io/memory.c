@@ -127,6 +127,12 @@ uint8_t *memory_reserve(size_t size) {
 
 void memory_release(uint8_t *memory, size_t size) { munmap(memory, size); }
 
+void memory_discard(uint8_t *memory, size_t size) {
+    const size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t before = MIN(-(uintptr_t)memory % page_bytes, size);
+    (void)madvise(memory + before, (size - before) / page_bytes * page_bytes, MADV_DONTNEED);
+}
+
 static void **stack_link(void *stack) {
     return (void **)(void *)((uint8_t *)stack + FIBER_STACK_BYTES - sizeof(void *));
 }

@@ -25,6 +25,9 @@ void heap_close(struct heap *heap);
  * MEMORY_ALIGNMENT_BYTES, and the result has that alignment. The process exits on failure. */
 uint8_t *memory_reserve(size_t size);
 void memory_release(uint8_t *memory, size_t size);
+/* Returns whole pages of a reservation to the kernel. They are zeroed when they are touched
+ * again. */
+void memory_discard(uint8_t *memory, size_t size);
 /* Returns the resident memory of this process, or 0 if it is unknown. */
 uint64_t memory_resident_bytes(void);
 

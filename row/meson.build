@@ -12,6 +12,7 @@ row_sources = files(
     'format/entry_row.c',
     'format/key.c',
     'format/key_print.c',
+    'format/key_row.c',
     'format/key_list.c',
     'mysql_error.c',
     'type/number_text.c',

@@ -1,15 +1,28 @@
 /* machine_store.c: runs a storage node under the driver, with its directory, its row memory and a
  * random seed from the operating system. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/entropy.h"
 #include "io/file.h"
 #include "server/machines.h"
 
 #define COMPARE_PAUSE_US ((uint64_t)600 * 1000000)
+/* The code, the buffers of connections, and what malloc retains for each thread, as measured. */
+#define PROCESS_BYTES (36 * MIB)
 
 /* Returns the reserve for the redo log (D6). A small disk gets a smaller one, so that most of it
  * stays usable. */
 static uint64_t reserve_bytes_for(struct disk_identity disk) {
     return disk.total_bytes == 0 ? 16 * MIB : MAX(MIN(disk.total_bytes / 32, 16 * MIB), MIB);
+}
+
+/* Tests choose the mode through the environment, which reaches every daemon that they start. */
+static enum eviction_mode eviction_mode_of_tests(void) {
+    const char *mode = getenv("TESSERA_TEST_EVICTION");
+    if (mode == NULL) return EVICT_WHEN_SHORT;
+    if (strcmp(mode, "always") == 0) return EVICT_ALWAYS;
+    return strcmp(mode, "random") == 0 ? EVICT_AT_RANDOM : EVICT_WHEN_SHORT;
 }
 
 static void step_store(void *machine, const struct event *event, struct effects *out) {
@@ -34,8 +47,6 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
                                                  });
     size_t memory_bytes =
         daemon->options.memory_bytes / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
-    /* A DELETE of most rows needs extra memory before it frees any. The reserve for that is only
-     * address space until it is used. */
     size_t spare_bytes =
         store_spare_bytes(memory_bytes) / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
     const struct disk_identity disk = disk_identity_of(directory);
@@ -52,8 +63,11 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         .memory = memory_reserve(memory_bytes + spare_bytes),
         .memory_bytes = memory_bytes,
         .memory_spare_bytes = spare_bytes,
+        .process_bytes = PROCESS_BYTES,
+        .discard_pages = memory_discard,
         .source = &daemon->heap.source,
         .step_rows = (uint32_t)daemon->options.batch_rows,
+        .eviction_mode = eviction_mode_of_tests(),
         .seed = entropy_u64(),
     };
     struct store *store = store_open(&store_options, clock_monotonic_us(), driven_effects(driven));

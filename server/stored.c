@@ -12,7 +12,7 @@
 static const char usage[] =
     "tessera-stored --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
     "\n"
-    "Runs a storage daemon. It holds rows in memory, and their redo log and checkpoints in DIR.";
+    "Runs a storage daemon. It stores rows and their redo log in DIR, and caches rows in memory.";
 
 struct stored {
     struct daemon daemon;

@@ -80,6 +80,7 @@ struct totals {
     T(large_rollbacks, "large rollbacks")                                                          \
     T(emptied, "tables emptied")                                                                   \
     T(checkpoints, "checkpoints")                                                                  \
+    T(cold_reads, "cold rows read")                                                                \
     T(pieces_read, "redo reads for lagging replicas")                                              \
     T(commits_held, "commits throttled for lagging replicas")                                      \
     T(copies, "shard copies")                                                                      \
@@ -441,6 +442,8 @@ int main(int argc, char **argv) {
             options.only = faults[planted_fault].found;
             pins_add(pins, "-operators -workloads -variations -scripts");
             pins_add(pins, faults[planted_fault].pins);
+            /* Eviction would only slow the search for any other fault. */
+            if (strstr(pins, "evict") == NULL) pins_add(pins, "-eviction");
             break;
         case 'o': options.only = found_of(optarg); break;
         case 'w': pins_add(pins, world_pins(optarg)); break;

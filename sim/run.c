@@ -541,6 +541,7 @@ static void collect_result(const struct run *run, const struct outage_counts *ou
         .copy_parts = sim_cluster_checker(run->sim_cluster)->copy_parts,
         .backup_reads = sim_cluster_checker(run->sim_cluster)->backup_reads,
         .pieces_read = sim_cluster_checker(run->sim_cluster)->pieces_read,
+        .cold_reads = sim_cluster_checker(run->sim_cluster)->cold_reads,
         .commits_held = sim_cluster_checker(run->sim_cluster)->commits_held,
         .table_locks = sim_cluster_ddl_history(run->sim_cluster)->lock_count,
         .daemon_pauses = run->daemon_pauses,

@@ -38,7 +38,7 @@ struct seed_result {
     uint64_t backup_reads, published_terms;
     uint64_t table_locks, daemon_pauses;
     /* Redo log reads and throttled commits, both for replicas that lag. */
-    uint64_t pieces_read, commits_held;
+    uint64_t pieces_read, commits_held, cold_reads;
     uint64_t copies, copy_parts, copy_crashes[COPY_STAGES], checkpoints;
     /* `changes` counts schema changes, and `comparisons` counts checks of an index against its
      * table. */

@@ -84,6 +84,8 @@ static void draw_fault_rates(struct sim_cluster_options *options) {
     faults->delay_us_max = seed_chance(seed, "slow network", 0.2) ? 3000 : 300;
     faults->disk_us_min = 30;
     faults->disk_us_max = 400;
+    if (options->has[FEATURE_EVICTION] && options->has[FEATURE_FLAKY])
+        faults->slow_read_rate = 100u * seed_range(seed, "slow reads", 0, 3);
     faults->death_notice_rate = 6000;
     faults->torn_rate = 3000;
     if (options->has[FEATURE_PUBLISHED_TERMS])
@@ -125,7 +127,8 @@ static void draw_workloads(struct sim_cluster_options *options) {
 static void draw_bulk(struct sim_cluster_options *options) {
     const uint64_t seed = options->seed;
     options->bulk_client_count = seed_range(seed, "bulk clients", 1, 3);
-    options->memory_bytes = seed_doubled(seed, "memory", MIB, 3);
+    options->memory_bytes =
+        seed_doubled(seed, "memory", MIB, options->has[FEATURE_SMALL_MEMORY] ? 0 : 3);
     /* Scale the size of the pieces in which checkpoints are written with the memory, so that a
      * checkpoint takes about a second at any size. */
     if (options->part_bytes != 0)
@@ -135,6 +138,7 @@ static void draw_bulk(struct sim_cluster_options *options) {
     options->sorted_block_bytes *= 4;
     options->table_count = seed_doubled(seed, "tables", 64, 2);
     options->value_bytes_max = seed_doubled(seed, "values", 256, 8);
+    if (options->has[FEATURE_SMALL_MEMORY]) options->value_bytes_max = 64 * KIB;
     options->crowd_rows = seed_doubled(seed, "crowd", 16, 9);
     if (seed_chance(seed, "slow syncs", 0.5))
         options->faults.sync_ns_per_byte = seed_doubled(seed, "sync speed", 50, 4);

@@ -1,4 +1,4 @@
-/* inspect.c: consistency checks and digests of the in-memory tables, for tests and the simulator.
+/* inspect.c: consistency checks of the in-memory tables, for tests and the simulator.
  *
  * A fragment (the rows of one table in one shard) is verified in both directions. Every row must be
  * reachable through the hash index and through every ordered index, and every index entry must lead
@@ -8,7 +8,6 @@
 #include "storage/inspect.h"
 
 #include "base/hash.h"
-#include "row/format/stub.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/replica.h"
@@ -64,60 +63,6 @@ static struct slice committed_bytes(const struct fragment *fragment, uint32_t ro
     return at == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, at));
 }
 
-static void count_parts(const struct fragment *fragment, struct arena *scratch,
-                        struct inspect_shard *counts) {
-    struct ordered_cursor cursor;
-    struct buffer key = buffer_of(scratch);
-    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
-    for (; more; more = ordered_next(&cursor)) {
-        const struct slice bytes = committed_bytes(fragment, ordered_row(&cursor));
-        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
-        counts->part_count +=
-            row_is_part(bytes) && !stub_part_is_dropped(fragment->schema->row, row_key(anchor));
-        if (!row_is_stub(bytes)) continue;
-        const struct stub stub = stub_open(bytes);
-        for (struct stub_part part = {0}; stub_next_part(&stub, &part); key.size = 0) {
-            stub_part_key(&stub, row_key(anchor), &part, &key);
-            const struct slice name = buffer_slice(&key);
-            /* Skip pieces of dropped columns' long values, which replicas free independently
-             * (STUB-4). */
-            if (stub_part_is_dropped(fragment->schema->row, name)) continue;
-            uint32_t row = fragment_row_find(fragment, name, hash_bytes(name));
-            counts->named_part_count++;
-            counts->found_part_count += stub_has_part(&stub, name, committed_bytes(fragment, row));
-        }
-    }
-}
-
-uint64_t inspect_fragment_digest(const struct fragment *fragment) {
-    CHECK(fragment->state == FRAGMENT_OPEN);
-    const struct memory *memory = fragment_memory(fragment);
-    uint64_t digest = fragment->table_id;
-    struct ordered_cursor cursor;
-    struct arena scratch;
-    arena_open(&scratch, fragment->owner->arena->source, 0);
-    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
-    for (; more; more = ordered_next(&cursor)) {
-        const struct row_anchor *anchor = row_at(memory, ordered_row(&cursor));
-        uint32_t at = anchor->newest;
-        while (at != MEMORY_NONE && version_is_pending(version_at(memory, at)))
-            at = version_older(version_at(memory, at));
-        if (at == MEMORY_NONE) continue;
-        const struct version *version = version_at(memory, at);
-        if (version_is_tombstone(version)) continue;
-        arena_reset(&scratch);
-        struct slice bytes =
-            fragment_newest_form(fragment, row_key(anchor), version_row(version), &scratch);
-        if (bytes.size == 0) continue;
-        digest = hash_bytes_seeded(row_key(anchor), digest);
-        digest = hash_bytes_seeded(bytes, digest);
-        digest =
-            hash_pair(digest, hash_pair(version_timestamp(version), version_position(version)));
-    }
-    arena_close(&scratch);
-    return digest;
-}
-
 uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *scratch) {
     const struct memory *memory = fragment_memory(fragment);
     uint64_t total = 0;
@@ -141,7 +86,7 @@ uint64_t inspect_dropped_bytes(const struct fragment *fragment, struct arena *sc
 struct verify {
     const struct fragment *fragment;
     struct arena *scratch;
-    uint64_t row_count, live_count, row_bytes;
+    uint64_t row_count, live_count, committed_count, row_bytes;
 };
 
 /* CHECKs that two adjacent versions of a row are in the right order (VERSION-1, VERSION-2). */
@@ -209,6 +154,8 @@ static void verify_row(struct verify *verify, uint32_t row) {
     verify->row_count++;
     verify->row_bytes += row_allocation_bytes(anchor);
     if (row_live(verify->fragment, row)) verify->live_count++;
+    verify->committed_count +=
+        !anchor_is_part(anchor) && committed_bytes(verify->fragment, row).size > 0;
     bool inline_used = false;
     for (uint32_t at = anchor->newest; at != MEMORY_NONE;) {
         const struct version *version = version_at(memory, at);
@@ -272,7 +219,10 @@ void inspect_fragment_verify(const struct fragment *fragment, struct arena *scra
         verify_row(&verify, ordered_row(&cursor));
     }
     CHECK(verify.row_count == fragment->hash.entry_count);
-    CHECK(verify.live_count == fragment->row_count);
+    const uint64_t cold_count =
+        fragment_has_cold_rows(fragment) ? fragment->stored_count - verify.committed_count : 0;
+    CHECK(verify.live_count + cold_count == fragment->row_count);
+    CHECK(cold_count == fragment->cold_count);
     CHECK(verify.row_bytes == fragment->row_bytes);
     for (uint32_t i = 1; i < fragment->index_count; i++) verify_index(&verify, i);
 }
@@ -321,6 +271,7 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
                                         .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += fragments_garbage_bytes(store->shards[i]->fragments);
+        store_out->cold_reads += fragments_cache_totals(store->shards[i]->fragments).miss_count;
         store_out->backup_reads += follower_read_count(store->shards[i]);
         store_out->pieces_read += store->shards[i]->replication->gap_count;
         store_out->commits_held += store->shards[i]->replication->hold_count;
@@ -377,19 +328,6 @@ struct inspect_hand_over inspect_hand_over_of(const struct store *store) {
     return seen;
 }
 
-/* Returns a hash of all tables of the shard. It skips dropped tables, because each replica frees
- * their rows at its own pace. */
-static uint64_t shard_digest(const struct shard_schema *schema) {
-    uint64_t digest = 0;
-    const struct shard_table *table = schema_next(schema, 0);
-    while (table != NULL) {
-        uint64_t parts[3] = {digest, table->version, inspect_fragment_digest(table->fragment)};
-        digest = hash_bytes(slice_of(parts, sizeof parts));
-        table = table->table_id == UINT32_MAX ? NULL : schema_next(schema, table->table_id + 1);
-    }
-    return digest;
-}
-
 static bool shard_is_whole(const struct shard *shard) {
     return backup_replica_is_complete(shard) ||
            backup_replica_copy_stage(shard) == COPY_CHECKPOINTING;
@@ -405,19 +343,6 @@ static uint32_t staying_count(const struct shard *shard) {
             configuration_replica_find(&shard->configured, peer->node);
         count -= peer->machine.state == REPLICA_LEAVING && replica != NULL &&
                  replica->incarnation == peer->incarnation;
-    }
-    return count;
-}
-
-static uint64_t foreign_row_count(const struct shard *shard, const struct fragment *fragment) {
-    if (!fragment->schema->is_movable || shard->store->configuration == NULL) return 0;
-    const struct bucket_set owned = ownership_owned(shard);
-    struct ordered_cursor cursor;
-    uint64_t count = 0;
-    bool more = ordered_seek_first(&fragment->indexes[0].tree, &cursor);
-    for (; more; more = ordered_next(&cursor)) {
-        const struct row_anchor *anchor = row_at(fragment_memory(fragment), ordered_row(&cursor));
-        count += !bucket_set_has(&owned, fragment_bucket_of(fragment->schema, row_key(anchor)));
     }
     return count;
 }
@@ -448,11 +373,8 @@ bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *s
          * evicted from memory, which the checks below need. */
         if (schema_find(&shard->schema, fragment->table_id) == NULL) continue;
         inspect_fragment_verify(fragment, scratch);
-        count_parts(fragment, scratch, shard_out);
-        shard_out->foreign_row_count += foreign_row_count(shard, fragment);
         shard_out->dropped_bytes += inspect_dropped_bytes(fragment, scratch);
     }
-    shard_out->digest = shard_digest(&shard->schema);
     return true;
 }
 
@@ -525,5 +447,5 @@ bool inspect_awaits_commit(const struct store *store, uint16_t shard_id, const s
 }
 
 bool inspect_is_damaged(const struct store *store) {
- return store->directory.damage != NULL || store->common.disks.own.is_damaged;
+    return store->directory.damage != NULL || store->common.disks.own.is_damaged;
 }

@@ -7,6 +7,7 @@
 #include "wire/bucket_set.h"
 
 struct store;
+struct task_disk;
 
 #define INSPECT_VERSIONS_MAX 64
 
@@ -21,13 +22,15 @@ struct inspect_row {
     uint32_t version_count; /* counts all versions, even those that do not fit in `versions` */
     struct inspect_version versions[INSPECT_VERSIONS_MAX]; /* newest first */
 };
-/* Finds the first row whose primary key is greater than `after`. An empty `after` finds the first
- * row. Returns false if there is none. */
+/* Finds the first resident row whose primary key is greater than `after`. An empty `after` finds
+ * the first row. Returns false if there is none. */
 bool inspect_row_next(const struct fragment *fragment, struct slice after,
                       struct inspect_row *row_out);
 
 /* Returns a hash of the newest committed version of every row (key, bytes, timestamp and position),
  * in key order and without tombstones or dropped columns. Equal replicas have equal digests. */
+uint64_t inspect_stored_digest(const struct fragment *fragment, struct task_disk *disk);
+/* Returns that hash for a fragment without cold rows. */
 uint64_t inspect_fragment_digest(const struct fragment *fragment);
 /* Returns the memory that the newest committed versions would free by losing their dropped columns.
  */
@@ -56,24 +59,27 @@ struct inspect_shard {
      * copy of the shard from its primary (BACKUP-REPLICA-4). */
     bool is_whole;
     uint64_t applied, appended; /* log positions */
-    /* hash of all tables and rows; replicas with equal `applied` must agree on it */
-    uint64_t digest;
     /* tables with background work: a drop, an index backfill, or freeing dropped columns */
     uint32_t schema_work_count;
     uint64_t transaction_count, lock_count;
     uint64_t garbage_bytes;
     uint64_t dropped_bytes; /* memory that dropped columns still occupy */
-    /* A row that is too long for one log record is stored as a short stub plus separate parts.
-     * These fields count the committed parts that exist, the parts that a stub refers to, and the
-     * parts that both exist and are referred to. The three counts are equal unless a transaction is
-     * partly applied (PARTICIPANT-PARTS-1). */
-    uint64_t part_count, named_part_count, found_part_count;
     /* On a primary, bit n % 64 is set for each other node n that must confirm commits (R1). */
     uint64_t required;
     /* The in-sync replicas according to this replica's configuration. A primary omits those whose
      * removal it has proposed, because the controller may grant that at any later time. */
     uint32_t in_sync_count;
-    uint32_t undecided_count;   /* prepared transactions without an outcome */
+    uint32_t undecided_count; /* prepared transactions without an outcome */
+};
+/* A summary of a replica's rows, including the cold ones. */
+struct inspect_contents {
+    /* hash of all tables and rows; replicas with equal `applied` must agree on it */
+    uint64_t digest;
+    /* A row that is too long for one log record is stored as a short stub plus separate parts.
+     * These fields count the committed parts that exist, the parts that a stub refers to, and the
+     * parts that both exist and are referred to. The three counts are equal unless a transaction is
+     * partly applied (PARTICIPANT-PARTS-1). */
+    uint64_t part_count, named_part_count, found_part_count;
     uint64_t foreign_row_count; /* rows in buckets that the shard does not own (E3) */
 };
 /* Counters of a running store, which can be read without visiting any row. */
@@ -82,6 +88,7 @@ struct inspect_store {
     uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
     uint64_t memory_bytes, used_bytes;
     uint64_t garbage_bytes; /* bytes in superseded row versions */
+    uint64_t cold_reads;    /* rows that its present replicas have taken from the files */
     uint64_t backup_reads;  /* reads that this store has served as a backup replica (T11) */
     uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
     uint64_t commits_held;  /* times that commits were delayed to let a new replica catch up */
@@ -114,15 +121,22 @@ struct inspect_hand_over inspect_hand_over_of(const struct store *store);
  * there is no such replica. */
 bool inspect_shard_at(const struct store *store, uint32_t place, struct arena *scratch,
                       struct inspect_shard *shard_out);
+/* Summarises the rows of that replica. Returns false if a file cannot be read. `disk` may be NULL
+ * if no row is cold. */
+bool inspect_contents_at(const struct store *store, uint32_t place, struct task_disk *disk,
+                         struct arena *scratch, struct inspect_contents *contents_out);
 /* Compares the LSM trees of the store's replicas with their rows in memory, at all live
  * snapshots. */
-struct task_disk;
 struct inspect_trees {
     const char *difference; /* It is in the arena, or NULL if there is none. */
+    bool is_unreadable;     /* The difference is that a file cannot be read. */
     uint64_t work;          /* The cost of the comparison, in rows. */
 };
 struct inspect_trees inspect_trees_of(const struct store *store, struct task_disk *disk,
                                       struct arena *arena);
+/* Does that for one fragment, and returns the difference. */
+const char *inspect_tree_difference(const struct fragment *fragment, struct task_disk *disk,
+                                    struct arena *arena);
 /* The buckets of one replica, which can be read without visiting any row. The sets are valid until
  * the store's next step. */
 struct inspect_buckets {

@@ -1,16 +1,24 @@
-/* inspect_tree.c: compares the LSM tree of a replica with its rows in memory (L3, L6).
+/* inspect_tree.c: compares the LSM tree of a replica with its rows in memory.
  *
- * Both sides add up the hashes of all that a snapshot sees in an index. The sums do not depend on
- * the order, so the entries of a secondary index can be computed from the rows. Pending versions
- * are ignored, because the tree receives a version when it is stamped.
+ * These must hold for each index, at each live snapshot:
+ *
+ *   - The files and the write buffers together have the entries of the resident rows, and those of
+ *     the other rows in the files (L1, L3, L4, L6).
+ *   - The files alone have the entries of the cold rows (L3, L4).
+ *   - Each of those entries lies in a gap of the B+ tree (L5).
+ *
+ * Both sides add up the hashes of all that a snapshot sees. The sums do not depend on the order, so
+ * the entries of a secondary index can be computed from the rows. Pending versions are ignored,
+ * because the tree receives a version when it is stamped.
  */
 #include "base/hash.h"
 #include "row/format/stub.h"
 #include "storage/inspect.h"
-#include "storage/lsm/inspect.h"
+#include "storage/inspect_rows.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
-#include "storage/rows/fragment_private.h"
+
+#define READ_WORK 64 /* Opening the files of a key space costs as much as this many rows. */
 
 struct tree_check {
     struct task_disk *disk;
@@ -18,140 +26,190 @@ struct tree_check {
     uint64_t *snapshots; /* The last one sees the newest versions. */
     uint32_t snapshot_count;
     const struct fragment *fragment;
+    struct lsm_histories rows;
     uint32_t index;
-    uint64_t *sums; /* For each snapshot, the sum of memory minus that of the tree. */
+    uint64_t *sums; /* For each snapshot, the sum of the rows minus that of the tree. */
     uint64_t work;
 };
 
-static void choose_snapshots(struct tree_check *check, const struct shard *shard) {
-    const struct fragment_horizon horizon = shard_horizon(shard);
-    const uint64_t oldest = MAX(horizon.complete_below, shard->times.history_start);
+static const char unreadable[] = "a file cannot be read";
+
+static void choose_snapshots(struct tree_check *check, const struct lsm_tree *tree,
+                             uint64_t newest) {
+    const struct lsm_horizon horizon = lsm_tree_horizon(tree);
+    const uint64_t oldest = horizon.complete_below;
     uint32_t count = 0;
     check->snapshots = arena_array(check->arena, uint64_t, horizon.snapshot_count + 3);
     for (; count < horizon.snapshot_count; count++)
         check->snapshots[count] = horizon.snapshots[count];
     check->snapshots[count++] = oldest;
-    check->snapshots[count++] = (oldest + MAX(oldest, shard->times.max_commit_timestamp)) / 2;
+    check->snapshots[count++] = (oldest + MAX(oldest, newest)) / 2;
     check->snapshots[count++] = TIMESTAMP_MAX;
     check->snapshot_count = count;
+    check->sums = arena_array(check->arena, uint64_t, count);
 }
 
-/* Memory and the files lose dropped columns at different times, so the hash ignores those. */
+/* ---- sums ---- */
+
+/* Hashes the entries that a version of a row has in the index. Memory and the files lose dropped
+ * columns at different times, so the hash ignores those. */
 static uint64_t row_hash(struct tree_check *check, struct slice key,
                          const struct lsm_version *version) {
-    const struct slice row =
-        fragment_newest_form(check->fragment, key, version->value, check->arena);
-    check->work += row.size / 256;
-    if (row.size == 0) return 0;
-    const uint64_t seed = hash_pair(version->timestamp, version->position & POSITION_MASK);
-    return hash_bytes_seeded(row, hash_bytes_seeded(key, seed));
-}
-
-static uint64_t version_hash(struct tree_check *check, struct slice key,
-                             const struct version *version) {
-    const struct lsm_version seen = {version_timestamp(version), version_position(version),
-                                     version_row(version), version_is_tombstone(version)};
-    if (seen.is_tombstone) return 0;
-    if (check->index == 0) return row_hash(check, key, &seen);
+    if (check->index == 0) {
+        const struct slice row =
+            fragment_newest_form(check->fragment, key, version->value, check->arena);
+        const uint64_t seed = hash_pair(version->timestamp, version->position & POSITION_MASK);
+        check->work += row.size / 256;
+        return row.size == 0 ? 0 : hash_bytes_seeded(row, hash_bytes_seeded(key, seed));
+    }
     struct fragment_entries entries = {
-        .fragment = check->fragment, .index = check->index, .key = key, .row = seen.value};
+        .fragment = check->fragment, .index = check->index, .key = key, .row = version->value};
     struct buffer *entry = &check->fragment->owner->key;
     uint64_t sum = 0;
-    while (!row_is_part(seen.value) && fragment_entries_next(&entries, entry))
+    while (!row_is_part(version->value) && fragment_entries_next(&entries, entry))
         sum += hash_pair(hash_bytes(buffer_slice(entry)), hash_bytes(key));
     return sum;
 }
 
-/* Adds a hash for the snapshots from `from` up to, but excluding, `until`. */
-static void add_hash(struct tree_check *check, uint64_t hash, uint64_t from, uint64_t until) {
+/* Adds a hash for the snapshots that see a version. Returns whether there are any. */
+static bool add_hash(struct tree_check *check, uint64_t hash, const struct lsm_history *history,
+                     uint32_t version) {
+    const uint64_t from = history->versions[version].timestamp;
+    const uint64_t until = version == 0 ? UINT64_MAX : history->versions[version - 1].timestamp;
+    bool is_seen = false;
     check->work++;
+    for (uint32_t i = 0; i < check->snapshot_count; i++) {
+        if (check->snapshots[i] < from || check->snapshots[i] >= until) continue;
+        check->sums[i] += hash;
+        is_seen = true;
+    }
+    return is_seen;
+}
+
+enum scope { ALL_ROWS, COLD_ROWS };
+
+static void add_rows(struct tree_check *check, enum scope scope) {
+    for (uint32_t i = 0; i < check->rows.count; i++) {
+        const struct lsm_history *row = &check->rows.list[i];
+        if (scope == COLD_ROWS && inspect_is_resident(check->fragment, row->key.bytes)) continue;
+        for (uint32_t k = 0; k < row->version_count; k++)
+            if (!row->versions[k].is_tombstone)
+                add_hash(check, row_hash(check, row->key.bytes, &row->versions[k]), row, k);
+    }
+}
+
+/* Returns whether a snapshot sees the entry. */
+static bool subtract_entry(struct tree_check *check, const struct lsm_history *entry,
+                           enum scope scope) {
+    const struct slice key = entry->key.bytes;
+    bool is_seen = false;
+    for (uint32_t i = 0; i < entry->version_count; i++) {
+        const struct lsm_version *version = &entry->versions[i];
+        if (version->is_tombstone) continue;
+        struct slice primary = check->index == 0 ? key : version->value;
+        if (primary.size == 0) primary = slice_part(key, entry->key.prefix_size, key.size);
+        if (scope == COLD_ROWS && inspect_is_resident(check->fragment, primary)) continue;
+        const uint64_t hash = check->index == 0 ? row_hash(check, key, version)
+                                                : hash_pair(hash_bytes(key), hash_bytes(primary));
+        if (hash != 0) is_seen |= add_hash(check, -hash, entry, i);
+    }
+    return is_seen;
+}
+
+static bool sums_differ(const struct tree_check *check) {
     for (uint32_t i = 0; i < check->snapshot_count; i++)
-        if (check->snapshots[i] >= from && check->snapshots[i] < until) check->sums[i] += hash;
+        if (check->sums[i] != 0) return true;
+    return false;
 }
 
-static void add_memory(struct tree_check *check) {
-    const struct memory *memory = fragment_memory(check->fragment);
-    struct ordered_cursor cursor;
-    bool more = ordered_seek_first(&check->fragment->indexes[0].tree, &cursor);
-    for (; more; more = ordered_next(&cursor)) {
-        const struct row_anchor *anchor = row_at(memory, ordered_row(&cursor));
-        uint64_t until = UINT64_MAX;
-        for (uint32_t at = anchor->newest; at != MEMORY_NONE;) {
-            const struct version *version = version_at(memory, at);
-            at = version_older(version);
-            if (version_is_pending(version)) continue;
-            add_hash(check, version_hash(check, row_key(anchor), version),
-                     version_timestamp(version), until);
-            until = version_timestamp(version);
-        }
-    }
-}
-
-static void subtract_history(struct tree_check *check, const struct lsm_history *history) {
-    for (uint32_t i = 0; i < history->version_count; i++) {
-        const struct lsm_version *version = &history->versions[i];
-        const struct slice key = history->key.bytes;
-        struct slice primary = version->value;
-        if (primary.size == 0) primary = slice_part(key, history->key.prefix_size, key.size);
-        uint64_t hash = 0;
-        if (!version->is_tombstone)
-            hash = check->index == 0 ? row_hash(check, key, version)
-                                     : hash_pair(hash_bytes(key), hash_bytes(primary));
-        add_hash(check, -hash, version->timestamp, i == 0 ? UINT64_MAX : version[-1].timestamp);
-    }
-}
+/* ---- comparisons ---- */
 
 static const char *index_difference(struct tree_check *check) {
     const struct fragment *fragment = check->fragment;
     const uint64_t space = fragment->indexes[check->index].space;
-    struct lsm_histories stored = {0};
-    if (space != 0 && lsm_inspect_space(fragment->owner->tree, space, check->disk, check->arena,
-                                        &stored) != STATUS_OK)
-        return "a file cannot be read";
-    check->sums = arena_array(check->arena, uint64_t, check->snapshot_count);
-    check->work += space != 0 ? 64 : 1;
-    add_memory(check);
+    struct lsm_histories stored;
+    if (lsm_inspect_space(fragment->owner->tree, space, check->disk, check->arena, &stored) !=
+        STATUS_OK)
+        return unreadable;
+    check->work += space != 0 ? READ_WORK : 1;
+    add_rows(check, ALL_ROWS);
     uint64_t row_count = 0;
     for (uint32_t i = 0; i < stored.count; i++) {
         const struct lsm_version *newest = &stored.list[i].versions[0];
-        subtract_history(check, &stored.list[i]);
-        row_count += !newest->is_tombstone && !row_is_part(newest->value);
+        subtract_entry(check, &stored.list[i], ALL_ROWS);
+        row_count += check->index == 0 && !newest->is_tombstone && !row_is_part(newest->value);
     }
     if (check->sums[check->snapshot_count - 1] != 0) return "the newest versions differ";
-    for (uint32_t i = 0; i < check->snapshot_count; i++)
-        if (check->sums[i] != 0) return "a live snapshot sees other versions";
+    if (sums_differ(check)) return "a live snapshot sees other versions";
     return check->index == 0 && row_count != fragment->stored_count ? "the row count is wrong"
                                                                     : NULL;
 }
 
+static const char *cold_difference(struct tree_check *check) {
+    const struct fragment_index *index = &check->fragment->indexes[check->index];
+    struct lsm_histories stored = check->rows;
+    if (check->index > 0 && lsm_inspect_files(check->fragment->owner->tree, index->space,
+                                              check->disk, check->arena, &stored) != STATUS_OK)
+        return unreadable;
+    check->work += READ_WORK;
+    add_rows(check, COLD_ROWS);
+    for (uint32_t i = 0; i < stored.count; i++) {
+        const struct ordered_point place =
+            ordered_point_of(stored.list[i].key.bytes, ORDERED_BEFORE);
+        if (subtract_entry(check, &stored.list[i], COLD_ROWS) &&
+            !ordered_index_meets_gap(&index->tree, &place, 1, 1))
+            return "the entry of a cold row lies outside the gaps";
+    }
+    return sums_differ(check) ? "the files have other entries than their cold rows" : NULL;
+}
+
+static const char *fragment_difference(struct tree_check *check, const struct fragment *fragment) {
+    check->fragment = fragment;
+    check->index = 0;
+    if (inspect_rows_of(fragment, check->disk, check->arena, &check->rows) != STATUS_OK)
+        return unreadable;
+    for (; check->index < fragment->index_count; check->index++) {
+        if (fragment->schema->definition->indexes[check->index].state != INDEX_PUBLIC) continue;
+        const char *difference = index_difference(check);
+        if (difference == NULL && fragment_has_cold_rows(fragment))
+            difference = cold_difference(check);
+        if (difference != NULL) return difference;
+    }
+    return NULL;
+}
+
+const char *inspect_tree_difference(const struct fragment *fragment, struct task_disk *disk,
+                                    struct arena *arena) {
+    struct tree_check check = {.disk = disk, .arena = arena};
+    choose_snapshots(&check, fragment->owner->tree, fragment->changed_at);
+    return fragment_difference(&check, fragment);
+}
+
 static const char *shard_difference(struct tree_check *check, struct shard *shard) {
-    choose_snapshots(check, shard);
-    for (uint32_t i = 0; i < shard->fragments->place_count; i++) {
+    const char *difference = NULL;
+    choose_snapshots(check, shard->fragments->tree, shard->times.max_commit_timestamp);
+    for (uint32_t i = 0; i < shard->fragments->place_count && difference == NULL; i++) {
         const struct shard_table *table =
             schema_find(&shard->schema, shard->fragments->places[i].table_id);
         if (table == NULL) continue;
-        check->fragment = table->fragment;
-        for (check->index = 0; check->index < table->fragment->index_count; check->index++) {
-            if (table->layout->definition->indexes[check->index].state != INDEX_PUBLIC) continue;
-            const struct arena_mark mark = arena_mark(check->arena);
-            const char *difference = index_difference(check);
-            arena_release(check->arena, &mark);
-            if (difference != NULL)
-                return arena_printf(check->arena, "shard %u, table %u, index %u: %s", shard->id,
-                                    table->table_id, check->index, difference);
-        }
+        const struct arena_mark mark = arena_mark(check->arena);
+        difference = fragment_difference(check, table->fragment);
+        arena_release(check->arena, &mark);
     }
-    return NULL;
+    return difference;
 }
 
 struct inspect_trees inspect_trees_of(const struct store *store, struct task_disk *disk,
                                       struct arena *arena) {
     struct tree_check check = {.disk = disk, .arena = arena};
-    const char *difference = NULL;
-    for (uint32_t i = 0; i < store->shard_count && difference == NULL; i++) {
+    for (uint32_t i = 0; i < store->shard_count && store->common.is_recovered; i++) {
         struct shard *shard = store->shards[i];
-        if (store->common.is_recovered && backup_replica_follows_log(shard) && !shard->is_loading)
-            difference = shard_difference(&check, shard);
+        if (!backup_replica_follows_log(shard)) continue;
+        const char *difference = shard_difference(&check, shard);
+        if (difference == NULL) continue;
+        const char *text = arena_printf(arena, "shard %u, table %u, index %u: %s", shard->id,
+                                        check.fragment->table_id, check.index, difference);
+        return (struct inspect_trees){text, difference == unreadable, check.work};
     }
-    return (struct inspect_trees){difference, check.work};
+    return (struct inspect_trees){.work = check.work};
 }

@@ -8,5 +8,5 @@ foreach module : ['lsm', 'log', 'rows', 'state', 'replica', 'system', 'txn', 'mo
 endforeach
 
 # inspect.c looks into all modules. Only tests and the simulator call it.
-storage_lib = static_library('tessera_storage', 'inspect.c', 'inspect_tree.c', dependencies: storage_dep)
+storage_lib = static_library('tessera_storage', 'inspect.c', 'inspect_rows.c', 'inspect_tree.c', dependencies: storage_dep)
 storage_dep = declare_dependency(link_with: storage_lib, dependencies: storage_dep)

@@ -20,6 +20,13 @@ struct json_builder;
 
 struct store;
 
+/* When rows leave memory. Only tests choose another mode than the first. They also assert L2. */
+enum eviction_mode {
+    EVICT_WHEN_SHORT,
+    EVICT_AT_RANDOM, /* some rows, after some steps */
+    EVICT_ALWAYS,    /* every eligible row after each step, and changes are flushed promptly */
+};
+
 struct store_options {
     uint16_t node; /* this storage node's id */
     struct slice node_name, node_address, node_host;
@@ -34,11 +41,14 @@ struct store_options {
     uint64_t compare_pause_us;
     /* random and new at each start; identifies this process to the controller */
     uint64_t registration_nonce;
-    /* the region for rows and indexes; the caller reserves it, and pages are touched on use */
+    /* The region for rows and indexes, of memory_bytes + memory_spare_bytes. The caller reserves
+     * it, and pages are touched on use. */
     uint8_t *memory;
-    size_t memory_bytes;
-    /* reserve that follows `memory_bytes` in the region; at most store_spare_bytes */
-    size_t memory_spare_bytes;
+    size_t memory_bytes;       /* the budget for all resident memory (storage/state/budget.h) */
+    size_t memory_spare_bytes; /* at most store_spare_bytes */
+    size_t process_bytes; /* the part of the budget that the caller needs for code and threads */
+    /* Returns free pages of the region to the operating system. It may be NULL. */
+    void (*discard_pages)(uint8_t *pages, size_t size);
     struct chunk_source *source; /* allocator for everything except rows and indexes */
     /* Limit of open transactions in a shard. In this and the following fields, 0 selects the
      * default. */
@@ -63,14 +73,14 @@ struct store_options {
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
+    enum eviction_mode eviction_mode;
     /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */
     uint32_t capture_pause_us;
     bool compacts_always; /* Tests set this to move rows in memory all the time. */
 };
 
-/* Returns the reserve that the caller should map after `memory_bytes`. It stays untouched until
- * deletes need memory in a full store. It also has one page for each allocation size class, because
- * a class takes a whole page for a single row. */
+/* Returns the address space that the caller should map after `memory_bytes`. Only changes that are
+ * already decided can touch it, such as a failed peer's large prepared transaction. */
 size_t store_spare_bytes(size_t memory_bytes);
 /* Creates a store and begins recovery. It never fails, because a fatal error is reported as a STOP
  * effect. All memory except the rows comes from options->source. */

@@ -109,7 +109,6 @@ tool_sources = files(
     'members/rolling.c',
     'members/scale.c',
     'members/scale_embedded.c',
-    'members/scale_memory.c',
     'members/scale_nodes.c',
     'members/start_nodes.c',
     'members/stop_wait.c',

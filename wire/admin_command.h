@@ -67,8 +67,8 @@ enum admin_command {
     ADMIN_FIND_BLOCKERS = 45,
     /* The same, but it also kills those sessions. */
     ADMIN_KILL_BLOCKERS = 46,
-    /* To a storage daemon. Until it exits, it admits only the rows that it could recover with
-     * `number` bytes of memory. It refuses a lower limit with FULL if its rows nearly reach it. */
+    /* To a storage daemon. Until it exits, it keeps within `number` bytes of memory, or within
+     * those that it had at its start if they are fewer. */
     ADMIN_LIMIT_MEMORY = 47,
     /* Turns the binlog on, or changes its limits (S6). The payload is empty or a struct
      * binlog_limits, in which 0 keeps a value. */

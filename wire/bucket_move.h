@@ -50,7 +50,7 @@ enum move_obstacle {
     MOVE_OBSTACLE_NONE = 0,
     MOVE_OBSTACLE_SNAPSHOT = 1,    /* A live snapshot is older than the copy (E4). */
     MOVE_OBSTACLE_TRANSACTION = 2, /* Transactions hold locks in the remaining buckets (E5, E6). */
-    MOVE_OBSTACLE_MEMORY = 3,      /* The target has no memory for the rows. */
+    MOVE_OBSTACLE_MEMORY = 3,      /* The target cannot evict enough rows. */
     MOVE_OBSTACLE_TARGET = 4,      /* The target does not answer, or is busy with another move. */
     MOVE_OBSTACLE_DISK = 5,        /* A disk of the target's node group is full. */
 };
@@ -61,8 +61,7 @@ enum move_obstacle {
  *     is_settled   The shard takes part in no move, and no other shard still needs an answer from
  *                  it about a move or a range lock.
  *     can_retire   The shard is settled and owns nothing, and no transaction needs it any more.
- *     bytes_owned  The memory of the rows and indexes in its buckets.
- *     bytes_free   The memory that the fullest node among its replicas could still give to rows.
+ *     bytes_owned  The size of the rows and indexes in its buckets.
  *     bytes_sent   The rows that this primary has sent to targets, for the rate of progress.
  *     is_importing The shard is the target of a move, so it may gain buckets.
  */
@@ -73,7 +72,7 @@ enum move_obstacle {
     F(u8, is_settled)                                                                              \
     F(u8, can_retire)                                                                              \
     F(u8, obstacle)                                                                                \
-    F(u64, bytes_owned) F(u64, bytes_free) F(u64, bytes_sent) F(u8, is_importing)
+    F(u64, bytes_owned) F(u64, bytes_sent) F(u8, is_importing)
 
 MESSAGE_STRUCT(move_buckets, MOVE_BUCKETS_FIELDS)
 MESSAGE_STRUCT(query_ownership, QUERY_OWNERSHIP_FIELDS)

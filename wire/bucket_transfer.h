@@ -17,7 +17,7 @@
 #include "wire/message_field.h"
 
 enum import_step {
-    /* It offers `buckets`, each of which needs about bucket_bytes of memory. */
+    /* It offers `buckets`, each of which has about bucket_bytes of rows and indexes. */
     IMPORT_BEGIN = 1,
     IMPORT_ROWS = 2,  /* It carries row versions, encoded as in the IMPORT log record. */
     IMPORT_READY = 3, /* It asks the target to promise that it will take `buckets` in `round`. */

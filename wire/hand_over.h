@@ -17,15 +17,17 @@
 #define HAND_OVER_FIELDS(F) F(u16, node) F(u32, node_incarnation) F(u8, is_forced)
 
 /* CHECK_SUCCESSOR: primary -> in-sync backup. It asks whether the backup could serve all snapshots
- * from history_start on, and has memory for open transactions of carried_bytes. The status of the
- * reply, SUCCESSOR_CHECKED, is one of these:
+ * from history_start on, and has memory for open transactions of carried_bytes. `written` has the
+ * keys of their pending rows as the DELETE operations of a log record. The backup loads those rows
+ * before it replies (L2). The status of the reply, SUCCESSOR_CHECKED, is one of these:
  *   OK              It is ready.
  *   BUSY            It has not applied its log yet, or its disk is slow.
  *   FULL            It lacks the memory.
+ *   NOT_CACHED      It is still loading rows into memory after a restart or a copy.
  *   SNAPSHOT_ENDED  It lacks row versions that a live snapshot below its history_start needs.
  *   UNAVAILABLE     It is stopping itself.
  */
-#define CHECK_SUCCESSOR_FIELDS(F)   F(u64, history_start) F(u64, carried_bytes)
+#define CHECK_SUCCESSOR_FIELDS(F)   F(u64, history_start) F(u64, carried_bytes) F(bytes, written)
 #define SUCCESSOR_CHECKED_FIELDS(F) F(u8, status) F(u64, history_start)
 
 /* RECALL: SQL daemon -> old primary, as the daemon's last message of the old term. The old primary

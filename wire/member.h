@@ -142,7 +142,8 @@ enum node_action {
  * instead (N5). In a storage node's heartbeat to the controller, log_floors has a u16 shard and a
  * u64 position for each in-sync replica. Its log is confirmed and synced up to there (N4b).
  *
- * The unsolicited heartbeats of a storage node say how much memory for rows it has and uses. Those
+ * The unsolicited heartbeats of a storage node give the disk space that its sorted files could
+ * take as capacity_bytes, which is never 0, and the space that they do take as data_bytes. Those
  * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
  * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1).
  *
@@ -160,8 +161,8 @@ enum node_action {
     F(u64, sequence)                                                                               \
     F(u8, answer)                                                                                  \
     F(bytes, log_floors)                                                                           \
-    F(u64, memory_bytes)                                                                           \
-    F(u64, memory_used)                                                                            \
+    F(u64, capacity_bytes)                                                                         \
+    F(u64, data_bytes)                                                                             \
     F(bytes, led_shards)                                                                           \
     F(u8, wants_clocks)                                                                            \
     F(u64, monotonic_us)                                                                           \

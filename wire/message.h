@@ -79,6 +79,7 @@
     M(49, HAS_REVISION, has_revision, HAS_REVISION_FIELDS)                                         \
     M(180, QUERY_RANGE_OWNERS, query_range_owners, QUERY_RANGE_OWNERS_FIELDS)                      \
     M(181, RANGE_OWNERS_ENDED, range_owners_ended, RANGE_OWNERS_ENDED_FIELDS)                      \
+    M(245, WARM_KEYS, warm_keys, WARM_KEYS_FIELDS)                                                 \
     M(60, APPEND, append, APPEND_FIELDS)                                                           \
     M(61, CONFIRM, confirm, CONFIRM_FIELDS)                                                        \
     M(64, JOIN, join, JOIN_FIELDS)                                                                 \
@@ -93,6 +94,7 @@
     M(73, COMPARED, compared, COMPARED_FIELDS)                                                     \
     M(74, DISK_REPORT, disk_report, DISK_REPORT_FIELDS)                                            \
     M(75, DISK_FULL, disk_full, DISK_FULL_FIELDS)                                                  \
+    M(158, READ_FAILED, read_failed, READ_FAILED_FIELDS)                                           \
     M(76, COVER, cover, COVER_FIELDS)                                                              \
     M(77, COPY_READ, copy_read, COPY_READ_FIELDS)                                                  \
     M(78, COPY_PIECE, copy_piece, COPY_PIECE_FIELDS)                                               \

@@ -78,12 +78,18 @@
  * table with rows in the range, and row_count counts those rows.
  *
  * The reply is COMPARED. Its status is OK, CORRUPT if the rows of table_id differ, or BUSY if the
- * backup could not read its rows as of that position. */
+ * backup could not read its rows as of that position. NOT_CACHED says that it is reading them from
+ * its disk, and that another reply will follow. */
 #define COMPARE_FIELDS(F)                                                                          \
     F(u64, position)                                                                               \
     F(u32, first_table)                                                                            \
     F(bytes, after) F(u32, last_table) F(bytes, last) F(u32, row_count) F(bytes, checksums)
 #define COMPARED_FIELDS(F) F(u8, status) F(u32, table_id)
+
+/* WARM_KEYS: primary -> in-sync backup. It is a sample of the rows that clients have used lately,
+ * which the backup keeps in memory for a failover. Each entry of `keys` is a u32 table id, a u16
+ * size and a primary key of that size. There is no reply. */
+#define WARM_KEYS_FIELDS(F) F(bytes, keys)
 
 /* How little space is left on the disk of a storage daemon (D6). Each level refuses what the
  * previous one refuses. Schema changes are never refused, because DROP and TRUNCATE free space. */
@@ -103,6 +109,7 @@ enum disk_level {
  *     wait_number   Identifies that operation.
  *     has_stalled   The disk has stalled, and has not yet shown that it works again.
  *     backlog       How far flushes and compactions have fallen behind, from 0 to 100 (L9).
+ *     is_low        The disk has no room for the rows of a bucket move (E4).
  *     is_damaged    A sorted file is damaged.
  *     disk_id       Equal for daemons that use the same file system.
  *     description   Names the disk in messages for people.
@@ -111,10 +118,15 @@ enum disk_level {
     F(u8, level)                                                                                   \
     F(u32, waited_beats)                                                                           \
     F(u64, wait_number)                                                                            \
-    F(u8, has_stalled) F(u8, backlog) F(u8, is_damaged) F(u64, disk_id) F(bytes, description)
+    F(u8, has_stalled)                                                                             \
+    F(u8, backlog) F(u8, is_low) F(u8, is_damaged) F(u64, disk_id) F(bytes, description)
 /* DISK_FULL: primary -> SQL daemon. It precedes a refusal with STATUS_DISK_FULL, and names the disk
  * for the client's error message. */
 #define DISK_FULL_FIELDS(F) F(bytes, description)
+/* READ_FAILED: replica -> SQL daemon. It precedes a refusal with STATUS_DAMAGED, and has the
+ * client's error message, which names the node, the file and the remedy. */
+#define READ_FAILED_FIELDS(F) F(bytes, text)
+#define READ_FAILED_BYTES_MAX 511
 
 MESSAGE_STRUCT(append, APPEND_FIELDS)
 MESSAGE_STRUCT(confirm, CONFIRM_FIELDS)
@@ -131,7 +143,9 @@ MESSAGE_STRUCT(read_index_reply, READ_INDEX_REPLY_FIELDS)
 MESSAGE_STRUCT(cover, COVER_FIELDS)
 MESSAGE_STRUCT(compare, COMPARE_FIELDS)
 MESSAGE_STRUCT(compared, COMPARED_FIELDS)
+MESSAGE_STRUCT(warm_keys, WARM_KEYS_FIELDS)
 MESSAGE_STRUCT(disk_report, DISK_REPORT_FIELDS)
 MESSAGE_STRUCT(disk_full, DISK_FULL_FIELDS)
+MESSAGE_STRUCT(read_failed, READ_FAILED_FIELDS)
 
 #endif

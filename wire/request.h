@@ -13,10 +13,10 @@
  *                       running transaction. UNLOCK can release all locks of the latest round. A
  *                       request of another round, or of none, makes them final (X15).
  *
- * A request may wait in the shard for a lock or for a prepared row. It gets exactly one reply,
- * unless the connection closes. A reply carries a status (base/status.h), and its header carries
- * the largest timestamp that it reveals. In a request, that header field is a lower bound of the
- * commit timestamp (T4).
+ * A request may wait in the shard for a lock, a prepared row or the disk. It gets exactly one
+ * reply, unless the connection closes. A reply carries a status (base/status.h), and its header
+ * carries the largest timestamp that it reveals. In a request, that header field is a lower bound
+ * of the commit timestamp (T4).
  *
  * A shard may stop a request early, when it has done one step's work or has found some rows before
  * a lock or a prepared row. The reply then sets `more` and `resume`, and the SQL daemon continues
@@ -164,6 +164,7 @@ enum rows_more {
     /* A semi-consistent read met a locked row, and resume lies just after it. The last row of the
      * reply is the locked row's last committed version. */
     ROWS_MORE_LOCKED_ROW = 4,
+    ROWS_MORE_DISK = 5, /* The shard is loading the next row. The result may still be small. */
 };
 
 /* ROWS: the reply to READ. If `more` (enum rows_more) is not 0, the SQL daemon continues with a
@@ -406,6 +407,7 @@ enum listed_wait_kind {
     /* The other kinds are in the order in which a request meets them. */
     LISTED_WAIT_FAILOVER,  /* A new primary does not serve yet. */
     LISTED_WAIT_BUCKET,    /* A bucket is changing its owner. */
+    LISTED_WAIT_DISK,      /* The shard reads rows from its sorted files. */
     LISTED_WAIT_OUTCOME,   /* Another transaction has prepared a row. */
     LISTED_WAIT_MEMORY,    /* The shard is freeing memory. */
     LISTED_WAIT_TIMESTAMP, /* A commit waits for the system shard's counter. */
@@ -490,6 +492,8 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
  *     samples      For each index, a u8 count and that many keys, each with a u8 size. The keys
  *                  are the bounds of an equi-depth histogram. Long keys are truncated.
  *     sample_rows  Rows that are spread evenly over the primary key, each with a u16 size.
+ *     cold_rows    About how many of the rows are not in memory.
+ *     is_sampling  The shard is reading a sample of those, so a later reply will be better.
  * `backfilled_rows` is the progress of the table's latest index builds, summed over the indexes.
  *
  * With wants_exact_rows, the reply has only `rows`, which is the number of committed rows. The
@@ -505,9 +509,11 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u32, table_id)                                                                               \
     F(u64, rows)                                                                                   \
     F(u64, bytes_used)                                                                             \
-    F(bytes, distinct) F(bytes, samples) F(bytes, sample_rows) F(u64, backfilled_rows)
+    F(bytes, distinct)                                                                             \
+    F(bytes, samples)                                                                              \
+    F(bytes, sample_rows) F(u64, backfilled_rows) F(u64, cold_rows) F(u8, is_sampling)
 
-/* SIZES: SQL daemon -> primary. It asks for the memory of the stored
+/* SIZES: SQL daemon -> primary. It asks for the sizes of the stored
  * tables whose ids it lists, each as a u32. For each of them in turn, SIZES_REPLY has a u64 count
  * of rows, a u8 count of indexes, and each index's u32 id and u64 bytes. The first index includes
  * the rows. A table that the shard does not know has no rows and no indexes. */

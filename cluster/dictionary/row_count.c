@@ -28,6 +28,8 @@ static enum status count_collect(struct row_count *count) {
         struct rpc *rpc = &count->rpcs[i];
         if (rpc->state == RPC_ANSWERED && rpc_status(rpc) == STATUS_OK)
             count->rows += rpc->answer.statistics_reply.rows;
+        else if (rpc->state == RPC_ANSWERED && rpc_status(rpc) == STATUS_DAMAGED)
+            status = STATUS_DAMAGED;
         else if (status == STATUS_OK)
             status = STATUS_BUSY;
         rpc_forget(count->cluster, rpc);

@@ -33,6 +33,10 @@
 #define REFRESH_INTERVAL_US 10000
 #define LOOK_AGAIN_US       1000
 #define FIRST_WAIT_US       20000
+/* While a shard samples its files, refreshes follow each other faster. Their interval doubles this
+ * often until it is the usual one, and a statement waits only for the first few. */
+#define SAMPLING_ROUNDS 10u
+#define AWAITED_ROUNDS  3
 /* No new refresh starts while this many requests are unanswered. */
 #define PENDING_MAX 4096
 /* For a table with runs of ids, these are the most shards whose histograms are merged, and the most
@@ -45,6 +49,7 @@ struct statistics_entry {
     uint32_t table_id;
     /* When the last refresh began, and how long after that the next may begin. */
     uint64_t refreshed_us, interval_us;
+    uint32_t sampling_count;       /* The refreshes in a row that have found a shard sampling. */
     struct table_statistics known; /* known.samples is NULL until the first refresh has finished. */
     struct arena known_arena;      /* Holds the histograms and sample rows of `known`. */
     struct statistics_round *round; /* The refresh in progress, or NULL. */
@@ -209,6 +214,7 @@ static void samples_gather(struct statistics_round *round, uint32_t first, uint3
 static void counts_gather(struct table_statistics *all,
                           const struct statistics_reply *statistics_reply) {
     all->rows += statistics_reply->rows;
+    all->cold_rows += MIN(statistics_reply->cold_rows, statistics_reply->rows);
     all->backfilled_rows += statistics_reply->backfilled_rows;
     struct reader reader = reader_of(statistics_reply->distinct);
     for (uint32_t i = 0; i < all->sampled_count && reader_left(&reader) >= 8; i++) {
@@ -341,6 +347,7 @@ static void replies_merge(struct statistics_round *round, const struct table *ta
 static void reply_gather(struct statistics_round *round, const struct statistics_request *request) {
     const struct statistics_reply *reply = &request->rpc.answer.statistics_reply;
     round->gathered.bytes += reply->bytes_used;
+    round->gathered.is_sampling |= reply->is_sampling != 0;
     if (request->index == 0) counts_gather(&round->gathered, reply);
     if (request->index == 0 && round->replies != NULL) {
         if (reply->rows > 0) round->replies[request->number] = reply;
@@ -365,6 +372,12 @@ void statistics_on_answer(struct cluster *cluster, struct rpc *rpc) {
         replies_merge(round, schema_table_by_id(cluster->schemas.newest, entry->table_id));
     struct arena before = entry->known_arena;
     entry->known = round->gathered;
+    if (entry->known.is_sampling) {
+        entry->interval_us >>= SAMPLING_ROUNDS - entry->sampling_count;
+        entry->sampling_count = MIN(entry->sampling_count + 1, SAMPLING_ROUNDS);
+    } else {
+        entry->sampling_count = 0;
+    }
     entry->known_arena = round->gathered_arena;
     round->gathered_arena = before;
     round_close(round);
@@ -455,8 +468,10 @@ const struct table_statistics *cluster_statistics_first(struct cluster *cluster,
                                                         const struct table *table) {
     const struct table_statistics *known = cluster_statistics(cluster, table);
     const uint64_t until_us = cluster->now_us + FIRST_WAIT_US;
-    while (known == NULL && cluster->route.configuration != NULL && cluster->now_us < until_us) {
-        if (entry_of(cluster, table)->round == NULL) return NULL;
+    while ((known == NULL || known->is_sampling) && cluster->route.configuration != NULL &&
+           cluster->now_us < until_us) {
+        const struct statistics_entry *entry = entry_of(cluster, table);
+        if (known == NULL ? entry->round == NULL : entry->sampling_count > AWAITED_ROUNDS) break;
         if (cluster_wait_change(cluster, waiter, WAIT_CLUSTER, cluster->now_us + LOOK_AGAIN_US) !=
             STATUS_OK)
             return NULL;
@@ -471,8 +486,11 @@ enum status cluster_statistics_refresh(struct cluster *cluster, struct waiter *w
     struct statistics_entry *entry = entry_of(cluster, table);
     const uint64_t until_us = cluster->now_us + REFRESH_US;
     bool is_asked = false;
-    while (cluster->now_us < until_us && !(is_asked && entry->round == NULL)) {
-        bool may_refresh = !is_asked && entry_may_refresh(cluster, entry);
+    while (cluster->now_us < until_us &&
+           (!is_asked || entry->round != NULL || entry->known.is_sampling)) {
+        const bool is_due =
+            !is_asked || cluster->now_us >= entry->refreshed_us + entry->interval_us;
+        const bool may_refresh = is_due && entry_may_refresh(cluster, entry);
         if (may_refresh) entry_refresh(cluster, entry, table);
         is_asked = is_asked || may_refresh;
         enum status status =

@@ -24,6 +24,7 @@ enum wait_reason rpc_time_reason_of(uint8_t listed_kind) {
     case LISTED_WAIT_CHANGE: return WAIT_METADATA_LOCK;
     case LISTED_WAIT_FAILOVER: return WAIT_FAILOVER;
     case LISTED_WAIT_BUCKET: return WAIT_BUCKET_MOVE;
+    case LISTED_WAIT_DISK: return WAIT_DISK_READ;
     case LISTED_WAIT_OUTCOME: return WAIT_OTHER_COMMIT;
     case LISTED_WAIT_MEMORY: return WAIT_MEMORY;
     case LISTED_WAIT_TIMESTAMP: return WAIT_TIMESTAMP;

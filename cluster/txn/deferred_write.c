@@ -81,7 +81,7 @@ static bool batch_is_allowed(const struct deferred_batch *batch) {
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct txn_shard *entry = txn_shard_find(batch->txn, batch->ops[i].shard);
         if (entry->deferred_bytes_left < batch->bytes) return false;
-        /* The write would queue behind an abandoned request, and a ROLL_BACK cancels both. */
+        /* The write would queue after an abandoned request, which may wait for a lock. */
         if (entry->is_waiting || entry->request_count >= TXN_NUMBER_END - batch->count)
             return false;
     }

@@ -273,6 +273,20 @@ struct txn *txn_open_reader(struct txn *from) {
     return txn;
 }
 
+struct txn *txn_open_writer(const struct txn *from) {
+    struct txn_options options = from->options;
+    options.kind = TXN_EXPLICIT;
+    options.is_of_client = false;
+    struct txn *txn = txn_open(from->cluster, from->waiter, &options);
+    txn->incarnation = from->incarnation;
+    txn->predates_binlog = from->predates_binlog;
+    txn->annotation.is_unlogged = from->annotation.is_unlogged;
+    txn_set_session_state(txn, from->annotation.session_state);
+    txn_begin_statement(txn);
+    txn->expired = from->expired;
+    return txn;
+}
+
 void txn_share_snapshot(struct txn *txn, struct txn *from) {
     if (txn->snapshot != 0 || from->snapshot == 0) return;
     snapshot_share(txn, from);

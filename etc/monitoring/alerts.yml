@@ -100,13 +100,14 @@ groups:
 
   - name: tessera-resources
     rules:
-      - alert: TesseraMemoryNearlyFull
-        expr: tessera_storage_memory_used_bytes / tessera_storage_memory_limit_bytes > 0.8
+      # A full row cache is normal. Only the rows that cannot be evicted have a limit.
+      - alert: TesseraPinnedMemoryNearlyFull
+        expr: tessera_storage_memory_pinned_bytes / tessera_storage_memory_pinned_limit_bytes > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for rows."
-          description: "Writes fail at 90%. Delete rows, or add memory with `tessera scale`."
+          summary: "{{ $labels.node }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for pinned tables."
+          description: "At 100%, tables with STORAGE MEMORY refuse new rows. Unpin a table, or add memory."
 
       - alert: TesseraDiskNearlyFull
         expr: min by (job, instance) (tessera_daemon_disk_free_bytes / tessera_daemon_disk_size_bytes) < 0.1
@@ -115,6 +116,30 @@ groups:
         annotations:
           summary: "A disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free."
           description: "Free space on it, but delete no file of the data directory."
+
+      - alert: TesseraDiskFull
+        expr: tessera_storage_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} on {{ $labels.instance }} refuses inserts and updates, because its disk is full."
+          description: "Free space on it, or delete rows or drop tables. Delete no file of the data directory."
+
+      # The daemon usually rebuilds itself soon, but its disk still needs a look.
+      - alert: TesseraFileDamaged
+        expr: max_over_time(tessera_storage_file_damaged[15m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} on {{ $labels.instance }} has found a damaged file."
+          description: "Its log names the file. Check the disk and the kernel's log on that host."
+
+      - alert: TesseraWriteBacklog
+        expr: rate(tessera_storage_throttled_seconds_total[5m]) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} on {{ $labels.instance }} slows writers, because its disk does not keep up."
+          description: "Write less, use a faster disk, or add hosts."
 
       - alert: TesseraDiskStalled
         expr: tessera_storage_disk_stalled == 1

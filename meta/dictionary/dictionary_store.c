@@ -311,8 +311,8 @@ static void log_full(struct controller *controller, enum status status) {
     store->is_full = !store->is_full;
     if (store->is_full)
         store_log(controller, LOG_LEVEL_ERROR,
-                  "the system shard has no memory for a change of the data dictionary. Delete "
-                  "rows, or start its storage daemons with a larger --memory.");
+                  "the system shard has no memory for a change of the data dictionary. Drop "
+                  "tables, or start its storage daemons with a larger --memory.");
     else
         store_log(controller, LOG_LEVEL_INFO, "the data dictionary is writable again");
 }

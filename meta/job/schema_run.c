@@ -190,7 +190,7 @@ uint64_t run_deadline(const struct schema_run *run) {
 static bool status_is_final(enum status status) {
     return status == STATUS_DUPLICATE || status == STATUS_NOT_FOUND || status == STATUS_INVALID ||
            status == STATUS_CORRUPT || status == STATUS_FULL || status == STATUS_TOO_LARGE ||
-           status == STATUS_UNSUPPORTED;
+           status == STATUS_UNSUPPORTED || status == STATUS_DAMAGED;
 }
 
 bool run_on_done(struct controller *controller, struct schema_run *run,
@@ -244,9 +244,10 @@ static bool keeps_dropped_columns(struct controller *controller,
 }
 
 /* Returns whether a unique index's internal table needs a new definition, because one of its
- * columns accepts more values than before. */
-static bool index_table_widens(const struct physical_change *change, uint32_t index,
-                               struct arena *arena) {
+ * columns accepts more values than before, or because the option STORAGE changes. */
+static bool index_table_changes(const struct physical_change *change, uint32_t index,
+                                struct arena *arena) {
+    if ((change->definition->options ^ change->before->options) & TABLE_STORAGE_MASK) return true;
     const uint16_t *columns;
     const struct table_definition *after =
         table_of_index(change->definition, index, arena, &columns);
@@ -278,7 +279,7 @@ void physical_enter(struct controller *controller, struct schema_run *run,
     bool is_altered[TABLE_INDEX_COUNT_MAX] = {change->alter != 0};
     for (uint32_t i = 1; i < altered.index_count && change->before != NULL && is_altered[0]; i++)
         is_altered[i] =
-            index_has_table(&altered.indexes[i]) && index_table_widens(change, i, &run->run_arena);
+            index_has_table(&altered.indexes[i]) && index_table_changes(change, i, &run->run_arena);
     for (int pass = 0; pass < 2; pass++) {
         struct physical_table physical = {0};
         while (table_next_physical(change->definition, &physical)) {

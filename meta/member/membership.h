@@ -26,10 +26,10 @@ struct member_vote {
     struct member_partition partition;
 };
 
-/* A storage node's memory use and primaries, from its heartbeats, for planning replica moves. */
+/* A storage node's disk use and primaries, from its heartbeats, for planning replica moves. */
 struct member_storage {
-    uint32_t incarnation; /* The process that has reported the memory figures. */
-    uint64_t memory_bytes, memory_used;
+    uint32_t incarnation; /* The process that has reported the disk figures. */
+    uint64_t capacity_bytes, data_bytes;
     bool is_forced;  /* The operator accepts that this node's departure aborts transactions. */
     uint64_t led_us; /* When the node last reported that it is a primary. */
     struct led_shard {
@@ -39,7 +39,7 @@ struct member_storage {
     } * led; /* The shards of which the node is the primary. NULL, or SHARDS_MAX entries. */
     uint32_t led_count;
     uint64_t queried_us; /* When these shards were last asked which hash buckets they own. */
-    /* When the node began to copy a replica, or 0, and its memory use then, to estimate
+    /* When the node began to copy a replica, or 0, and its disk use then, to estimate
      * progress. */
     uint64_t copy_since_us, copy_first_bytes;
 };

@@ -48,7 +48,7 @@ void bucket_map_on_report(struct controller *controller, const struct message *m
     *report = (struct shard_report){*ownership, owned, shard->term};
     report->ownership.owned = SLICE_EMPTY;
     if (ownership->ownership_version != shard->ownership_version || ownership->can_retire ||
-        ownership->obstacle == MOVE_OBSTACLE_MEMORY || placement->is_repair_due)
+        ownership->obstacle == MOVE_OBSTACLE_DISK || placement->is_repair_due)
         controller->is_placement_due = true;
 }
 

@@ -86,8 +86,8 @@ void bucket_orders_work(struct controller *controller);
 uint64_t bucket_orders_deadline(const struct controller *controller);
 /* Returns the number of buckets that rebalancing still has to move. */
 uint32_t bucket_orders_count_left(const struct placement *placement);
-/* Returns whether a shard that is receiving buckets has refused rows for lack of memory. */
-bool bucket_orders_lack_memory(const struct controller *controller);
+/* Returns whether a shard that is receiving buckets has refused rows for lack of disk space. */
+bool bucket_orders_lack_space(const struct controller *controller);
 /* Handles the command that moves the given buckets to a given shard. */
 void bucket_orders_decide_move(struct decision *decision, struct pending_request *pending_request);
 

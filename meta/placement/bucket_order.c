@@ -49,11 +49,11 @@ static bool order_is_blocked(const struct controller *controller,
            report->ownership.obstacle != MOVE_OBSTACLE_SNAPSHOT;
 }
 
-bool bucket_orders_lack_memory(const struct controller *controller) {
+bool bucket_orders_lack_space(const struct controller *controller) {
     const struct bucket_orders *orders = controller->bucket_orders;
     for (uint32_t i = 0; i < orders->count; i++) {
         const struct shard_report *report = bucket_map_report(controller, orders->list[i].source);
-        if (report != NULL && report->ownership.obstacle == MOVE_OBSTACLE_MEMORY) return true;
+        if (report != NULL && report->ownership.obstacle == MOVE_OBSTACLE_DISK) return true;
     }
     return false;
 }

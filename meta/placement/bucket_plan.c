@@ -1,7 +1,7 @@
 /* bucket_plan.c: computes the target assignment of buckets to shards (REBALANCE-PLAN-3).
  *
- * The buckets are first dealt out to the groups in rounds, like cards, and a group whose memory is
- * used up is passed over. Each group's share is then divided among its shards. Last, every shard
+ * The buckets are first dealt out to the groups in rounds, like cards, and a group whose disk space
+ * is used up is passed over. Each group's share is then divided among its shards. Last, every shard
  * keeps as many of its present buckets as its share allows, and the others fill the remaining
  * shares in order, which keeps the runs of the map long.
  */
@@ -42,10 +42,10 @@ uint64_t group_room_bytes(const struct group_planner *planner, const struct grou
     uint64_t least = is_short ? newcomer_bytes : UINT64_MAX;
     for (uint32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
-        if (!member->must_go && member->facts->memory_bytes != 0)
-            least = MIN(least, member->facts->memory_bytes);
+        if (!member->must_go && member->facts->capacity_bytes != 0)
+            least = MIN(least, member->facts->capacity_bytes);
     }
-    return (least == UINT64_MAX ? group->memory_bytes : least) / 4 * 3;
+    return (least == UINT64_MAX ? group->capacity_bytes : least) / 4 * 3;
 }
 
 /* Sorts by descending bucket count, so that the remainder of a division stays where it is. */
@@ -72,8 +72,9 @@ static void holders_deal(struct holder *holders, uint32_t holder_count, uint32_t
     }
 }
 
-/* Limits each group to the buckets that fit into its memory. If the rows exceed the total, the
- * limits are proportional to each group's memory. A group with unknown memory has no limit. */
+/* Limits each group to the buckets that fit into its disk space. If the rows exceed the total, the
+ * limits are proportional to each group's disk space. A group with unknown disk space has no
+ * limit. */
 static void groups_limit(const struct group_planner *planner, struct holder *holders,
                          uint32_t count) {
     double row_bytes = 1, room_bytes = 0;

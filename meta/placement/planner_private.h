@@ -15,7 +15,7 @@ struct group_member {
     uint32_t listed_count;
     uint32_t in_sync_count; /* The shards that list its current process as in sync. */
     uint32_t primary_count;
-    bool must_go; /* It is leaving or being replaced, or the rows exceed its memory. */
+    bool must_go; /* It is leaving or being replaced, or the rows exceed its disk space. */
 };
 
 /* A node group: the storage nodes that replicate the same shards. An unused one has no shards. */
@@ -24,8 +24,8 @@ struct group {
     uint32_t member_count, staying_count;
     uint16_t *shard_places; /* The indexes of its shards in the placement. */
     uint32_t shard_count, shard_capacity;
-    /* The most memory that an in-sync member uses, and the least that one has. */
-    uint64_t row_bytes, memory_bytes;
+    /* The most disk space that an in-sync member uses, and the least that one has. */
+    uint64_t row_bytes, capacity_bytes;
     bool is_draining;
     bool is_donor; /* This plan replaces one of its members, to free it for another group. */
 };
@@ -69,8 +69,8 @@ bool node_is_spare(const struct meta_node *node);
 /* Returns whether the node at this index of the placement could join a group now. */
 bool spare_is_usable(const struct group_planner *planner, uint32_t place);
 
-/* Returns the group's capacity for rows, which is 3/4 of its smallest member's memory. If it lacks
- * a member, `newcomer_bytes` is the memory to assume for that one. */
+/* Returns the group's capacity for rows, which is 3/4 of its smallest member's disk space. If it
+ * lacks a member, `newcomer_bytes` is the disk space to assume for that one. */
 uint64_t group_room_bytes(const struct group_planner *planner, const struct group *group,
                           uint64_t newcomer_bytes);
 /* Returns the group's relative share of the buckets: the members that can lead user shards. */

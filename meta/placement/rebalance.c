@@ -246,7 +246,7 @@ static void buckets_plan(struct decision *decision, const struct planner_facts *
     decision_put_rebalance(decision);
 }
 
-/* Plans the bucket map again after a group ran out of memory, so that it gets fewer buckets. */
+/* Plans the bucket map again after a group ran out of disk space, so that it gets fewer buckets. */
 static void buckets_replan(struct controller *controller, struct decision *decision,
                            const struct planner_facts *facts) {
     struct placement *proposed = &decision->proposed;
@@ -275,7 +275,7 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
     bool is_last_change = has_draining || (is_quiet && !controller->rebalance->may_grow);
     if (proposed->is_plan_due && is_last_change)
         buckets_plan(decision, facts);
-    else if (!proposed->is_plan_due && bucket_orders_lack_memory(controller))
+    else if (!proposed->is_plan_due && bucket_orders_lack_space(controller))
         buckets_replan(controller, decision, facts);
 }
 

@@ -15,7 +15,7 @@
  *       and daemons that start together cause one change of size.
  *   (REBALANCE-2) Each change of the groups makes a plan due. The wanted map is planned once, when
  *       all new shards are loaded, and stays as it is until the next change. Only a target that
- *       runs out of memory has it planned again, because the rows have then outgrown the plan.
+ *       runs out of disk space has it planned again, because the rows have then outgrown the plan.
  *   (REBALANCE-3) Only a command dissolves a group, because only then can a shrink that does not
  *       fit be refused. A failure never does.
  *   (REBALANCE-4) The shards of a group are marked as retiring when the map gives them nothing, and
@@ -33,8 +33,8 @@ struct pending_request;
 struct rebalance {
     uint64_t spares_hash; /* A hash of the nodes in no group (spares), to detect changes. */
     uint64_t quiet_us;    /* Spares form no group before then, in case more are starting. */
-    uint64_t replan_us;   /* The earliest time to plan again because a shard is out of memory. */
-    bool may_grow;        /* There may be enough spare nodes to form another node group. */
+    uint64_t replan_us; /* The earliest time to plan again because a shard is out of disk space. */
+    bool may_grow;      /* There may be enough spare nodes to form another node group. */
 };
 
 /* Returns whether rebalancing is enabled and not paused. */

@@ -5,7 +5,7 @@
 bool rebalance_plan_knows_sizes(const struct planner_facts *facts) {
     for (uint32_t i = 0; i < facts->placement->node_count; i++) {
         const struct meta_node *node = &facts->placement->nodes[i];
-        if (node->role == ROLE_STORAGE && node->is_live && facts->nodes[i].memory_bytes == 0)
+        if (node->role == ROLE_STORAGE && node->is_live && facts->nodes[i].capacity_bytes == 0)
             return false;
     }
     return true;
@@ -171,12 +171,13 @@ static struct group *group_choose_dissolved(const struct group_planner *planner)
     return best;
 }
 
-/* Returns the smallest memory of the nodes that could replace a remaining group's lost member. */
+/* Returns the smallest disk space of the nodes that could replace a remaining group's lost
+ * member. */
 static uint64_t newcomer_bytes_least(const struct group_planner *planner) {
     uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         const struct meta_node *node = &planner->placement->nodes[i];
-        uint64_t bytes = planner->facts->nodes[i].memory_bytes;
+        uint64_t bytes = planner->facts->nodes[i].capacity_bytes;
         bool is_free = node->group == 0 || node->group > planner->group_count ||
                        planner->groups[node->group - 1].is_draining;
         if (is_free && bytes != 0 && node->departure == DEPARTURE_NONE) least = MIN(least, bytes);

@@ -11,10 +11,10 @@
  *       (REPLICA-PLAN-5).
  *   (REBALANCE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never
  *       that of the system shard. The rows must then fit into three quarters of the remaining
- *       memory.
+ *       disk space.
  *   (REBALANCE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
- *       memory allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and its
- *       group the share of one member less (N6). A shard either gives or takes buckets, so no
+ *       disk space allow. From SYSTEM_APART_NODES storage nodes on, the system shard gets none, and
+ *       its group the share of one member less (N6). A shard either gives or takes buckets, so no
  *       bucket moves twice.
  *   (REBALANCE-PLAN-4) When a cluster with several groups is rebalanced, each group gets at
  *       least as many shards as members, so that every member can be a primary.
@@ -26,7 +26,7 @@
 
 #define SYSTEM_APART_NODES 16
 
-/* Returns whether every live storage node has reported its memory, which all planners need. */
+/* Returns whether every live storage node has reported its disk space, which all planners need. */
 bool rebalance_plan_knows_sizes(const struct planner_facts *facts);
 
 /* Either new node groups, or the swaps of nodes that must first free nodes on suitable hosts. */
@@ -60,7 +60,7 @@ uint8_t *rebalance_plan_shards(const struct planner_facts *facts, struct arena *
 bool rebalance_plan_defers_shards(const struct planner_facts *facts, struct arena *arena);
 
 /* Returns a target bucket map that spreads the buckets evenly over the groups, as far as their
- * memory allows, and moves as few as possible (bucket_plan.c). */
+ * disk space allows, and moves as few as possible (bucket_plan.c). */
 uint16_t *bucket_plan(const struct planner_facts *facts, struct arena *arena);
 
 #endif

@@ -28,7 +28,7 @@ static const char *obstacle_text(const struct controller *controller,
                             order->source);
     case MOVE_OBSTACLE_MEMORY:
         return arena_printf(arena,
-                            "shard %u has no memory for more rows, so delete rows or restart its "
+                            "shard %u has no memory for more rows, so unpin tables or restart its "
                             "storage daemons with a larger --memory",
                             order->target);
     case MOVE_OBSTACLE_DISK:

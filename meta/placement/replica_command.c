@@ -26,8 +26,8 @@ static void shortage_refuse(const struct controller *controller, const struct pl
         pause = " After `tessera scale --resume`, the rows could move to fewer daemons.";
     if (shortage->small_node != 0) {
         admin_refuse(pending_request, STATUS_FULL,
-                     "the spare %.*s has too little memory for the rows. It needs %llu MiB. "
-                     "Restart it with a larger --memory, or add a host with `tessera join`%s.",
+                     "the spare %.*s has too little disk space for the rows. It needs %llu MiB. "
+                     "Free some on its disk, or add a host with `tessera join`%s.",
                      SLICE_ARGUMENTS(placement_node(proposed, shortage->small_node)->name),
                      (unsigned long long)shortage->small_bytes / MIB + 1, remedy);
         return;
@@ -40,14 +40,14 @@ static void shortage_refuse(const struct controller *controller, const struct pl
                  needed - shortage->node_count, remedy, pause);
 }
 
-/* Returns whether enough storage nodes and memory remain after the command, and begins to dissolve
- * node groups if that is needed. Otherwise it refuses, and appends `remedy` to the error
+/* Returns whether enough storage nodes and disk space remain after the command, and begins to
+ * dissolve node groups if that is needed. Otherwise it refuses, and appends `remedy` to the error
  * message. */
 static bool nodes_suffice(struct controller *controller, struct decision *decision,
                           struct pending_request *pending_request, const char *remedy) {
     const struct planner_facts facts = replica_moves_gather(controller, decision);
     if (!rebalance_plan_knows_sizes(&facts)) {
-        /* The tool asks again, by when the node has reported its memory or is declared dead. */
+        /* The tool asks again, by when the node has reported its disk space or is declared dead. */
         admin_refuse(pending_request, STATUS_BUSY, "a storage daemon is just starting");
         return false;
     }
@@ -60,8 +60,8 @@ static bool nodes_suffice(struct controller *controller, struct decision *decisi
         admin_refuse(
             pending_request, STATUS_FULL,
             "the rows take %llu MiB, but the remaining storage daemons have room for only "
-            "%llu MiB, which is three quarters of their memory. Delete rows, restart those "
-            "daemons with a larger --memory, or add a host with `tessera join`%s.",
+            "%llu MiB, which is three quarters of their disk space. Delete rows, enlarge those "
+            "disks, or add a host with `tessera join`%s.",
             (unsigned long long)plan.row_bytes / MIB + 1, (unsigned long long)plan.room_bytes / MIB,
             remedy);
         return false;

@@ -52,15 +52,15 @@ void replica_moves_on_beat(struct controller *controller, const struct message *
     const struct meta_node *node =
         placement_node(&controller->state.placement, message->header.from_node);
     struct member *member = member_of(controller, message->header.from_node);
-    if (node == NULL || member == NULL || beat->memory_bytes == 0) return;
+    if (node == NULL || member == NULL || beat->capacity_bytes == 0) return;
     if (node->departure == DEPARTURE_REMOVED) node_tell(controller, node, NODE_ACTION_REMOVED);
     if (node->incarnation != message->header.from_incarnation) return;
     struct member_storage *known = &member->storage;
-    if (known->incarnation != node->incarnation || beat->memory_used < known->copy_first_bytes)
+    if (known->incarnation != node->incarnation || beat->data_bytes < known->copy_first_bytes)
         known->copy_since_us = known->copy_first_bytes = 0;
     known->incarnation = node->incarnation;
-    known->memory_bytes = beat->memory_bytes;
-    known->memory_used = beat->memory_used;
+    known->capacity_bytes = beat->capacity_bytes;
+    known->data_bytes = beat->data_bytes;
     led_read(controller, known, beat->led_shards);
 }
 
@@ -83,8 +83,8 @@ static struct planner_node node_facts(struct controller *controller,
     if (member->storage.incarnation != node->incarnation) return facts;
     facts.has_just_led =
         member->storage.led_us != 0 && controller->now_us < member->storage.led_us + LINGER_US;
-    facts.memory_bytes = member->storage.memory_bytes;
-    facts.memory_used = member->storage.memory_used;
+    facts.capacity_bytes = member->storage.capacity_bytes;
+    facts.data_bytes = member->storage.data_bytes;
     return facts;
 }
 
@@ -183,7 +183,7 @@ static void copy_note(struct controller *controller, uint16_t node) {
     struct member *member = member_of(controller, node);
     if (member == NULL || member->storage.copy_since_us != 0) return;
     member->storage.copy_since_us = controller->now_us;
-    member->storage.copy_first_bytes = member->storage.memory_used;
+    member->storage.copy_first_bytes = member->storage.data_bytes;
 }
 
 static void group_step(struct controller *controller, struct decision *decision, uint16_t group,
@@ -344,7 +344,7 @@ void replica_moves_decide(struct controller *controller, struct decision *decisi
     moves->count = 0;
     moves->is_busy =
         group_count > 0 && (controller->rebalance->may_grow || placement_may_change(proposed) ||
-                            bucket_orders_lack_memory(controller));
+                            bucket_orders_lack_space(controller));
     if (!moves->is_busy) {
         replica_moves_review_force(controller, proposed);
         return;

@@ -54,17 +54,17 @@ static void group_summarize(const struct group_planner *planner, struct group *g
             member->in_sync_count += replica_is_current(member->node, replica);
             member->primary_count += shard->primary == member->node->node;
         }
-        if (member->in_sync_count == 0 || member->facts->memory_bytes == 0) continue;
-        group->row_bytes = MAX(group->row_bytes, member->facts->memory_used);
-        if (group->memory_bytes == 0 || member->facts->memory_bytes < group->memory_bytes)
-            group->memory_bytes = member->facts->memory_bytes;
+        if (member->in_sync_count == 0 || member->facts->capacity_bytes == 0) continue;
+        group->row_bytes = MAX(group->row_bytes, member->facts->data_bytes);
+        if (group->capacity_bytes == 0 || member->facts->capacity_bytes < group->capacity_bytes)
+            group->capacity_bytes = member->facts->capacity_bytes;
     }
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct group_member *member = &group->members[i];
-        uint64_t bytes = member->facts->memory_bytes;
-        /* A node that is still copying must go if the rows no longer fit into its memory. */
+        uint64_t bytes = member->facts->capacity_bytes;
+        /* A node that is still copying must go if the rows no longer fit into its disk space. */
         bool is_outgrown = member->listed_count == 0 && bytes != 0 &&
-                           bytes < MIN(group->row_bytes, group->memory_bytes);
+                           bytes < MIN(group->row_bytes, group->capacity_bytes);
         member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
         group->staying_count += !member->must_go;
     }
@@ -94,10 +94,11 @@ struct group_planner planner_open(const struct planner_facts *facts, struct aren
     groups_list_shards(&planner, arena);
     for (uint32_t i = 0; i < placement->node_count; i++) {
         uint32_t index = placement->nodes[i].group - 1u;
-        /* An unassigned node that has just started is usable once it has reported its memory. */
+        /* An unassigned node that has just started is usable once it has reported its disk
+         * space. */
         planner.expects_spare |=
             facts->nodes[i].is_becoming_spare ||
-            (node_is_spare(&placement->nodes[i]) && facts->nodes[i].memory_bytes == 0);
+            (node_is_spare(&placement->nodes[i]) && facts->nodes[i].capacity_bytes == 0);
         if (index >= planner.group_count) continue;
         struct group *group = &planner.groups[index];
         if (group->member_count < MEMBERS_MAX)
@@ -179,12 +180,12 @@ bool spare_is_usable(const struct group_planner *planner, uint32_t place) {
     const struct meta_node *node = &planner->placement->nodes[place];
     const struct planner_node *facts = &planner->facts->nodes[place];
     return node_is_spare(node) && !planner->is_taken[place] && meta_node_is_admitted(node) &&
-           node->left_group == 0 && facts->is_present && facts->memory_bytes != 0;
+           node->left_group == 0 && facts->is_present && facts->capacity_bytes != 0;
 }
 
-/* Returns the memory that a new member needs: that of the smallest one, or 4/3 of the rows. */
+/* Returns the disk space that a new member needs: that of the smallest one, or 4/3 of the rows. */
 static uint64_t group_needs_bytes(const struct group *group) {
-    return MIN(group->memory_bytes, group->row_bytes / 3 * 4);
+    return MIN(group->capacity_bytes, group->row_bytes / 3 * 4);
 }
 
 /* Ranks a spare for the group, and lower is better. It first avoids the members' hosts and zones.
@@ -210,11 +211,11 @@ static bool group_plan_add(struct group_planner *planner, const struct group *gr
     const struct placement *placement = planner->placement;
     uint32_t best = 0;
     uint64_t best_cost = UINT64_MAX;
-    if (group->memory_bytes == 0 || group->member_count >= GROUP_NODES_MAX) return false;
+    if (group->capacity_bytes == 0 || group->member_count >= GROUP_NODES_MAX) return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (!spare_is_usable(planner, i)) continue;
-        if (planner->facts->nodes[i].memory_bytes < group_needs_bytes(group)) continue;
+        if (planner->facts->nodes[i].capacity_bytes < group_needs_bytes(group)) continue;
         if (purpose == ADD_TO_SPREAD && !spare_spreads(group, node)) continue;
         uint64_t cost = spare_cost(planner, group, node);
         if (cost >= best_cost) continue;
@@ -238,14 +239,15 @@ struct spare_swap planner_find_exchange(const struct group_planner *planner,
     for (uint32_t i = planner->group_count; i-- > 0 && best_crowding > 0;) {
         struct group *donor = &planner->groups[i];
         if (donor->is_donor || !group_is_settled(planner, donor)) continue;
-        if (donor->memory_bytes == 0 || facts->memory_bytes < group_needs_bytes(donor)) continue;
+        if (donor->capacity_bytes == 0 || facts->capacity_bytes < group_needs_bytes(donor))
+            continue;
         for (uint32_t k = 0; k < donor->member_count; k++) {
             const struct group_member *member = &donor->members[k];
             uint32_t crowding =
                 node_crowding(needy, member->node) - closeness_within(needy, spare, member->node);
             uint32_t harm = node_crowding(donor, spare) - nodes_closeness(member->node, spare);
             if (crowding >= best_crowding || harm > node_crowding(donor, member->node)) continue;
-            if (member->facts->memory_bytes < group_needs_bytes(needy)) continue;
+            if (member->facts->capacity_bytes < group_needs_bytes(needy)) continue;
             best = (struct spare_swap){donor, member->node};
             best_crowding = crowding;
         }
@@ -392,7 +394,7 @@ static void group_plan(struct group_planner *planner, const struct group *group,
     }
     group_plan_wait(group, move);
     if (is_short && move->kind != MOVE_AWAIT_COPY && group->member_count < GROUP_NODES_MAX)
-        move->kind = group->memory_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
+        move->kind = group->capacity_bytes == 0 ? MOVE_AWAIT_SOURCE : MOVE_AWAIT_SPARE;
     if (move->kind == MOVE_AWAIT_SPARE && planner->expects_spare) move->kind = MOVE_AWAIT_EXCHANGE;
 }
 
@@ -427,16 +429,16 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
 
 /* ---- whether there are enough storage nodes ---- */
 
-/* Takes the smallest unassigned node that has enough memory for the group. */
+/* Takes the smallest unassigned node that has enough disk space for the group. */
 static bool shortage_take(struct group_planner *planner, const struct group *group,
                           struct node_shortage *shortage) {
     const struct planner_node *facts = planner->facts->nodes;
     uint32_t best = UINT32_MAX, small = UINT32_MAX;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         if (!node_is_spare(&planner->placement->nodes[i]) || planner->is_taken[i]) continue;
-        if (facts[i].memory_bytes < group_needs_bytes(group))
+        if (facts[i].capacity_bytes < group_needs_bytes(group))
             small = i;
-        else if (best == UINT32_MAX || facts[i].memory_bytes < facts[best].memory_bytes)
+        else if (best == UINT32_MAX || facts[i].capacity_bytes < facts[best].capacity_bytes)
             best = i;
     }
     if (best != UINT32_MAX) {

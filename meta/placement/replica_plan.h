@@ -16,8 +16,9 @@
  *       takes the last place in the group.
  *   (REPLICA-PLAN-3) A member is released only if it is no primary, and each primary has finished
  *       its failover. Before the last backup goes, the shard switches to `sync` mode (R7).
- *   (REPLICA-PLAN-4) A spare is used only if it has as much memory as a member, or if the rows fill
- *       at most three quarters of its memory. A learner that the rows have outgrown must go.
+ *   (REPLICA-PLAN-4) A spare is used only if it has as much disk space as a member, or if the rows
+ *       fill at most three quarters of its disk space. A learner that the rows have outgrown must
+ *       go.
  *   (REPLICA-PLAN-5) A spare that would crowd the group that needs it joins another group instead,
  *       if it does no harm there and displaces a member that suits the first group better. Without
  *       a further spare, the crowding could never be repaired afterwards.
@@ -34,7 +35,7 @@ struct planner_node {
     bool has_just_led; /* It was a primary a moment ago, and may still be redirecting requests. */
     /* The node will soon be free: it is being replaced in its group, or is erasing its rows. */
     bool is_becoming_spare;
-    uint64_t memory_bytes, memory_used;
+    uint64_t capacity_bytes, data_bytes;
 };
 
 /* The planner's input about one shard, from the heartbeats of its primary. */
@@ -68,7 +69,7 @@ struct replica_move {
     enum replica_move_kind kind;
     uint16_t node, shard, successor;
     uint16_t displaced; /* With REPLICA_ADD, the member that `node` replaces, or 0. */
-    uint64_t row_bytes; /* The memory that the group's rows take, or 0 if that is unknown. */
+    uint64_t row_bytes; /* The disk space that the group's rows take, or 0 if that is unknown. */
 };
 
 /* Returns whether each group has just the wanted number of members, and all are in sync. */
@@ -81,8 +82,8 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
 struct node_shortage {
     uint32_t node_count;   /* The storage nodes that are lacking, or 0 if none is. */
     uint32_t needed_count; /* The storage nodes that all groups need together. */
-    uint16_t small_node;   /* An unassigned node that would help if it had more memory, or 0. */
-    uint64_t small_bytes;  /* The memory that small_node would need. */
+    uint16_t small_node;   /* An unassigned node that would help if it had more disk space, or 0. */
+    uint64_t small_bytes;  /* The disk space that small_node would need. */
 };
 
 #endif

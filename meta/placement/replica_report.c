@@ -22,14 +22,14 @@ const char *replica_duration_text(uint64_t seconds, struct arena *arena) {
     return arena_printf(arena, "%llu min", (unsigned long long)(seconds + 30) / 60);
 }
 
-/* Describes a copy's progress, by comparing the new replica's memory use with the old ones'. */
+/* Describes a copy's progress, by comparing the new replica's disk use with the old ones'. */
 static const char *copy_describe(const struct controller *controller,
                                  const struct replica_move *move, struct json_builder *json) {
     static const struct member_storage unknown;
     const struct member_storage *known = &unknown;
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].node == move->node) known = &controller->members[i].storage;
-    uint64_t total = MAX(move->row_bytes, (uint64_t)1), done = MIN(known->memory_used, total);
+    uint64_t total = MAX(move->row_bytes, (uint64_t)1), done = MIN(known->data_bytes, total);
     uint64_t percent = MIN(done / (total / 100 + 1), (uint64_t)99);
     uint64_t gained = done - MIN(done, known->copy_first_bytes);
     uint64_t elapsed_us = controller->now_us - known->copy_since_us;
@@ -70,10 +70,11 @@ static const char *move_text(const struct controller *controller, const struct r
     case MOVE_AWAIT_EXCHANGE: return "waiting for a storage daemon that another group gives up";
     case MOVE_AWAIT_SOURCE: return "waiting for a replica that serves, to copy from";
     case MOVE_AWAIT_SPARE:
-        return arena_printf(arena,
-                            "waiting for a running spare with at least %llu MiB of memory. Add a "
-                            "host with `tessera join`.",
-                            (unsigned long long)move->row_bytes / 3 * 4 / MIB + 1);
+        return arena_printf(
+            arena,
+            "waiting for a running spare with at least %llu MiB of disk space. Add a "
+            "host with `tessera join`.",
+            (unsigned long long)move->row_bytes / 3 * 4 / MIB + 1);
     }
     UNREACHABLE();
 }

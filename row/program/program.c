@@ -375,3 +375,27 @@ bool program_uses_value(const struct program *program, enum program_section sect
     if (section == SECTION_FILTER) return program->filter == operand_column(column);
     return section == SECTION_OUTPUT && lists_use_value(program, operand_column(column));
 }
+
+/* As in code_uses_value, a field that only looks like a column gives the safe answer. */
+static bool is_other_column(program_operand operand, const uint16_t *columns, uint32_t count) {
+    if (operand < OPERAND_COLUMN || operand == OPERAND_NONE) return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (operand == operand_column(columns[i])) return false;
+    return true;
+}
+
+bool program_reads_only(const struct program *program, const uint16_t *columns, uint32_t count) {
+    bool reads_other =
+        program->output == program->input || is_other_column(program->filter, columns, count);
+    for (uint32_t i = 0; i < program->code_count && !reads_other; i++) {
+        const struct program_code *code = &program->code[i];
+        reads_other = is_other_column(code->a, columns, count) ||
+                      is_other_column(code->b, columns, count) ||
+                      is_other_column(code->d, columns, count);
+    }
+    for (uint32_t i = 0; i < MAX(program->output_count, program->group_count); i++)
+        reads_other |= is_other_column(program->outputs[i].operand, columns, count);
+    for (uint32_t i = 0; i < program->aggregate_count; i++)
+        reads_other |= is_other_column(program->aggregates[i].operand, columns, count);
+    return !reads_other;
+}

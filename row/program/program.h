@@ -240,6 +240,8 @@ const uint16_t *program_assigned_columns(const struct program *program, uint32_t
  * assign the value of a column. Testing the column for NULL does not count. */
 bool program_uses_value(const struct program *program, enum program_section section,
                         uint32_t column);
+/* Returns whether the program's results depend on no column but the `count` listed ones. */
+bool program_reads_only(const struct program *program, const uint16_t *columns, uint32_t count);
 
 /* --- running --- */
 

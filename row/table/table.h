@@ -367,7 +367,10 @@ enum table_option {
     /* A fully replicated table, or one of its index tables (E9). All rows are in the system shard.
      * The flag changes only when the rows are written to a new table. */
     TABLE_REPLICATED = 32,
-    TABLE_EXPIRES = 256, /* The rows have a time to live (row/table/expiry.h). */
+    TABLE_EXPIRES = 256,        /* The rows have a time to live (row/table/expiry.h). */
+    TABLE_STORAGE_MEMORY = 512, /* The rows stay in memory. */
+    TABLE_STORAGE_DISK = 1024,  /* The rows are the first to leave memory. */
+    TABLE_STORAGE_MASK = TABLE_STORAGE_MEMORY | TABLE_STORAGE_DISK,
 };
 
 /* The hidden table that an online ALTER TABLE is building to replace this one (V10). Every

@@ -87,7 +87,8 @@ static struct slice stored_form(const struct table_definition *table, struct are
                                     .partition_part_count = table->partition_part_count,
                                     .skipped_key_parts = table->skipped_key_parts,
                                     .shard_run_bits = table->shard_run_bits,
-                                    .options = table->options & TABLE_REPLICATED,
+                                    .options =
+                                        table->options & (TABLE_REPLICATED | TABLE_STORAGE_MASK),
                                     .column_count = table->column_count,
                                     .index_count = table->index_count,
                                     .check_count = table->check_count,

@@ -47,7 +47,7 @@ enum collation_id {
 #define COLLATION_DEFAULT COLLATION_UTF8MB4_0900_AI_CI
 /* The version of the collation weights, which each table definition records. Increase it whenever a
  * weight changes, because stored index keys contain the weights. */
-#define COLLATION_WEIGHTS_VERSION 14
+#define COLLATION_WEIGHTS_VERSION 15
 
 enum charset_id {
     CHARSET_BINARY,

@@ -112,7 +112,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .least = 32 * MIB,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
-         .help = "The memory for rows and indexes, if this daemon stores rows. Default: 1G."},
+         .help = "The memory for caches and buffers, if this daemon stores rows. Default: 1G."},
         {.name = "processors",
          .kind = SETTING_TEXT,
          .value = &options->processors,

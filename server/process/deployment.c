@@ -429,7 +429,6 @@ static void scaling_settings(struct deployment_scaling *scaling,
     const struct setting rows[SCALING_SETTING_COUNT] = {
         number_setting("surplus-storage", &scaling->surplus_storage, 0, HOST_STORAGE_NODES_MAX),
         number_setting("surplus-sql", &scaling->surplus_sql, 0, DEPLOYMENT_SQL_MAX),
-        number_setting("filled-storage", &scaling->filled_storage, 0, HOST_STORAGE_NODES_MAX),
         {.name = "splitting", .kind = SETTING_FLAG, .value = &scaling->is_splitting},
     };
     memcpy(rows_out, rows, sizeof rows);

@@ -50,9 +50,6 @@ struct deployment_host {
 /* The remaining work of an unfinished `tessera scale`. */
 struct deployment_scaling {
     uint64_t surplus_storage, surplus_sql; /* The last so many daemons of each role are to leave. */
-    /* The first so many storage daemons had all rows of the host before it grew, and still divide
-     * its memory as if they were alone (SCALE-3). Otherwise this is 0. */
-    uint64_t filled_storage;
     bool is_splitting; /* The files of an embedded server are being moved (SCALE-EMBEDDED-1). */
 };
 

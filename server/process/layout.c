@@ -20,7 +20,7 @@
  *       fewest daemons so far. Storage daemons choose first, so that replicas are apart and all
  *       NUMA nodes hold equally many rows. The kernel's first-touch policy then puts a loop's
  *       memory on its own NUMA node.
- *   (LAYOUT-7) Rows and statements together take at most four fifths of the machine's memory,
+ *   (LAYOUT-7) Rows and statements together take at most 85% of the machine's memory,
  *       unless the user asks for more.
  *   (LAYOUT-8) Each storage daemon is the primary of one shard, so that all of them serve clients.
  *       Below SMALL_LOOPS the primaries would only compete for cores, so a node group has one
@@ -90,7 +90,7 @@ static struct bound storage_of(const struct layout_options *options, const struc
     uint64_t by_sql = options->sql == 0 ? STORAGE_MAX : options->sql * PARTNERS_MAX;
     const struct bound bounds[] = {
         {(layout->loops + replicas / 2) / 2, LAYOUT_CORES},
-        {layout->memory_bytes / 10 * 7 / ROW_BYTES_WANTED, LAYOUT_MEMORY},
+        {layout->memory_bytes / 10 * 8 / ROW_BYTES_WANTED, LAYOUT_MEMORY},
         {by_sql, LAYOUT_PARTNER},
         {STORAGE_MAX, LAYOUT_LIMIT},
     };
@@ -127,12 +127,13 @@ static struct bound shards_of(const struct layout_options *options, const struct
     return (struct bound){layout->replicas, LAYOUT_CORES};
 }
 
-/* Divides the cluster's memory into 70% for rows and 30% for connections (LAYOUT-7). A SQL daemon
- * gets STATEMENT_BYTES_WANTED even in a smaller cluster, because a statement on a value of the
- * default max_allowed_packet needs that much. On a large machine, the rows get what the SQL daemons
- * do not need. Their share must not depend on the number of SQL daemons, which can grow online. */
+/* Divides the cluster's memory into 80% for storage and 20% for connections (LAYOUT-7). A SQL
+ * daemon gets STATEMENT_BYTES_WANTED even in a smaller cluster, because a statement on a value of
+ * the default max_allowed_packet needs that much. On a large machine, the rows get what the SQL
+ * daemons do not need. Their share must not depend on the number of SQL daemons, which can grow
+ * online. */
 static void layout_share_memory(const struct topology *topology, struct layout *layout) {
-    uint64_t statements = layout->memory_bytes / 10 * 3, rows = layout->memory_bytes / 10 * 7;
+    uint64_t statements = layout->memory_bytes / 10 * 2, rows = layout->memory_bytes / 10 * 8;
     if (statements > layout->storage * PARTNER_BYTES) {
         statements = layout->storage * PARTNER_BYTES;
         rows = layout->memory_bytes - statements;

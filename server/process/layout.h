@@ -7,8 +7,8 @@
 
 struct topology;
 
-/* The memory for rows that one storage daemon can address beside its reserve for deletes. */
-#define LAYOUT_ROW_BYTES_MAX (42 * GIB)
+/* The memory that one storage daemon can use, because its handles have 32 bits. */
+#define LAYOUT_ROW_BYTES_MAX (50 * GIB)
 /* The largest default of a SQL daemon's --statement-memory. */
 #define LAYOUT_STATEMENT_BYTES_MAX (2 * GIB)
 

@@ -47,18 +47,10 @@ static void PRINTF_LIKE(2, 3) argument_add(struct arguments *arguments, const ch
     arguments->list[arguments->count] = NULL;
 }
 
-/* Returns the number of storage daemons by which this one divides the memory for rows (SCALE-3). */
-static uint64_t memory_sharer_count(const struct deployment *deployment,
-                                    const struct deployment_node *node) {
-    const struct deployment_scaling *scaling = &deployment->scaling;
-    const uint64_t staying = deployment->storage - scaling->surplus_storage;
-    return node->index < scaling->filled_storage ? MIN(scaling->filled_storage, staying) : staying;
-}
-
-uint64_t process_row_bytes(const struct deployment *deployment,
-                           const struct deployment_node *node) {
+uint64_t process_row_bytes(const struct deployment *deployment) {
     const struct topology topology = {.memory_bytes = topology_memory_bytes()};
-    const struct layout_options options = {.storage = memory_sharer_count(deployment, node),
+    const struct layout_options options = {.storage = deployment->storage -
+                                                      deployment->scaling.surplus_storage,
                                            .sql = deployment->sql,
                                            .memory_bytes = deployment->memory_bytes};
     struct layout layout;
@@ -82,7 +74,7 @@ static void arguments_of_layout(const struct deployment *deployment,
     if (deployment->is_bound) topology_read(&topology);
     layout_make(&topology, &options, &layout);
     if (node->role == ROLE_STORAGE || deployment->is_embedded)
-        argument_add(arguments, "--memory=%lu", (unsigned long)process_row_bytes(deployment, node));
+        argument_add(arguments, "--memory=%lu", (unsigned long)process_row_bytes(deployment));
     if (deployment->clients.statement_bytes != 0)
         layout.statement_bytes = deployment->clients.statement_bytes;
     if (node->role != ROLE_STORAGE)

@@ -45,6 +45,6 @@ bool process_is_ending(int pid);
  * not log that. */
 void process_show_log(const struct deployment *deployment, const struct deployment_node *node);
 /* Returns the memory for rows that a storage or embedded daemon gets at its next start. */
-uint64_t process_row_bytes(const struct deployment *deployment, const struct deployment_node *node);
+uint64_t process_row_bytes(const struct deployment *deployment);
 
 #endif

@@ -151,10 +151,10 @@ const char *bucket_checker_flaw(const struct bucket_checker *checker, char buffe
     return NULL;
 }
 
-void bucket_checker_check_idle(struct bucket_checker *checker,
-                               const struct inspect_shard *replica) {
-    if (replica->is_whole && replica->foreign_row_count > 0)
+void bucket_checker_check_idle(struct bucket_checker *checker, const struct inspect_shard *replica,
+                               const struct inspect_contents *contents) {
+    if (contents->foreign_row_count > 0)
         history_violation(checker->history, FOUND_BUCKETS,
                           "idle shard %u stores %lu rows of buckets that it does not own",
-                          replica->shard, (unsigned long)replica->foreign_row_count);
+                          replica->shard, (unsigned long)contents->foreign_row_count);
 }

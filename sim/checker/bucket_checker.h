@@ -49,6 +49,7 @@ void bucket_checker_on_step(struct bucket_checker *checker, uint16_t node);
  * is in `buffer`. */
 const char *bucket_checker_flaw(const struct bucket_checker *checker, char buffer[128]);
 /* Checks the rows of one replica of an idle cluster (BUCKET-CHECKER-4). */
-void bucket_checker_check_idle(struct bucket_checker *checker, const struct inspect_shard *replica);
+void bucket_checker_check_idle(struct bucket_checker *checker, const struct inspect_shard *replica,
+                               const struct inspect_contents *contents);
 
 #endif

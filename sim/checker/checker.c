@@ -166,6 +166,8 @@ void checker_inspect(struct checker *checker, uint16_t node, const struct messag
     seen->pieces_read = store->pieces_read;
     checker->commits_held += store->commits_held - seen->commits_held;
     seen->commits_held = store->commits_held;
+    checker->cold_reads += store->cold_reads - MIN(seen->cold_reads, store->cold_reads);
+    seen->cold_reads = store->cold_reads;
     checker->touched_max = MAX(checker->touched_max, touched);
     if (touched > STEP_TOUCHED_MAX)
         history_violation(checker->history, FOUND_STEP,
@@ -248,8 +250,7 @@ void checker_observe(void *context, uint16_t node, const struct message *message
  * them (V1). */
 #define GARBAGE_BYTES_MAX ((uint64_t)16 << 10)
 
-void checker_check_idle(struct checker *checker, const struct inspect_shard *replica,
-                        struct inspect_shard *seen) {
+void checker_check_idle(struct checker *checker, const struct inspect_shard *replica) {
     if (!replica->is_whole) return;
     bool holds = replica->transaction_count > 0 || replica->lock_count > 0;
     if (replica->is_primary && holds) {
@@ -273,15 +274,19 @@ void checker_check_idle(struct checker *checker, const struct inspect_shard *rep
                           "shard %u has %u dropped tables or backfills left", replica->shard,
                           replica->schema_work_count);
     }
-    uint64_t found = replica->found_part_count;
-    if (replica->part_count != found || replica->named_part_count != found) {
+}
+
+void checker_check_contents(struct checker *checker, const struct inspect_shard *replica,
+                            const struct inspect_contents *contents, struct checker_digest *seen) {
+    uint64_t found = contents->found_part_count;
+    if (contents->part_count != found || contents->named_part_count != found) {
         history_violation(checker->history, FOUND_REST,
                           "shard %u stores %lu parts of long values; rows refer to %lu, %lu found",
-                          replica->shard, (unsigned long)replica->part_count,
-                          (unsigned long)replica->named_part_count, (unsigned long)found);
+                          replica->shard, (unsigned long)contents->part_count,
+                          (unsigned long)contents->named_part_count, (unsigned long)found);
     }
-    if (seen->shard == 0) *seen = *replica;
-    if (seen->applied == replica->applied && seen->digest != replica->digest) {
+    if (seen->applied == 0) *seen = (struct checker_digest){replica->applied, contents->digest};
+    if (seen->applied == replica->applied && seen->digest != contents->digest) {
         history_violation(checker->history, FOUND_REPLICAS,
                           "replicas of shard %u differ at position %lu", replica->shard,
                           (unsigned long)replica->applied);

@@ -49,7 +49,7 @@ struct checker {
         uint32_t incarnation; /* 0 if no primary has been seen in this term */
     } leaders[CHECKER_SHARDS_MAX][CHECKER_TERMS_MAX];
     struct checker_store {
-        uint64_t touched, backup_reads, pieces_read, commits_held;
+        uint64_t touched, backup_reads, pieces_read, commits_held, cold_reads;
         /* The time since which old versions have exceeded their limit, or 0 if they do not exceed
          * it (CHECKER-6). */
         uint64_t garbage_since_us;
@@ -77,6 +77,7 @@ struct checker {
     uint64_t pieces_read; /* The number of reads from the redo log on disk for replicas that lag. */
     /* The number of commits that were throttled so that a lagging replica can catch up. */
     uint64_t commits_held;
+    uint64_t cold_reads;      /* The rows that were taken from sorted files. */
     uint64_t ranges_compared; /* The ranges of rows that a backup has found equal (R11). */
     uint64_t lost_tails;      /* The replicas that have discarded confirmed records (D5). */
     uint64_t disk_refusals;   /* The requests that were refused for a full disk (D6). */
@@ -98,10 +99,14 @@ void checker_reset_garbage_timer(struct checker *checker, uint16_t node);
  * does not serve yet. */
 void checker_inspect(struct checker *checker, uint16_t node, const struct message *message,
                      const struct inspect_store *store);
-/* Checks one replica of an idle cluster for leftover transactions, locks and garbage. `seen` holds
- * the first complete replica of the same shard. If both have applied the log up to the same
- * position, their contents must be equal. */
-void checker_check_idle(struct checker *checker, const struct inspect_shard *replica,
-                        struct inspect_shard *seen);
+/* Checks that a replica of an idle cluster has no transactions, locks, garbage or work left. */
+void checker_check_idle(struct checker *checker, const struct inspect_shard *replica);
+struct checker_digest {
+    uint64_t applied, digest;
+};
+/* Checks the rows of such a replica, and compares them with *seen. That is zeroed for the first
+ * replica of the shard, which fills it. */
+void checker_check_contents(struct checker *checker, const struct inspect_shard *replica,
+                            const struct inspect_contents *contents, struct checker_digest *seen);
 
 #endif

@@ -158,17 +158,21 @@ bool sim_cluster_has_primaries(const struct sim_cluster *sim_cluster) {
     return (uint32_t)__builtin_popcountll(led.led) == shards;
 }
 
+static struct task_disk *disk_of(struct sim_cluster *sim_cluster, uint32_t store) {
+    return sim_disk_task_disk(
+        sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store)));
+}
+
 void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index) {
     struct sim_cluster_node *node = &sim_cluster->stores[index];
     const struct store *store = sim_machine_of(sim_cluster->sim, node->node);
-    if (store == NULL || sim_cluster->checker.is_corrupted[index]) return;
+    if (store == NULL) return;
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
     arena_open(&arena, &source, 0);
-    struct sim_disk *disk =
-        sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, index));
-    const struct inspect_trees trees = inspect_trees_of(store, sim_disk_task_disk(disk), &arena);
-    if (trees.difference != NULL)
+    const struct inspect_trees trees = inspect_trees_of(store, disk_of(sim_cluster, index), &arena);
+    if (trees.difference != NULL &&
+        !(trees.is_unreadable && sim_cluster->checker.is_corrupted[index]))
         history_violation(&sim_cluster->history, FOUND_FILES,
                           "the LSM tree and the memory of node %u disagree in %s", node->node,
                           trees.difference);
@@ -181,7 +185,7 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
     arena_open(&arena, &source, 0);
-    struct inspect_shard seen[SIM_SHARDS_MAX] = {0};
+    struct checker_digest seen[SIM_SHARDS_MAX] = {0};
     for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
         const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
         sim_cluster_check_trees(sim_cluster, i);
@@ -189,8 +193,15 @@ void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
         for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
              place++) {
             CHECK(replica.shard < SIM_SHARDS_MAX);
-            checker_check_idle(&sim_cluster->checker, &replica, &seen[replica.shard]);
-            bucket_checker_check_idle(&sim_cluster->bucket_checker, &replica);
+            checker_check_idle(&sim_cluster->checker, &replica);
+            struct inspect_contents contents;
+            /* The comparison of the trees has reported a file that is unreadable without cause. */
+            if (!replica.is_whole ||
+                !inspect_contents_at(store, place, disk_of(sim_cluster, i), &arena, &contents))
+                continue;
+            checker_check_contents(&sim_cluster->checker, &replica, &contents,
+                                   &seen[replica.shard]);
+            bucket_checker_check_idle(&sim_cluster->bucket_checker, &replica, &contents);
         }
     }
     arena_close(&arena);

@@ -42,6 +42,11 @@ static uint8_t *row_memory(struct chunk_source *source, size_t size) {
     return bytes + (STORE_MEMORY_ALIGN - (uintptr_t)bytes % STORE_MEMORY_ALIGN);
 }
 
+static enum eviction_mode eviction_mode_of(const bool has[FEATURE_COUNT]) {
+    if (!has[FEATURE_EVICTION] || has[FEATURE_SMALL_MEMORY]) return EVICT_WHEN_SHORT;
+    return has[FEATURE_EVICT_ALWAYS] ? EVICT_ALWAYS : EVICT_AT_RANDOM;
+}
+
 static void *store_machine_open(void *context, struct chunk_source *source, uint64_t now_us,
                                 struct effects *out) {
     struct sim_cluster_node *node = context;
@@ -72,6 +77,7 @@ static void *store_machine_open(void *context, struct chunk_source *source, uint
         .log_held_bytes = sim_cluster->log_held_bytes,
         .log_gap_bytes = sim_cluster->log_gap_bytes,
         .pace_look_us = sim_cluster->pace_look_us,
+        .eviction_mode = eviction_mode_of(sim_cluster->has),
         .compacts_always = seed_chance(sim_cluster->seed, "compacts always", 0.4),
         .step_work = sim_cluster->step_work,
         .step_rows = sim_cluster->step_rows,

@@ -240,6 +240,9 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
     uint64_t takes_us =
         random_range(sim_random(disk->sim), faults->disk_us_min, faults->disk_us_max);
     if (sim_with_probability(disk->sim, faults->slow_disk_rate)) takes_us += 30000;
+    if (op->kind == DISK_TASK && lane_of(op) == LANE_READS &&
+        sim_with_probability(disk->sim, faults->slow_read_rate))
+        takes_us += random_below(sim_random(disk->sim), 10000);
     if (lane_of(op) == LANE_COMPACTION) takes_us *= 2;
     uint64_t at_us = payload->done_us = done_at_us(disk, op, takes_us);
     if (op->kind == DISK_TASK && lane_of(op) != LANE_READS)

@@ -37,9 +37,11 @@ void sim_disk_wipe(struct sim_disk *disk);
 enum sim_files { SIM_ALL_FILES, SIM_LOG_FILES };
 void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, enum sim_files files);
 /* Flips one bit in a random file, or truncates it if it is a sorted file. A flipped bit there
- * could stay hidden until other faults have made this disk the last copy. Returns false if there is no file or the chosen one is empty. */
+ * could stay hidden until other faults have made this disk the last copy. Returns false if there is
+ * no file or the chosen one is empty. */
 bool sim_disk_corrupt(struct sim_disk *disk);
-/* Between these two calls, reads find one wrong bit in each sorted file that exists at the first. */
+/* Between these two calls, reads find one wrong bit in each sorted file that exists at the
+ * first. */
 void sim_disk_damage_sorted(struct sim_disk *disk);
 void sim_disk_heal(struct sim_disk *disk);
 

@@ -62,6 +62,7 @@ struct sim_faults {
     uint32_t published_term_rate;
     uint32_t repeat_rate, reorder_rate;
     uint32_t disk_us_min, disk_us_max, slow_disk_rate;
+    uint32_t slow_read_rate; /* A read of a sorted file takes so long that commits overtake it. */
     /* The time that a sync takes for each dirty byte. If it is not 0, disk operations also queue up
      * (disk.c). */
     uint32_t sync_ns_per_byte;

@@ -65,8 +65,8 @@ static enum status row_of_engine(struct info_row *row, const char *name, const c
 /* Lists the one way of storing tables under two names, because ORMs look for InnoDB, and the
  * scripts for NDB look for ndbcluster. */
 enum status info_engines(struct info_row *row) {
-    enum status status = row_of_engine(
-        row, ENGINE_INNODB_NAME, "Tessera: sharded, replicated rows in memory, with transactions");
+    enum status status = row_of_engine(row, ENGINE_INNODB_NAME,
+                                       "Tessera: sharded, replicated rows, with transactions");
     if (status != STATUS_OK) return status;
     return row_of_engine(row, ENGINE_NDB_NAME,
                          "Tessera: the same, with NDB's rules for definitions");

@@ -1,6 +1,6 @@
 /* sql/catalog/tablespace.h: tablespaces and log file groups, which are names in the dictionary.
  *
- * Tessera keeps all rows in memory, and creates none of the files. It records them because the
+ * Tessera creates none of the files. It records them because the
  * scripts and dumps for NDB create them, look for them in information_schema.FILES, and name them
  * in table definitions.
  *

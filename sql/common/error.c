@@ -145,6 +145,7 @@ static enum mysql_error status_error(enum status status) {
 static enum mysql_error status_error_with_text(enum status status) {
     if (status == STATUS_SNAPSHOT_ENDED) return ER_TABLE_DEF_CHANGED;
     if (status == STATUS_FULL || status == STATUS_DISK_FULL) return ER_RECORD_FILE_FULL;
+    if (status == STATUS_DAMAGED) return ER_ERROR_ON_READ;
     if (status == STATUS_OUT_OF_RANGE) return ER_DATA_OUT_OF_RANGE;
     if (status == STATUS_TOO_LARGE) return ER_TOO_BIG_ROWSIZE;
     if (status == STATUS_UNSUPPORTED) return ER_NOT_SUPPORTED_YET;

@@ -67,7 +67,6 @@ struct ddl_table {
     uint64_t explicit_null;
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
-    bool names_disk;            /* The statement has STORAGE DISK or a tablespace with files. */
     bool names_collation;       /* The statement has the table option COLLATE. */
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
@@ -155,8 +154,6 @@ MUST_USE enum status ddl_storage_check_encryption(struct diagnostics *diagnostic
 /* Checks COLUMN_FORMAT and STORAGE, and returns them as a set of enum column_hint. */
 MUST_USE enum status ddl_storage_column_hints(struct ddl_table *table,
                                               const struct ast_column *column, uint8_t *hints_out);
-/* Warns that the rows stay in memory, if the statement has asked for a disk. */
-void ddl_storage_finish(struct ddl_table *table);
 
 /* Builds a column without adding it to the table. ddl_column_keys adds the keys that its PRIMARY
  * KEY and UNIQUE attributes imply. */

@@ -4,14 +4,15 @@
  * declared column with the name of a query column overrides that column's definition. Otherwise the
  * type comes from the query's result, and a plain column reference keeps its default.
  *
- * The controller creates the table as a hidden one, and an INSERT .. SELECT fills it in one
- * transaction. The controller then makes it visible, or drops it if the INSERT has failed or this
- * daemon has died (meta/job/job_select.c). The statement holds a table lock on the name throughout,
- * so other statements that name the table wait for the outcome, as in MySQL.
+ * The controller creates the table as a hidden one, and an INSERT .. SELECT fills it
+ * (sql/dml/fill.h). The controller then makes it visible, or drops it if the INSERT has failed or
+ * this daemon has died (meta/job/job_select.c). The statement holds a table lock on the name
+ * throughout, so other statements that name the table wait for the outcome, as in MySQL.
  */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/ddl/ddl.h"
+#include "sql/dml/fill.h"
 #include "sql/parse/ast_make.h"
 #include "sql/query/transaction.h"
 
@@ -161,11 +162,20 @@ static const struct ast_statement *insert_of(const struct ddl_table *table,
     return statement;
 }
 
+/* Returns whether the rows may commit in pieces. A GTID from gtid_next names one transaction, and
+ * the committed children of a foreign key would be noticed by the writers of their parents. */
+static bool may_commit_pieces(const struct session *session, const struct table *made) {
+    return !ddl_is_temporary(made->definition) && session->gtid_next == NULL &&
+           made->definition->foreign_key_count == 0;
+}
+
 static enum status insert_rows(struct ddl_table *table, const struct ast_create_table *create,
                                const struct table *made) {
     struct session *session = table->session;
     const struct ast_name name = catalog_name_of(made->definition, table->arena);
     frame_push(session)->filled = create->is_temporary ? made : NULL;
+    struct dml_fill fill = {0};
+    if (may_commit_pieces(session, made)) session->frame->fill = &fill;
     enum status status = query_run_tree(session, insert_of(table, create, &name));
     /* Creating a temporary table does not end the open transaction. */
     bool ends = !create->is_temporary;
@@ -174,6 +184,7 @@ static enum status insert_rows(struct ddl_table *table, const struct ast_create_
     else if (ends)
         transaction_roll_back(session);
     frame_pop(session);
+    transaction_raise_floor(session, fill.floor);
     return status;
 }
 

@@ -61,12 +61,15 @@ static enum status keep_compression(struct ddl_table *table, struct slice name) 
     return keep(table, STORAGE_OPTION_COMPRESSION, ddl_text(table, name));
 }
 
+/* MySQL has no way to remove this option from a table, so DEFAULT is an extension. */
 static enum status keep_storage(struct ddl_table *table, struct slice name) {
-    static const char *const names[] = {"DISK", "MEMORY", NULL};
+    static const char *const names[] = {"DISK", "MEMORY", "DEFAULT", NULL};
     const char *storage = find_word(name, names);
-    table->names_disk |= storage == names[0];
-    return storage == NULL ? report_syntax(table, name)
-                           : keep(table, STORAGE_OPTION_STORAGE, storage);
+    if (storage == NULL) return report_syntax(table, name);
+    table->definition.options &= ~(uint32_t)TABLE_STORAGE_MASK;
+    if (storage == names[2]) return keep(table, STORAGE_OPTION_STORAGE, "");
+    table->definition.options |= storage == names[0] ? TABLE_STORAGE_DISK : TABLE_STORAGE_MEMORY;
+    return keep(table, STORAGE_OPTION_STORAGE, storage);
 }
 
 static enum status keep_autoextend_size(struct ddl_table *table, struct slice text) {
@@ -80,10 +83,7 @@ enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice n
      * on nevertheless (TABLESPACE-2). Only their statements have a tag. */
     const bool is_applied = table->session->history_tag.size > 0 &&
                             !tablespace_name_is_reserved(name) && tablespace_name_is_plain(name);
-    if (is_applied || tablespace_exists(table->session, name)) {
-        table->names_disk = true;
-        return STATUS_OK;
-    }
+    if (is_applied || tablespace_exists(table->session, name)) return STATUS_OK;
     if (slice_equal(name, SLICE_LITERAL("innodb_system")) ||
         slice_equal(name, SLICE_LITERAL("innodb_file_per_table")))
         return STATUS_OK;
@@ -167,19 +167,10 @@ enum status ddl_storage_column_hints(struct ddl_table *table, const struct ast_c
     static const char *const storages[] = {"", "DEFAULT", "DISK", "MEMORY", NULL};
     if (find_word(column->format, formats) == NULL) return report_syntax(table, column->format);
     if (find_word(column->storage, storages) == NULL) return report_syntax(table, column->storage);
-    table->names_disk |= slice_is_word(column->storage, "DISK");
     *hints_out = 0;
     if (slice_is_word(column->format, "FIXED")) *hints_out |= COLUMN_HINT_FIXED;
     if (slice_is_word(column->format, "DYNAMIC")) *hints_out |= COLUMN_HINT_DYNAMIC;
     if (slice_is_word(column->storage, "DISK")) *hints_out |= COLUMN_HINT_DISK;
     if (slice_is_word(column->storage, "MEMORY")) *hints_out |= COLUMN_HINT_MEMORY;
     return STATUS_OK;
-}
-
-void ddl_storage_finish(struct ddl_table *table) {
-    if (!table->names_disk) return;
-    diagnostics_warn_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
-                          "The rows of '%s' stay in memory. STORAGE DISK and TABLESPACE are only "
-                          "kept in its definition",
-                          ddl_text(table, table->definition.name));
 }

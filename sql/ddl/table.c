@@ -314,7 +314,6 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (status != STATUS_OK) return status;
     if (table_check(definition) != STATUS_OK)
         return diagnostics_unsupported(table->diagnostics, "a table definition like this");
-    ddl_storage_finish(table);
     *definition_out = definition;
     return STATUS_OK;
 }
@@ -407,7 +406,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = table->definition.restore_id = 0;
     table->definition.auto_increment = table->definition.creation_version = 0;
-    table->definition.options &= TABLE_REPLICATED;
+    table->definition.options &= TABLE_REPLICATED | TABLE_STORAGE_MASK;
     for (uint32_t i = 0; i < table->column_count; i++)
         table->columns[i].absent_value = value_null();
     for (uint32_t i = 0; i < table->index_count; i++)

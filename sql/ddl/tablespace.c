@@ -83,7 +83,7 @@ static enum status file_add(struct edit *edit, struct tablespace *entry, struct 
     ddl_note_difference(edit->diagnostics,
                         arena_printf(edit->arena,
                                      "The file '%.192s' is listed in information_schema.FILES, but "
-                                     "is not created. Tessera keeps all rows in memory",
+                                     "is not created. Tessera manages its own files",
                                      text_of(edit, name)));
     return STATUS_OK;
 }
@@ -198,7 +198,7 @@ static enum status alter_tablespace(struct edit *edit, struct tablespace *entry)
     if (ast->action == AST_FILE_DROP) return file_drop(edit, entry, ast->file);
     if (ast->new_name.size == 0) {
         ddl_note_difference(edit->diagnostics, "The sizes of a tablespace have no effect, because "
-                                               "Tessera keeps all rows in memory");
+                                               "Tessera manages its own files");
         return STATUS_OK;
     }
     /* Tables refer to their tablespace by its name, so only an empty one can get another. A

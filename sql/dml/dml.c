@@ -1,4 +1,5 @@
 /* dml.c: the entry point for statements that change rows. */
+#include "sql/dml/fill.h"
 #include "sql/dml/private.h"
 
 static enum status run(struct execution *execution, struct exec_result *result) {
@@ -17,5 +18,6 @@ enum status dml_statement(struct exec_context *context, struct exec_result *resu
     if (status == STATUS_OK) status = run(&execution, result_out);
     if (status == STATUS_OK && exec_has_deferred_error(&execution)) status = STATUS_INVALID;
     execution_close(&execution);
+    if (context->fill != NULL) dml_fill_close(context->fill);
     return status;
 }

@@ -25,6 +25,7 @@
 #include "sql/dml/insert.h"
 #include "row/text/collation.h"
 #include "sql/bind/bind.h"
+#include "sql/dml/fill.h"
 #include "sql/dml/foreign_key.h"
 
 #define CLIENT_FOUND_ROWS 2
@@ -303,6 +304,25 @@ static enum status flush(struct insertion *insertion, enum write_extent extent) 
     return status;
 }
 
+/* Writes a batch that is not the whole statement. CREATE TABLE .. SELECT may also commit it. */
+static enum status flush_part(struct insertion *insertion) {
+    struct exec_context *context = insertion->execution->context;
+    if (context->fill == NULL) return flush(insertion, WRITE_PART);
+    struct txn *reader = context->txn;
+    context->txn = dml_fill_add(context, insertion->batch.count, insertion->batch.bytes);
+    const enum status status = flush(insertion, WRITE_PART);
+    context->txn = reader;
+    if (status != STATUS_OK || !dml_fill_is_due(context->fill)) return status;
+    return dml_fill_commit(insertion->execution);
+}
+
+static enum status flush_last(struct insertion *insertion, enum write_extent extent) {
+    const struct dml_fill *fill = insertion->execution->context->fill;
+    if (fill == NULL || fill->txn == NULL) return flush(insertion, extent); /* DML-FILL-2 */
+    const enum status status = flush_part(insertion);
+    return status == STATUS_OK ? dml_fill_commit(insertion->execution) : status;
+}
+
 /* Writes the single row in the batch, and runs the AFTER INSERT triggers if it was inserted. */
 static enum status send_row(struct insertion *insertion) {
     uint64_t before = insertion->batch.written;
@@ -318,7 +338,7 @@ static enum status after_row(struct insertion *insertion) {
     if (dml_has_triggers(insertion->execution))
         status = send_row(insertion);
     else if (insertion->is_row_by_row || dml_batch_is_full(&insertion->batch))
-        status = flush(insertion, WRITE_PART);
+        status = flush_part(insertion);
     else
         return STATUS_OK;
     if (status != STATUS_OK) return status;
@@ -572,7 +592,7 @@ enum status dml_insert(struct execution *execution, struct exec_result *result) 
     bool is_whole = execution->context->is_autocommit && insertion.plan->query == NULL &&
                     insertion.plan->subquery_count == 0 &&
                     insertion.batch.count == insertion.row_at;
-    status = flush(&insertion, is_whole ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    status = flush_last(&insertion, is_whole ? WRITE_WHOLE_STATEMENT : WRITE_PART);
     if (status == STATUS_OK) insertion_result(&insertion, result);
     return status;
 }

@@ -6,6 +6,7 @@ sources = files(
     'copy.c',
     'counter.c',
     'dml.c',
+    'fill.c',
     'foreign_key_virtual.c',
     'image.c',
     'insert.c',

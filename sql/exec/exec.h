@@ -14,6 +14,7 @@
 
 struct cluster;
 struct eval_context;
+struct dml_fill;
 struct exec_copy;
 struct plan;
 struct plan_node;
@@ -68,6 +69,7 @@ struct exec_context {
     const struct plan *plan;
     struct txn *txn;
     struct exec_copy *copy; /* the writer of an ALTER TABLE that copies rows; otherwise NULL */
+    struct dml_fill *fill;  /* the writer of a CREATE TABLE .. SELECT, or NULL (sql/dml/fill.h) */
     struct cluster *cluster;
     const struct schema *schema; /* the schema version that the plan was made for */
     struct waiter *waiter;

@@ -322,6 +322,7 @@ static struct access_path *path_of_match(const struct access_input *input, uint3
                                  .rows = MAX(1.0, rows / MATCH_SELECTIVITY),
                                  .weight = MAX(rows, ASSUMED_TABLE_ROWS) / MATCH_SELECTIVITY};
     path_slots(path, input);
+    cost_set_cold(path, input);
     return path;
 }
 
@@ -342,6 +343,7 @@ struct access_path *access_of_index(const struct access_input *input, uint32_t i
         struct access_path *path = path_of_arms(&counted, index, i);
         if (path != NULL && path->weight < best->weight) best = path;
     }
+    cost_set_cold(best, input);
     return best;
 }
 
@@ -376,7 +378,8 @@ static double path_cost(const struct access_path *path, const struct access_inpu
     double each = path->index == 0                                            ? 1.0
                   : index->kind == INDEX_UNIQUE && path->kind == ACCESS_POINT ? 2.0
                                                                               : 1.2;
-    return path->weight * each * filter_factor(path, input);
+    return path->weight * each * filter_factor(path, input) + path->weight * path->cold_row_cost +
+           path->cold_key_cost;
 }
 
 static void note_weighed(const struct access_input *input, const struct access_path *path) {
@@ -431,6 +434,7 @@ struct access_path *access_for_skip_scan(const struct access_input *input, uint3
     struct access_path *path = is_usable ? access_from_part(input, index, 1) : NULL;
     if (path == NULL || path->part_count < 2) return NULL;
     path->skips = 1;
+    cost_set_cold(path, input);
     return path;
 }
 

@@ -110,6 +110,9 @@ struct access_path {
     uint64_t covered;
     uint32_t used_columns; /* number of leading parts that are compared for equality */
     double rows;           /* estimated rows that one execution of the path reads */
+    /* What reading from disk adds to the cost of each row, and of each key or range. Both are 0 if
+     * the table is in memory. */
+    double cold_row_cost, cold_key_cost;
     uint8_t skips; /* A skip scan: exec/skip.c enumerates the values of the first index part. */
     /* `rows` was estimated from the actual bounds and a sample of the index's keys. */
     uint8_t is_sampled;

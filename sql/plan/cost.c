@@ -4,10 +4,44 @@
 #include <stdlib.h>
 
 #include "cluster/statistics.h"
+#include "row/format/key_row.h"
+#include "sql/bind/bound.h"
 #include "sql/expr/expr.h"
 
+double cost_cold_share(const struct table_statistics *statistics) {
+    if (statistics == NULL || (double)statistics->cold_rows <= ASSUMED_TABLE_ROWS) return 0;
+    return (double)statistics->cold_rows / (double)statistics->rows;
+}
+
+bool cost_index_suffices(const struct bound_table *table, uint32_t index) {
+    const struct table_definition *definition = table->base->definition;
+    const struct index_definition *own = &definition->indexes[index];
+    const bool expires = (definition->options & TABLE_EXPIRES) != 0;
+    if (index_has_key_list(own) || own->is_global) return false;
+    for (uint32_t i = 0; i < table->column_count; i++) {
+        if (table->columns[i] == NULL && !(expires && i == definition->expiry_column)) continue;
+        const bool is_in_key =
+            index_has_whole_column(own, i) || index_has_whole_column(table_primary(definition), i);
+        if (!is_in_key || !key_row_restores(table->base->layout, i)) return false;
+    }
+    return true;
+}
+
+void cost_set_cold(struct access_path *path, const struct access_input *input) {
+    const double share = cost_cold_share(input->statistics);
+    /* The rows that a statement locks must not depend on the contents of the cache. */
+    if (share == 0 || input->locks) return;
+    double each = path->index == 0 ? COST_COLD_ROW : COST_COLD_READ;
+    if (path->kind == ACCESS_POINT)
+        each = COST_COLD_READ;
+    else if (path->index > 0 && cost_index_suffices(input->table, path->index))
+        each = COST_COLD_ENTRY;
+    path->cold_row_cost = share * each;
+    path->cold_key_cost = path->kind == ACCESS_POINT ? 0 : share * COST_COLD_READ;
+}
+
 struct lookup_cost cost_lookup(const struct access_path *path) {
-    double each = COST_KEY + path->rows;
+    double each = COST_KEY + cost_read(path, path->rows);
     if (access_is_batched(path)) return (struct lookup_cost){COST_REQUEST, each};
     return (struct lookup_cost){0, COST_REQUEST + each};
 }

@@ -19,6 +19,10 @@
 #define COST_WIDER  0.3
 #define COST_PAIR   0.3  /* comparing two rows in a nested loop */
 #define COST_LOCKED 10.0 /* locking a row that may not be needed, which blocks others */
+/* These are added for data that is not in memory. */
+#define COST_COLD_ENTRY 0.5  /* scanning an entry of a secondary index */
+#define COST_COLD_ROW   1.0  /* scanning a row */
+#define COST_COLD_READ  30.0 /* one of several overlapping random reads */
 
 #define SAMPLE_ROWS_FEW 16 /* a sample with fewer rows is ignored */
 
@@ -31,6 +35,17 @@
  * outer row. The alternative must be cheaper by this factor, because the number of outer rows is
  * only a rough estimate. */
 #define COST_MARGIN 2
+
+/* Returns the fraction of the rows that are only on disk, or 0 if they are too few to matter. */
+double cost_cold_share(const struct table_statistics *statistics);
+/* Returns whether the shards can take all columns that are read from the entries of an index. */
+bool cost_index_suffices(const struct bound_table *table, uint32_t index);
+/* Sets the path's cold_row_cost and cold_key_cost. */
+void cost_set_cold(struct access_path *path, const struct access_input *input);
+/* Returns the cost of reading `rows` rows through the path. */
+static inline double cost_read(const struct access_path *path, double rows) {
+    return path->cold_key_cost + rows * (1 + path->cold_row_cost);
+}
 
 /* The cost of an index lookup join: `once` for the whole join, plus `each` for every outer row. */
 struct lookup_cost {

@@ -103,7 +103,7 @@ static bool pays(struct planner *planner, const struct scan_goal *all, uint32_t 
         part->want = want_of(planner, all, conjunct, part->arms, part->count);
         const struct access_path *path = plan_path_best(planner, &part->want);
         if (path->kind == ACCESS_FULL) return false;
-        cost += COST_REQUEST + path->weight * (COST_KEY + COST_HASH_PROBE);
+        cost += COST_REQUEST + path->weight * (COST_KEY + COST_HASH_PROBE + path->cold_row_cost);
         merged_rows += path->weight;
     }
     bool locks_fewer =

@@ -303,7 +303,8 @@ static void facts_of_table(struct search *search, uint32_t relation, struct boun
     facts->rows = path->rows;
     /* A full scan costs at least ROWS_FEW. This favours lookups even in a tiny table, which may
      * grow before the statement is planned again. */
-    facts->cost = path->kind == ACCESS_FULL ? MAX(path->rows, ROWS_FEW) : path->rows;
+    facts->cost =
+        cost_read(path, path->kind == ACCESS_FULL ? MAX(path->rows, ROWS_FEW) : path->rows);
     bool locks_all = (path->kind == ACCESS_FULL || path->is_broad) && table->lock_mode != LOCK_NONE;
     if (locks_all) facts->cost *= COST_LOCKED; /* a locking scan blocks others (JOIN-ORDER-3) */
     facts->rows = MAX(1.0, facts->rows * plan_selectivity(search->planner, &want, path->covered));
@@ -350,7 +351,8 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     const enum plan_join_kind kind = search->relations->items[relation].kind;
     bool needs_one = (kind == JOIN_SEMI || kind == JOIN_ANTI) && table->lock_mode == LOCK_NONE &&
                      (uint32_t)__builtin_popcountll(path->covered) == want.conjunct_count;
-    if (needs_one) found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS);
+    if (needs_one)
+        found.cost.each -= MAX(0.0, path->rows - FIRST_MATCH_ROWS) * (1 + path->cold_row_cost);
     plan_release(planner, &mark);
     return found;
 }

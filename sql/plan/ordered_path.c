@@ -58,7 +58,7 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
     struct access_path *found = NULL;
     /* `selectivity` is the fraction of a path that is read before the LIMIT is reached. It is 0
      * until it has been estimated. */
-    double found_rows = INFINITY, selectivity = 0;
+    double found_cost = INFINITY, selectivity = 0;
     for (uint32_t i = 0; i < input.base->definition->index_count; i++) {
         if (!access_allows_index(&input, i)) continue;
         struct access_path *path = access_of_index(&input, i);
@@ -72,11 +72,12 @@ struct access_path *plan_ordered_path(struct planner *planner, const struct scan
         /* The path's ranges enforce all conditions, so it reads only matching rows and no other
          * path reads fewer. */
         bool is_exact = decides_all(want, path);
-        double rows = is_exact ? 0 : path->rows * selectivity;
-        if (rows * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > best->rows || rows >= found_rows)
+        double cost = is_exact ? 0 : cost_read(path, path->rows * selectivity);
+        if (cost * GAIN_MIN + (is_exact ? 0 : COST_REQUEST) > cost_read(best, best->rows) ||
+            cost >= found_cost)
             continue;
         found = path;
-        found_rows = rows;
+        found_cost = cost;
     }
     return found;
 }

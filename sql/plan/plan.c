@@ -9,6 +9,7 @@
  * the place of one column or computed value in the array in which operators pass rows. A set of
  * slots is a bit set of planner->slot_words words.
  */
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
 #include "base/grow.h"
@@ -230,7 +231,8 @@ static enum status plan_base(struct planner *planner, struct bound_table *table,
         *kept = want;
         node->scan->want = kept;
     }
-    node->rows = node->cost = path->rows;
+    node->rows = path->rows;
+    node->cost = cost_read(path, path->rows);
     if (path->kind != ACCESS_POINT && want.conjunct_count > 0)
         node->rows = MAX(1.0, path->rows * plan_selectivity(planner, &want, path->covered));
     *out = node;

@@ -14,8 +14,12 @@
  *   - A partial result is exact wherever SQL's result is. Sums of integers and decimals have 65
  *     digits, and AVG is sent as a sum and a count.
  */
+#include "cluster/statistics.h"
 #include "sql/expr/aggregate.h"
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
+
+#define COLD_SHARE_MIN 0.25 /* With fewer cold rows, the primary key is the faster scan. */
 
 /* Returns whether the node is a plain scan into which aggregation or top-N may be pushed (PUSH-1).
  */
@@ -110,6 +114,30 @@ static bool group_may_push(struct planner *planner, const struct plan_group *gro
     return group->key_count + group->aggregate_count > 0;
 }
 
+/* Lets the aggregation of a whole table scan its narrowest index that has the needed columns, if
+ * many of the rows would have to be read from disk. */
+static void scan_prefer_narrow_index(struct planner *planner, struct plan_scan *scan) {
+    const struct access_path *whole = scan->path;
+    if (whole->kind != ACCESS_FULL || whole->index != 0 || scan->want == NULL ||
+        whole->cold_row_cost < COST_COLD_ROW * COLD_SHARE_MIN)
+        return;
+    const struct access_input input = plan_access_input(planner, scan->want);
+    const struct table_definition *definition = input.base->definition;
+    uint64_t least_bytes = input.statistics->bytes / MAX(input.statistics->rows, (uint64_t)1);
+    for (uint32_t i = 1; i < definition->index_count; i++) {
+        const struct index_definition *index = &definition->indexes[i];
+        if (index->kind != INDEX_ORDERED || !access_allows_index(&input, i) ||
+            !cost_index_suffices(scan->bound, i))
+            continue;
+        uint64_t bytes = 0;
+        for (uint32_t k = 0; k < index->part_count; k++)
+            bytes += column_type_bytes_max(&definition->columns[index->parts[k].column].type);
+        if (bytes >= least_bytes) continue;
+        least_bytes = bytes;
+        scan->path = access_of_index(&input, i);
+    }
+}
+
 void plan_push_group(struct planner *planner, struct plan_node *grouped) {
     struct plan_node *node = grouped->input;
     struct plan_group *group = grouped->group;
@@ -123,6 +151,8 @@ void plan_push_group(struct planner *planner, struct plan_node *grouped) {
     }
     rule_fired(planner, RULE_AGGREGATE_PUSHDOWN);
     node->scan->is_grouped = 1;
+    /* Another index would change the order in which groups appear. */
+    if (group->key_count == 0) scan_prefer_narrow_index(planner, node->scan);
     node->slot_count = node->scan->column_count;
     node->slots = arena_array(planner->arena, uint32_t, node->slot_count + 1);
     for (uint32_t i = 0; i < node->slot_count; i++) node->slots[i] = node->scan->columns[i]->slot;

@@ -181,7 +181,7 @@ static bool has_choice_by_size(const struct planner *planner) {
         return ranges->count > 0;
     const struct plan_scan *scan = planner->last_scan;
     bool is_enough = scan != NULL && scan->path == ranges->items[0] && planner->limit == NULL &&
-                     scan->pushed_count + scan->filter_count == 0;
+                     scan->pushed_count + scan->filter_count == 0 && scan->path->cold_row_cost == 0;
     return ranges->items[0]->index != 0 && !is_enough;
 }
 

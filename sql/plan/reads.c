@@ -6,8 +6,8 @@
  * per plan, so that an execution only has to add them.
  *
  * The count of table scans follows MySQL's NO_INDEX_USED, which is set for the access type ALL. So
- * it omits a scan for which InnoDB would read only an index, although Tessera has no index-only
- * scans. MySQL also omits the scan of a single-table UPDATE or DELETE.
+ * it omits a scan for which InnoDB would read only an index, even if Tessera reads the rows.
+ * MySQL also omits the scan of a single-table UPDATE or DELETE.
  */
 #include "sql/plan/private.h"
 

@@ -5,7 +5,9 @@
  * evaluates the rest (plan_scan.filter). The program returns only the columns that the statement
  * reads, in table order.
  */
+#include "cluster/statistics.h"
 #include "sql/expr/aggregate.h"
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
 bool plan_may_lock(const struct planner *planner, const struct bound_table *table) {
@@ -30,15 +32,31 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .statistics = plan_statistics(planner, want->table->base)};
 }
 
+/* Cold rows make a table scan cheaper than a long range of a secondary index. That choice is not
+ * risked if the length of the range is a guess, or if a LIMIT may end it early. */
+static struct access_path *path_choose(const struct planner *planner,
+                                       const struct access_input *input) {
+    struct access_path *best = access_best(input);
+    if (best->kind != ACCESS_FULL || best->cold_row_cost == 0) return best;
+    struct table_statistics statistics = *input->statistics;
+    struct access_input resident = *input;
+    statistics.cold_rows = 0;
+    resident.statistics = &statistics;
+    resident.weighed = NULL;
+    struct access_path *usual = access_best(&resident);
+    cost_set_cold(usual, input);
+    return usual->is_sampled && !planner->has_limit ? best : usual;
+}
+
 struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
-    return access_best(&input);
+    return path_choose(planner, &input);
 }
 
 struct access_path *plan_path_recorded(struct planner *planner, const struct scan_goal *want) {
     struct access_input input = plan_access_input(planner, want);
     input.weighed = &planner->ranges;
-    return access_best(&input);
+    return path_choose(planner, &input);
 }
 
 static void scan_columns(struct planner *planner, struct plan_scan *scan) {

@@ -6,10 +6,17 @@
  * because it has no alternative.
  */
 #include "cluster/statistics.h"
+#include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
 #define GROWTH_MAX 4 /* plan again when a table has grown or shrunk by this factor */
 #define ROWS_FEW   100
+
+/* A cold row counts as many, so that a plan is also replaced when its table warms up or cools. */
+static uint64_t weighted_rows(const struct table_statistics *statistics) {
+    return (uint64_t)((double)statistics->rows *
+                      (1 + cost_cold_share(statistics) * COST_COLD_READ));
+}
 
 static void size_remember(struct planner *planner, const struct table *table,
                           const struct table_statistics *statistics) {
@@ -18,8 +25,8 @@ static void size_remember(struct planner *planner, const struct table *table,
     CHECK(planner->size_count < planner->input->bound->table_count);
     planner->sizes[planner->size_count++] = (struct plan_size){
         .table = table,
-        .rows = statistics != NULL ? statistics->rows : (uint64_t)ASSUMED_TABLE_ROWS,
-        .is_known = statistics != NULL};
+        .rows = statistics != NULL ? weighted_rows(statistics) : (uint64_t)ASSUMED_TABLE_ROWS,
+        .is_known = statistics != NULL && !statistics->is_sampling};
 }
 
 const struct table_statistics *plan_statistics(struct planner *planner, const struct table *table) {
@@ -44,7 +51,8 @@ bool plan_is_outgrown(const struct plan *plan, const struct plan_input *input) {
         const struct table_statistics *statistics =
             input->statistics(input->statistics_context, size->table);
         if (statistics == NULL) continue;
-        if (!size->is_known || size_has_changed(size, statistics->rows)) return true;
+        if (!size->is_known && !statistics->is_sampling) return true;
+        if (size_has_changed(size, weighted_rows(statistics))) return true;
     }
     return false;
 }

@@ -37,7 +37,7 @@ static double cost_skipping(struct planner *planner, const struct scan_goal *wan
     double values = distinct_values(table, statistics, first->column, rows);
     if (values > VALUES_MAX) return INFINITY;
     path->rows = path->weight = MAX(1.0, rows * plan_selectivity(planner, want, ~path->covered));
-    return (values + 1) * COST_REQUEST + values * COST_KEY + path->rows;
+    return (values + 1) * COST_REQUEST + values * COST_KEY + cost_read(path, path->rows);
 }
 
 /* Records the conditions in the plan, because with other literals or parameters the choice for or
@@ -61,7 +61,7 @@ struct access_path *plan_skip(struct planner *planner, const struct scan_goal *w
     if (!is_eligible || best->rows < 2 * COST_REQUEST * COST_MARGIN) return NULL;
     const struct access_input input = plan_access_input(planner, want);
     struct access_path *found = NULL;
-    double cost = best->rows / COST_MARGIN;
+    double cost = cost_read(best, best->rows) / COST_MARGIN;
     bool is_possible = false;
     for (uint32_t i = 0; i < table->definition->index_count; i++) {
         struct access_path *path = access_for_skip_scan(&input, i);

@@ -37,6 +37,18 @@ static void name_full_disk(struct session *session) {
     diagnostics->cause = STATUS_DISK_FULL;
 }
 
+/* Replaces the error for an unreadable file by the one that its storage daemon has sent. */
+static void name_damaged_file(struct session *session) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    if (diagnostics->cause != STATUS_DAMAGED || diagnostics->error.number != ER_ERROR_ON_READ)
+        return;
+    const char *text = cluster_read_failure(session_cluster(session));
+    if (text[0] == '\0') return;
+    diagnostics_clear(diagnostics);
+    (void)!diagnostics_error_text(diagnostics, ER_ERROR_ON_READ, "%s", text);
+    diagnostics->cause = STATUS_DAMAGED;
+}
+
 static void send_error(struct session *session, enum status status) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     if (diagnostics->error.number == 0) {
@@ -46,6 +58,7 @@ static void send_error(struct session *session, enum status status) {
     transaction_explain_failure(session);
     memory_explain_failure(session);
     name_full_disk(session);
+    name_damaged_file(session);
     const struct condition *error = &diagnostics->error;
     session->frame->sink->error(session->frame->sink, error->number, error->sqlstate,
                                 error->message);

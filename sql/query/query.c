@@ -24,6 +24,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/dml/copy.h"
 #include "sql/dml/dml.h"
+#include "sql/dml/fill.h"
 #include "sql/dml/replay.h"
 #include "sql/dml/stored_rows.h"
 #include "sql/explain/explain.h"
@@ -119,6 +120,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .plan = attempt->entry->plan,
         .txn = session->transaction->txn,
         .copy = session->frame->copy,
+        .fill = session->frame->fill,
         .cluster = session_cluster(session),
         .schema = session->schema,
         .waiter = session->waiter,
@@ -302,6 +304,7 @@ static enum status count_query(struct session *session, const struct query *quer
 /* Returns whether the statement cannot be retried, because it copies rows for ALTER TABLE or
  * consumes input that cannot be read again, such as a client's file. */
 static bool runs_once(const struct frame *frame) {
+    if (frame->fill != NULL && frame->fill->has_committed) return true; /* DML-FILL-1 */
     return frame->copy != NULL || (frame->table != NULL && frame->table->next != NULL);
 }
 

@@ -399,7 +399,9 @@ void transaction_explain_failure(struct session *session) {
         format = "The transaction was rolled back because %s; try restarting transaction";
     } else if (cause == STATUS_FULL) {
         number = ER_RECORD_FILE_FULL;
-        format = "The memory of %s is full; use smaller transactions, remove data or add memory";
+        format =
+            "The memory of %s is full; split the transaction, for example with LIMIT or by ranges "
+            "of the primary key, keep less in tables with STORAGE MEMORY, or add memory";
     }
     bool is_explained = (number != ER_UNKNOWN_ERROR || cause == STATUS_UNAVAILABLE) &&
                         diagnostics->error.number == number &&

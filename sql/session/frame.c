@@ -18,6 +18,7 @@ struct frame *frame_push(struct session *session) {
     frame->made = NULL;
     frame->filled = NULL;
     frame->copy = NULL;
+    frame->fill = NULL;
     frame->entry = NULL;
     frame->run = NULL;
     frame->arenas = NULL;

@@ -30,6 +30,7 @@
 struct ast_name;
 struct ast_statement;
 struct ddl_change;
+struct dml_fill;
 struct exec_copy;
 struct frame_arena;
 struct frame_triggers;
@@ -111,6 +112,7 @@ struct frame {
     /* The last name that the binder has looked up in vain, in `arena`. */
     struct slice missing_database, missing_table;
     struct exec_copy *copy;   /* The destination of the rows that ALTER TABLE copies. */
+    struct dml_fill *fill;    /* It lets CREATE TABLE .. SELECT commit its rows in pieces. */
     struct plan_entry *entry; /* The plan that the statement is building or executing. */
     struct routine_run *run;  /* The stored program that the statement belongs to (sql/routine/). */
     struct frame_arena *arenas; /* The arenas that frame_pop closes. */

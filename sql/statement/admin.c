@@ -174,6 +174,8 @@ static enum status count_rows(struct session *session, const struct table_defini
         buffer_append(&text, SLICE_LITERAL(" FORCE INDEX ("));
         quote_name(&text, table->indexes[index].name);
         buffer_append_byte(&text, ')');
+    } else {
+        buffer_append(&text, SLICE_LITERAL(" USE INDEX ()"));
     }
     recorder_open(&recorder, arena, 1);
     enum status status = query_record(session, buffer_slice(&text), &recorder);

@@ -58,6 +58,10 @@ struct lsm_manifest;
 /* PART holds writes that a large, still undecided transaction has logged ahead of its commit. The
  * parts of a prepared transaction precede its PREPARED item. */
 #define ITEM_PART_FIELDS(F) F(bytes, record)
+/* CHAIN replaces the PART items of a transaction whose parts are in a key space of the sorted files
+ * (L10). `first` and `last` are the positions of the first and the latest part. */
+#define ITEM_CHAIN_FIELDS(F)                                                                       \
+    F(u64, first) F(u64, last) F(u64, space) F(u32, part_count) F(u8, is_closed)
 /* An OUTCOME item holds a transaction's outcome that another shard may still ask for (X5).
  * Timestamp 0 means that the transaction aborted. position is the log position of the record that
  * logged the outcome. */
@@ -115,6 +119,7 @@ struct lsm_manifest;
     I(14, REVISION, revision, ITEM_REVISION_FIELDS)                                                \
     I(15, FLOOR, floor, ITEM_FLOOR_FIELDS)                                                         \
     I(16, PART, part, ITEM_PART_FIELDS)                                                            \
+    I(32, CHAIN, chain, ITEM_CHAIN_FIELDS)                                                         \
     I(30, INHERITED_RANGES, inherited_ranges, ITEM_INHERITED_RANGES_FIELDS)                        \
     I(17, NAMED_LOCK, named_lock, ITEM_NAMED_LOCK_FIELDS)                                          \
     I(25, MOVE, move, ITEM_MOVE_FIELDS)                                                            \
@@ -145,6 +150,7 @@ MESSAGE_STRUCT(item_identity, ITEM_IDENTITY_FIELDS)
 MESSAGE_STRUCT(item_revision, ITEM_REVISION_FIELDS)
 MESSAGE_STRUCT(item_floor, ITEM_FLOOR_FIELDS)
 MESSAGE_STRUCT(item_part, ITEM_PART_FIELDS)
+MESSAGE_STRUCT(item_chain, ITEM_CHAIN_FIELDS)
 
 #define ITEM_UNION(number, NAME, name, FIELDS) struct item_##name name;
 struct item {

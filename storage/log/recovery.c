@@ -94,8 +94,8 @@ void recovery_refuse(struct recovery *recovery, enum status status) {
     CHECK(recovery->reason == NULL);
     switch (status) {
     case STATUS_FULL:
-        recovery->reason =
-            "the rows need more memory than this node has. Start it with a larger --memory.";
+        recovery->reason = "the data dictionary needs more memory than this node has. Start it "
+                           "with a larger --memory.";
         break;
     case STATUS_BUSY:
         recovery->reason = "the redo log holds more prepared transactions or tables than the "

@@ -135,6 +135,7 @@ static enum status take_item(struct recovery *recovery, const struct item *item)
     case ITEM_TABLE:
     case ITEM_PREPARED:
     case ITEM_PART:
+    case ITEM_CHAIN:
     case ITEM_OUTCOME:
     case ITEM_LOW_WATERMARK:
     case ITEM_ENDED:

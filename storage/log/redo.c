@@ -225,7 +225,8 @@ void redo_set_durability(struct redo *redo, uint16_t shard, enum durability dura
 
 static size_t fill_limit(const struct redo *redo) {
     CHECK(redo->options.segment_bytes > 0);
-    return MIN(REDO_BUFFER_BYTES, redo->options.segment_bytes / 4);
+    const uint64_t bytes = redo->options.buffer_bytes;
+    return MIN(bytes == 0 ? REDO_BUFFER_BYTES : bytes, redo->options.segment_bytes / 4);
 }
 
 size_t redo_record_bytes_max(const struct redo *redo) {

@@ -62,6 +62,7 @@ struct redo;
 
 struct redo_options {
     uint32_t segment_bytes;      /* 0: REDO_SEGMENT_BYTES; a multiple of 4096 */
+    uint64_t buffer_bytes;       /* 0: REDO_BUFFER_BYTES */
     uint64_t held_bytes;         /* a further limit for redo_held_bytes_max, or 0 */
     struct chunk_source *source; /* supplies the memory for buffers */
 };

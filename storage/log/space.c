@@ -316,6 +316,10 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
         space_move(space, SPACE_RELEASING, event->now_us);
 }
 
+uint64_t space_free_bytes(const struct space *space) {
+    return space->free_bytes + space->reserved_bytes == 0 ? MIB * GIB : available_bytes(space);
+}
+
 uint64_t space_binlog_bytes_max(const struct space *space) {
     if (space->cleaned_memory_bytes != NEVER_CLEANED) return 0;
     if (space->free_bytes + space->reserved_bytes == 0) return UINT64_MAX; /* not measured */
@@ -327,6 +331,12 @@ enum disk_level space_level(const struct space *space) { return space->level; }
 
 bool space_is_low(const struct space *space) {
     return space->free_bytes < LOW_RESERVES * space->options.reserve_bytes;
+}
+
+uint64_t space_spare_bytes(const struct space *space) {
+    if (space->free_bytes + space->reserved_bytes == 0) return UINT64_MAX; /* not measured */
+    const uint64_t bytes = available_bytes(space);
+    return bytes - MIN(bytes, space->needed_bytes + 3 * space->options.reserve_bytes);
 }
 
 void space_describe(const struct space *space, struct json_builder *json) {

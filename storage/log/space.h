@@ -30,10 +30,14 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
 /* Returns how much log the next checkpoint may retain for the binlog (S6). That is half of the
  * space available to the log, or 0 if the checkpoint's purpose is to free disk space. */
 uint64_t space_binlog_bytes_max(const struct space *space);
+/* Returns the free disk space, which counts as huge while it is not measured. */
+uint64_t space_free_bytes(const struct space *space);
 enum disk_level space_level(const struct space *space);
 /* Returns whether free space is so low that a burst of writes could fill it before the next
  * check. */
 bool space_is_low(const struct space *space);
+/* Returns how much can be written before the disk needs a cleanup, or UINT64_MAX if unknown. */
+uint64_t space_spare_bytes(const struct space *space);
 
 /* Returns whether a checkpoint is planned, to free space or because the last one did not fit. */
 bool space_has_plan(const struct space *space);

@@ -223,6 +223,7 @@ bool block_cache_is_served(const struct block_cache *cache, uint64_t ticket) {
 
 enum status block_cache_report_damage(struct block_cache *cache, struct sorted_file *file) {
     cache->counters.damaged_file_count += !file->is_damaged;
+    cache->counters.failed_file = file->number;
     file->is_damaged = true;
     return STATUS_DAMAGED;
 }

@@ -29,6 +29,7 @@ struct block_cache_counters {
     uint64_t data_miss_count;       /* The misses without roots, index pages and filter pages. */
     uint64_t read_count, read_bytes;
     uint64_t damaged_file_count; /* It rises whenever the cache sets a file's is_damaged. */
+    uint64_t failed_file;        /* The number of the file that has last caused DAMAGED. */
 };
 const struct block_cache_counters *block_cache_counters(const struct block_cache *cache);
 

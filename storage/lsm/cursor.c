@@ -17,6 +17,7 @@
 /* A key with this many versions is read like a long scan. */
 #define LONG_HISTORY_COUNT  64
 #define PORTION_BLOCK_COUNT 32
+#define UNEXPIRED_FILES_MAX 256 /* One cursor skips at most this many files of a run. */
 
 /* The indexes that are left to visit. */
 struct span {
@@ -255,6 +256,29 @@ static void prefix_set(struct lsm_cursor *cursor, uint64_t space, struct slice p
     if (slice_compare(cursor->lower, cursor->prefix) < 0) cursor->lower = cursor->prefix;
 }
 
+static bool file_may_have_expired(const struct sorted_file *file, const struct lsm_range *range) {
+    const struct listed_space part = sorted_file_space(file, range->space);
+    if (part.entry_count == part.tombstone_count) return false;
+    return part.expiry.slot_number != range->expired.slot_number ||
+           (part.expiry.value != 0 && part.expiry.value <= range->expired.value);
+}
+
+/* It skips a key range and not single files, because those may hide expired rows in older ones. */
+static void unexpired_skip(struct lsm_cursor *cursor, const struct lsm_view *view,
+                           const struct lsm_range *range) {
+    struct slice first = cursor->upper;
+    for (uint32_t age = 0; age < view->run_count; age++) {
+        const struct span files = files_in_range(cursor, &view->runs[age]);
+        for (uint32_t i = files.begin; i < files.end; i++) {
+            const struct sorted_file *file = view->runs[age].files[i];
+            if (slice_compare(file->first_key, first) >= 0) break;
+            if (i - files.begin == UNEXPIRED_FILES_MAX || file_may_have_expired(file, range))
+                first = file->first_key;
+        }
+    }
+    if (slice_compare(first, cursor->lower) > 0) cursor->lower = first;
+}
+
 struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm_range *range,
                                    struct arena *arena) {
     struct lsm_cursor *cursor = arena_alloc(arena, sizeof *cursor);
@@ -265,6 +289,7 @@ struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm
     cursor->lower = key_after(range->space, range->lower, arena);
     cursor->upper = key_after(range->space, range->upper, arena);
     if (range->prefix.size > 0) prefix_set(cursor, range->space, range->prefix);
+    if (range->expired.slot_number != 0 && !range->is_backward) unexpired_skip(cursor, view, range);
     if (slice_compare(cursor->lower, cursor->upper) >= 0) return cursor;
     cursor->runs = arena_alloc(arena, view->run_count * sizeof(struct run_cursor *));
     for (uint32_t age = 0; age < view->run_count; age++) {
@@ -341,3 +366,7 @@ bool lsm_ticket_is_served(const struct lsm *lsm, uint64_t ticket) {
 }
 
 bool lsm_may_prefetch(const struct lsm *lsm) { return block_cache_has_room(lsm_block_cache(lsm)); }
+
+uint64_t lsm_failed_file(const struct lsm *lsm) {
+    return block_cache_counters(lsm_block_cache(lsm))->failed_file;
+}

@@ -22,6 +22,8 @@ uint64_t lsm_ticket(struct lsm *lsm);
 bool lsm_ticket_is_served(const struct lsm *lsm, uint64_t ticket);
 /* Returns whether the cache has room for blocks that a caller will need only later. */
 bool lsm_may_prefetch(const struct lsm *lsm);
+/* Returns the number of the file for which a function here has last returned DAMAGED. */
+uint64_t lsm_failed_file(const struct lsm *lsm);
 
 /* Finds the versions of a key, or returns NOT_FOUND. It stops at the first version whose timestamp
  * is not above oldest_snapshot, so that it rarely reads more than one data block. */
@@ -44,6 +46,9 @@ struct lsm_range {
     bool is_long;
     /* If this is not empty, all keys of the range have it as their whole filter prefix. */
     struct slice prefix;
+    /* If this names a column, a forward cursor begins at the first file in which a newest version
+     * may have expired by this value. */
+    struct lsm_expiry expired;
 };
 struct lsm_cursor;
 /* Opens a cursor, which borrows the slices of the range. It touches no block yet. */

@@ -14,7 +14,12 @@
 
 #include "base/bytes.h"
 
-#define LSM_EXPIRY_NEVER INT64_MAX
+/* A value of a table's expiry column (row/table/expiry.h). It names the column and omits the time
+ * to live, so that it stays meaningful when either is altered. */
+struct lsm_expiry {
+    uint16_t slot_number; /* The column's slot in the row plus 1, or 0 for no column. */
+    int64_t value;        /* 0 stands for never. */
+};
 
 struct lsm_version {
     uint64_t timestamp;

@@ -5,6 +5,7 @@
  */
 #include "storage/lsm/file_writer.h"
 
+#include "row/table/expiry.h"
 #include "storage/lsm/filter_page.h"
 #include "wire/disk_task.h"
 
@@ -39,10 +40,8 @@ struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_byte
 }
 
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number) {
-    writer->file = (struct sorted_file){.number = number,
-                                        .timestamp_min = UINT64_MAX,
-                                        .expiry_us_min = LSM_EXPIRY_NEVER,
-                                        .listed = writer->listed};
+    writer->file = (struct sorted_file){
+        .number = number, .timestamp_min = UINT64_MAX, .listed = writer->listed};
     writer->first_key.size = 0;
     return &writer->file;
 }
@@ -204,6 +203,11 @@ enum status file_writer_add(struct file_writer *writer, const struct file_entry 
     note_version(writer, &entry->version, data->bytes.size - size_before);
     const bool is_due = writer->unwritten.size >= (size_t)writer->block_bytes * WRITE_BLOCK_COUNT;
     return is_due ? write_out(writer) : STATUS_OK;
+}
+
+void file_writer_note_expiry(struct file_writer *writer, struct lsm_expiry expiry) {
+    struct lsm_expiry *earliest = &writer->space.expiry;
+    if (!expiry_is_before(earliest->value, expiry.value)) *earliest = expiry;
 }
 
 enum status file_writer_finish(struct file_writer *writer, struct buffer *descriptions) {

@@ -9,11 +9,13 @@ struct task_disk;
 
 struct file_writer *file_writer_open(struct task_disk *disk, uint32_t block_bytes,
                                      struct arena *arena);
-/* Begins a file. Returns its growing description, in which the caller records the expiry. */
+/* Begins a file. Returns its growing description. */
 struct sorted_file *file_writer_begin(struct file_writer *writer, uint64_t number);
 /* Adds the next entry in the order of SORTED-FILE-2. The caller sets has_newer, but not has_older.
  * The statuses are those of the disk. */
 MUST_USE enum status file_writer_add(struct file_writer *writer, const struct file_entry *entry);
+/* Records the expiry of the row that was added last. */
+void file_writer_note_expiry(struct file_writer *writer, struct lsm_expiry expiry);
 /* Publishes a file that has entries, and appends its description for reader_slice. */
 MUST_USE enum status file_writer_finish(struct file_writer *writer, struct buffer *descriptions);
 

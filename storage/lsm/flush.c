@@ -12,6 +12,9 @@
 #define CHUNK_BYTES_MAX   ((uint64_t)MIB)
 /* A DELETE has ended if a tick adds less than one in this many to the buffer's tombstones. */
 #define DELETE_ENDED 64
+/* Skipping a tombstone costs about as much as flushing this many bytes. */
+#define SKIPPED_BYTES     16
+#define SKIPPED_COUNT_MAX ((uint64_t)2000000)
 
 /* ---- appending ---- */
 
@@ -61,6 +64,11 @@ void lsm_append(struct lsm_tree *tree, const struct lsm_entry *entry) {
     buffered_entry_write(at, entry);
 }
 
+struct slice lsm_append_borrow(struct lsm_tree *tree, const struct lsm_entry *entry) {
+    lsm_append(tree, entry);
+    return buffered_entry_value((const void *)(tree->at - buffered_entry_size(entry)));
+}
+
 bool lsm_buffer_is_empty(const struct lsm_tree *tree) { return tree->buffer == NULL; }
 
 uint64_t lsm_generation(const struct lsm_tree *tree) { return tree->generation; }
@@ -89,7 +97,7 @@ void flush_freeze(struct lsm_tree *tree) {
         list_push_last(&lsm->frozen, &tree->buffer->link);
         tree->newest_frozen = tree->buffer;
         tree->buffer = NULL;
-        tree->tombstone_count = tree->ticked_tombstone_count = 0;
+        tree->skipped_count = tree->tombstone_count = tree->ticked_tombstone_count = 0;
         memset(tree->recent_spaces, 0, sizeof tree->recent_spaces);
     }
     if (tree->newest_frozen != NULL)
@@ -121,6 +129,14 @@ void flush_on_tick(struct lsm_tree *tree) {
     if (count == 0) return;
     if (tree->lsm->room.is_tight || (tree->view_count > 0 && added <= count / DELETE_ENDED))
         tree->is_flush_wanted = true;
+}
+
+void lsm_note_unflushed_waste(struct lsm_tree *tree, uint32_t count) {
+    tree->skipped_count += MIN((uint64_t)count, tree->tombstone_count);
+    if (tree->skipped_count >
+            MIN(tree->lsm->options.buffer_bytes / SKIPPED_BYTES, SKIPPED_COUNT_MAX) &&
+        lsm_pressure(tree->lsm) == LSM_RELAXED)
+        (void)lsm_want_flush(tree);
 }
 
 void flush_discard_buffers(struct lsm_tree *tree) {

@@ -49,26 +49,46 @@ static MUST_USE enum status histories_read(struct merge_input *input, uint64_t s
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-enum status lsm_inspect_space(const struct lsm_tree *tree, uint64_t space, struct task_disk *disk,
-                              struct arena *arena, struct lsm_histories *histories_out) {
+/* The entries of the write buffers that a read merges with the files. */
+struct space_read {
+    uint64_t space;
+    struct slice buffered;
+};
+
+static MUST_USE enum status space_read(const struct lsm_tree *tree, const struct space_read *read,
+                                       struct task_disk *disk, struct arena *arena,
+                                       struct lsm_histories *histories_out) {
+    *histories_out = (struct lsm_histories){0};
+    if (read->space == 0) return STATUS_OK;
     struct arena input_arena;
     arena_open(&input_arena, arena->source, 0);
-    struct buffer entries = buffer_of(&input_arena);
+    struct sorted_run *runs = arena_array(&input_arena, struct sorted_run, tree->view_count);
+    struct merge_task merge = {
+        .chunks = &read->buffered, .chunk_count = read->buffered.size > 0, .inputs = runs};
+    for (uint32_t i = 0; i < tree->view_count; i++) {
+        const struct sorted_run files = run_of_space(tree->view[i], read->space);
+        if (files.count > 0) runs[merge.input_count++] = files;
+    }
+    struct merge_input *input = merge_input_open(&merge, disk, &input_arena);
+    enum status status = histories_read(input, read->space, arena, histories_out);
+    merge_input_close(input);
+    arena_close(&input_arena);
+    return status;
+}
+
+enum status lsm_inspect_space(const struct lsm_tree *tree, uint64_t space, struct task_disk *disk,
+                              struct arena *arena, struct lsm_histories *histories_out) {
+    struct buffer entries = buffer_of(arena);
     LIST_EACH(link, &tree->lsm->frozen) {
         const struct lsm_job *job = CONTAINER_OF(link, struct lsm_job, link);
         if (job->tree == tree) buffer_collect(job, space, &entries);
     }
     if (tree->buffer != NULL) buffer_collect(tree->buffer, space, &entries);
-    const struct slice chunk = buffer_slice(&entries);
-    struct sorted_run *runs = arena_array(&input_arena, struct sorted_run, tree->view_count);
-    struct merge_task merge = {.chunks = &chunk, .chunk_count = chunk.size > 0, .inputs = runs};
-    for (uint32_t i = 0; i < tree->view_count; i++) {
-        const struct sorted_run files = run_of_space(tree->view[i], space);
-        if (files.count > 0) runs[merge.input_count++] = files;
-    }
-    struct merge_input *input = merge_input_open(&merge, disk, &input_arena);
-    enum status status = histories_read(input, space, arena, histories_out);
-    merge_input_close(input);
-    arena_close(&input_arena);
-    return status;
+    const struct space_read read = {space, buffer_slice(&entries)};
+    return space_read(tree, &read, disk, arena, histories_out);
+}
+
+enum status lsm_inspect_files(const struct lsm_tree *tree, uint64_t space, struct task_disk *disk,
+                              struct arena *arena, struct lsm_histories *histories_out) {
+    return space_read(tree, &(struct space_read){.space = space}, disk, arena, histories_out);
 }

@@ -16,5 +16,9 @@ struct lsm_histories {
 MUST_USE enum status lsm_inspect_space(const struct lsm_tree *tree, uint64_t space,
                                        struct task_disk *disk, struct arena *arena,
                                        struct lsm_histories *histories_out);
+/* Does the same without the write buffers. */
+MUST_USE enum status lsm_inspect_files(const struct lsm_tree *tree, uint64_t space,
+                                       struct task_disk *disk, struct arena *arena,
+                                       struct lsm_histories *histories_out);
 
 #endif

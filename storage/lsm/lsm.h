@@ -108,6 +108,8 @@ struct lsm_horizon lsm_tree_horizon(const struct lsm_tree *tree);
 
 /* Copies a committed change into the write buffer, which no cursor reads. */
 void lsm_append(struct lsm_tree *tree, const struct lsm_entry *entry);
+/* Like lsm_append, but returns the copied value, which is valid until its buffer is flushed. */
+struct slice lsm_append_borrow(struct lsm_tree *tree, const struct lsm_entry *entry);
 bool lsm_buffer_is_empty(const struct lsm_tree *tree);
 /* Returns the generation of the buffer that lsm_append fills now. The first is 1. */
 uint64_t lsm_generation(const struct lsm_tree *tree);
@@ -133,7 +135,17 @@ void lsm_space_set_table(struct lsm_tree *tree, uint64_t space, uint32_t table_i
 void lsm_space_want_compaction(struct lsm_tree *tree, uint64_t space);
 /* Returns whether the key range of some file includes the key space. It reads no block. */
 bool lsm_space_has_files(const struct lsm_tree *tree, uint64_t space);
-/* Estimates the disk bytes of a key space. It reads no block. */
-uint64_t lsm_space_bytes(const struct lsm_tree *tree, uint64_t space);
+
+/* ---- scans that a flush or a compaction would shorten ---- */
+
+enum lsm_waste {
+    LSM_WASTE_DELETED,   /* The keys had only tombstones. */
+    LSM_WASTE_UNEXPIRED, /* A search for expired rows had to read them. */
+};
+/* Reports keys that a scan has read from the files, up to `last`. */
+void lsm_note_waste(struct lsm_tree *tree, const struct lsm_key *last, enum lsm_waste waste,
+                    uint32_t count, struct arena *scratch);
+/* Reports skipped tombstones that stay in memory until they are flushed. */
+void lsm_note_unflushed_waste(struct lsm_tree *tree, uint32_t count);
 
 #endif

@@ -21,7 +21,8 @@ struct current_space {
     bool is_live, is_large;
     const struct table_definition *table; /* It is NULL if the values are only copied. */
     const struct row_layout *layout;
-    bool removes_dropped, expires;
+    bool removes_dropped;
+    uint16_t expiry_slot_number; /* As in struct lsm_expiry. */
 };
 
 struct merge {
@@ -113,7 +114,9 @@ static void space_enter(struct merge *merge, uint64_t id) {
     space->table = table;
     space->layout = row_layout_of_table(table, &merge->space_arena);
     space->removes_dropped = dropped_may_be_removed(table);
-    space->expires = (table->options & TABLE_EXPIRES) != 0;
+    if ((table->options & TABLE_EXPIRES) != 0)
+        space->expiry_slot_number =
+            (uint16_t)(space->layout->columns[table->expiry_column].slot + 1);
 }
 
 /* Removes the dropped columns of a row (V8), and returns its expiry (X17). A part of such a column
@@ -125,15 +128,14 @@ static int64_t row_rewrite(struct merge *merge, struct file_entry *entry) {
     const bool is_part = row_is_part(*row);
     const bool is_valid = is_part ? key.size > STUB_KEY_SUFFIX_BYTES
                                   : stub_verify_stored(space->layout, *row) == STATUS_OK;
-    if (!is_valid) return space->expires ? EXPIRY_UNKNOWN : LSM_EXPIRY_NEVER;
+    if (!is_valid) return EXPIRY_UNKNOWN;
     if (space->removes_dropped) {
         arena_reset(&merge->row_arena);
         *row = dropped_remove(space->layout, key, *row, &merge->row_arena);
         entry->version.is_tombstone = row->size == 0;
     }
-    if (!space->expires || is_part || entry->has_newer) return LSM_EXPIRY_NEVER;
-    const int64_t value = expiry_value_of(space->layout, *row, space->table->expiry_column);
-    return value == 0 ? LSM_EXPIRY_NEVER : expiry_time_us(space->table, value);
+    if (space->expiry_slot_number == 0 || is_part || entry->has_newer) return 0;
+    return expiry_value_of(space->layout, *row, space->table->expiry_column);
 }
 
 /* ---- versions (L6) ---- */
@@ -184,14 +186,15 @@ static enum status merge_entry(struct merge *merge, struct file_entry *entry) {
     } else if (!snapshot_may_exist(&merge->task->horizon, version->timestamp, until)) {
         return STATUS_OK;
     }
-    int64_t expiry_us = LSM_EXPIRY_NEVER;
-    if (merge->space.table != NULL && !version->is_tombstone) expiry_us = row_rewrite(merge, entry);
+    struct lsm_expiry expiry = {.slot_number = merge->space.expiry_slot_number};
+    if (merge->space.table != NULL && !version->is_tombstone)
+        expiry.value = row_rewrite(merge, entry);
     if (version->is_tombstone && !older_may_have(merge->task, entry->full_key)) {
         tombstone_defer(merge, version);
         return STATUS_OK;
     }
     const enum status status = output_add(merge, entry);
-    merge->output->expiry_us_min = MIN(merge->output->expiry_us_min, expiry_us);
+    if (expiry.slot_number != 0) file_writer_note_expiry(merge->writer, expiry);
     return status;
 }
 

@@ -130,7 +130,7 @@ bool merge_input_space_reaches(const struct merge_input *input, uint64_t bytes) 
         if (source->age == 0) sum += source->entry.full_key.size + source->entry.version.value.size;
         for (uint32_t k = 0; k < source->rest.count; k++) {
             if (full_key_space(source->rest.files[k]->first_key) > space) break;
-            sum += sorted_file_space_plain_bytes(source->rest.files[k], space);
+            sum += sorted_file_space(source->rest.files[k], space).plain_bytes;
         }
     }
     for (size_t i = 0; i < input->buffer.count && sum < bytes; i++) {

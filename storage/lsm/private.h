@@ -38,6 +38,8 @@ struct lsm_file {
     uint32_t reference_count;  /* The trees, manifests and tasks that need the file (L8). */
     uint32_t tree_count;
     uint64_t live_space_count; /* The key spaces in its range when it entered its tree. */
+    uint64_t waste;            /* The work that scans have wasted in its range (SWEEP-2). */
+    bool slows_scans;          /* That work has made it due. */
     bool is_described;
     bool is_verified;     /* This process has checked it for the copy of a shard. */
     bool is_listed;       /* It was in the directory at the start, so recovery may claim it. */
@@ -121,6 +123,7 @@ struct lsm_tree {
     struct lsm_job *buffer; /* It is NULL while the buffer is empty. */
     uint64_t tombstone_count, ticked_tombstone_count; /* In the buffer, now and at the last tick. */
     uint64_t recent_spaces[RECENT_SPACES];            /* A direct-mapped cache of buffer->spaces. */
+    uint64_t skipped_count; /* How often scans have skipped the buffer's tombstones. */
     struct lsm_job *newest_frozen;
     uint64_t generation, flushed_generation;
     bool is_flush_wanted;

@@ -9,7 +9,6 @@ void sorted_file_encode(const struct sorted_file *file, struct buffer *out) {
                                 file->timestamp_max, file->space_count};
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) buffer_append_varint(out, numbers[i]);
     buffer_append_le64(out, file->fingerprint);
-    buffer_append_le64(out, (uint64_t)file->expiry_us_min);
     buffer_append_sized(out, file->first_key);
     buffer_append_sized(out, file->last_key);
     block_reference_append(out, &file->root);
@@ -18,6 +17,8 @@ void sorted_file_encode(const struct sorted_file *file, struct buffer *out) {
         buffer_append_varint(out, file->listed[i].plain_bytes);
         buffer_append_varint(out, file->listed[i].entry_count);
         buffer_append_varint(out, file->listed[i].tombstone_count);
+        buffer_append_varint(out, file->listed[i].expiry.slot_number);
+        buffer_append_varint(out, (uint64_t)file->listed[i].expiry.value);
     }
 }
 
@@ -53,7 +54,6 @@ enum status sorted_file_open(struct slice description, struct chunk_source *sour
                                  &file.timestamp_max, &file.space_count};
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) *numbers[i] = reader_varint(&reader);
     file.fingerprint = reader_u64(&reader);
-    file.expiry_us_min = (int64_t)reader_u64(&reader);
     file.first_key = reader_slice(&reader);
     file.last_key = reader_slice(&reader);
     file.root = block_reference_read(&reader);
@@ -63,6 +63,8 @@ enum status sorted_file_open(struct slice description, struct chunk_source *sour
         listed[i].plain_bytes = reader_varint(&reader);
         listed[i].entry_count = reader_varint(&reader);
         listed[i].tombstone_count = reader_varint(&reader);
+        listed[i].expiry.slot_number = (uint16_t)reader_varint(&reader);
+        listed[i].expiry.value = (int64_t)reader_varint(&reader);
     }
     if (reader.failed || reader_left(&reader) > 0 || !file_is_legal(&file)) return STATUS_CORRUPT;
 
@@ -81,22 +83,19 @@ void sorted_file_close(struct sorted_file *file, struct chunk_source *source) {
     file->listed = NULL;
 }
 
-uint64_t sorted_file_space_plain_bytes(const struct sorted_file *file, uint64_t space) {
-    if (space < full_key_space(file->first_key) || space > full_key_space(file->last_key)) return 0;
-    uint64_t unlisted_bytes = file->plain_bytes;
+struct listed_space sorted_file_space(const struct sorted_file *file, uint64_t space) {
+    if (space < full_key_space(file->first_key) || space > full_key_space(file->last_key))
+        return (struct listed_space){0};
+    struct listed_space rest = {.plain_bytes = file->plain_bytes, .entry_count = file->entry_count};
     for (uint32_t i = 0; i < file->listed_count; i++) {
-        if (file->listed[i].space == space) return file->listed[i].plain_bytes;
-        unlisted_bytes -= file->listed[i].plain_bytes;
+        if (file->listed[i].space == space) return file->listed[i];
+        rest.plain_bytes -= file->listed[i].plain_bytes;
+        rest.entry_count -= MIN(rest.entry_count, file->listed[i].entry_count);
     }
-    const uint64_t unlisted_count = file->space_count - file->listed_count;
-    return unlisted_count == 0 ? 0 : unlisted_bytes / unlisted_count;
-}
-
-uint64_t sorted_file_space_bytes(const struct sorted_file *file, uint64_t space) {
-    const uint64_t plain_bytes = sorted_file_space_plain_bytes(file, space);
-    if (plain_bytes == 0) return 0;
-    const double share = (double)plain_bytes / (double)file->plain_bytes;
-    return MAX((uint64_t)(share * (double)file->size), 1);
+    const uint64_t count = file->space_count - file->listed_count;
+    if (count == 0) return (struct listed_space){0};
+    return (struct listed_space){.plain_bytes = rest.plain_bytes / count,
+                                 .entry_count = rest.entry_count / count};
 }
 
 uint32_t sorted_run_find(const struct sorted_run *run, struct slice full_key) {

@@ -34,6 +34,7 @@ struct block_reference {
 struct listed_space {
     uint64_t space, plain_bytes;
     uint64_t entry_count, tombstone_count;
+    struct lsm_expiry expiry; /* The earliest among the newest versions. */
 };
 
 struct sorted_file {
@@ -44,8 +45,6 @@ struct sorted_file {
     uint64_t key_count;   /* It is below entry_count if the file has old versions. */
     uint64_t plain_bytes; /* The size of the data blocks before compression. */
     uint64_t timestamp_min, timestamp_max;
-    /* The earliest expiry among the rows whose definition the merge had, or LSM_EXPIRY_NEVER. */
-    int64_t expiry_us_min;
     uint64_t space_count;
     struct listed_space *listed; /* The largest key spaces, in no order. */
     uint32_t listed_count;
@@ -65,9 +64,8 @@ void sorted_file_encode(const struct sorted_file *file, struct buffer *out);
 MUST_USE enum status sorted_file_open(struct slice description, struct chunk_source *source,
                                       struct sorted_file *file_out);
 void sorted_file_close(struct sorted_file *file, struct chunk_source *source);
-/* These estimate the bytes of a key space in the file, before compression and on disk. */
-uint64_t sorted_file_space_plain_bytes(const struct sorted_file *file, uint64_t space);
-uint64_t sorted_file_space_bytes(const struct sorted_file *file, uint64_t space);
+/* Returns the figures of a key space. Those that the file does not list count as equal. */
+struct listed_space sorted_file_space(const struct sorted_file *file, uint64_t space);
 /* Returns the index of the first file whose last key is not below the full key, or run->count. */
 uint32_t sorted_run_find(const struct sorted_run *run, struct slice full_key);
 

@@ -8,9 +8,13 @@
  *     has only dropped key spaces                       It is removed without being read.
  *     hides much of the files below it                  It is pushed down.
  *     has much that is dropped, old or deleted          It is rewritten in place.
+ *     slows scans down                                  It is pushed down, or else rewritten.
  *     is one of several small neighbours                They are joined.
  *
  *   (SWEEP-1) Each remedy removes its cause or lowers a file, so an idle tree comes to rest.
+ *   (SWEEP-2) The tombstones at the head of a queue may be few, but every scan skips them. A range
+ *       is compacted when scans have wasted as much work in it as that takes, like the compactions
+ *       that LevelDB begins after too many seeks.
  */
 #include "storage/lsm/private.h"
 
@@ -25,6 +29,8 @@
 #define REPLACED_SHARE      2 /* The same for new values, which may not replace anything. */
 #define JOINED_MIN          4u
 #define JOINED_MAX          16u
+/* The waste of a deleted key. An unexpired row counts as 1, because a compaction rarely helps. */
+#define KEY_WASTE 64
 
 struct visit {
     struct lsm_tree *tree;
@@ -37,6 +43,38 @@ struct visit {
 void sweep_want(struct lsm_tree *tree) {
     tree->sweep.awaited_timestamp = 0;
     lsm_wake(tree->lsm, 0);
+}
+
+/* Makes the files above a file due, or the file itself if there are none. */
+static void waste_mark(struct lsm_tree *tree, uint32_t height, struct sorted_file *file) {
+    const struct lsm_span range = {file->first_key, file->last_key};
+    bool is_newest = true;
+    while (++height < tree->run_count) {
+        const struct sorted_run files = tree_overlap(tree, height, range);
+        for (uint32_t i = 0; i < files.count; i++) lsm_file_of(files.files[i])->slows_scans = true;
+        is_newest &= files.count == 0;
+    }
+    lsm_file_of(file)->slows_scans |= is_newest;
+    lsm_file_of(file)->waste = 0;
+    sweep_want(tree);
+}
+
+void lsm_note_waste(struct lsm_tree *tree, const struct lsm_key *last, enum lsm_waste waste,
+                    uint32_t count, struct arena *scratch) {
+    const size_t size = FULL_KEY_SPACE_BYTES + last->bytes.size;
+    uint8_t *key = arena_alloc(scratch, size), *at = key + FULL_KEY_SPACE_BYTES;
+    store_be64(key, last->space);
+    slice_copy_to(&at, last->bytes);
+    const struct lsm_span point = {{key, size}, {key, size}};
+    for (uint32_t height = 0; height < tree->run_count; height++) {
+        const struct sorted_run files = tree_overlap(tree, height, point);
+        if (files.count == 0) continue;
+        struct lsm_file *file = lsm_file_of(files.files[0]);
+        file->waste += (uint64_t)count * (waste == LSM_WASTE_DELETED ? KEY_WASTE : 1);
+        if (file->waste / KEY_WASTE >= file->sorted.entry_count)
+            waste_mark(tree, height, &file->sorted);
+        return;
+    }
 }
 
 /* Estimates the bytes of dropped key spaces. Those that the file does not list count as equal. */
@@ -127,12 +165,13 @@ static bool visit_remedy(const struct visit *visit, uint64_t live_count, struct 
     const struct sorted_file *file = visit->file;
     struct sorted_run files = {&visit->file, 1};
     bool has_floor = tree_floor(tree, visit->height, lsm_span_of(files)).files.count > 0;
-    if (has_floor && hides_much(visit) && is_settled(visit) &&
+    const bool slows_scans = lsm_file_of(visit->file)->slows_scans && is_settled(visit);
+    if (has_floor && (slows_scans || (hides_much(visit) && is_settled(visit))) &&
         compaction_push(tree, visit->height, tree->sweep.index, out))
         return true;
     uint64_t garbage_count = file->entry_count - file->key_count;
     if (!has_floor) garbage_count += file->tombstone_count;
-    bool has_garbage = lsm_file_of(visit->file)->is_stale ||
+    bool has_garbage = lsm_file_of(visit->file)->is_stale || (slows_scans && !has_floor) ||
                        dropped_bytes(visit, live_count) * visit->share >= file->plain_bytes ||
                        (garbage_count * visit->share >= file->entry_count && is_settled(visit));
     if (!has_garbage) files = small_neighbours(visit);

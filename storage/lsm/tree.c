@@ -225,7 +225,7 @@ void lsm_space_want_compaction(struct lsm_tree *tree, uint64_t space) {
         const struct sorted_run files = run_of_space(tree->view[i], space);
         for (uint32_t j = 0; j < files.count; j++)
             lsm_file_of(files.files[j])->is_stale |=
-                sorted_file_space_plain_bytes(files.files[j], space) > 0;
+                sorted_file_space(files.files[j], space).plain_bytes > 0;
     }
     job_mark_stale(tree->lsm->compaction, tree, space);
     LIST_EACH(link, &tree->lsm->frozen) {
@@ -238,16 +238,4 @@ bool lsm_space_has_files(const struct lsm_tree *tree, uint64_t space) {
     for (uint32_t i = 0; i < tree->view_count; i++)
         if (run_of_space(tree->view[i], space).count > 0) return true;
     return false;
-}
-
-uint64_t lsm_space_bytes(const struct lsm_tree *tree, uint64_t space) {
-    enum { SAMPLES = 256 };
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < tree->view_count; i++) {
-        const struct sorted_run files = run_of_space(tree->view[i], space);
-        uint32_t stride = (files.count / SAMPLES) | 1;
-        for (uint32_t j = 0; j < files.count; j += stride)
-            bytes += sorted_file_space_bytes(files.files[j], space) * MIN(stride, files.count - j);
-    }
-    return bytes;
 }

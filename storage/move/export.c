@@ -8,21 +8,20 @@
  *   (EXPORT-1) Nothing of a move is logged in the source before it gives the buckets up, so a
  *       failover or any doubt simply ends it. The controller repeats its order, and the portion
  *       starts again.
- *   (EXPORT-2) Each portion costs one pass over the shard's keys. It is as large as its share of
- *       the memory allows, so an order of any size takes about twenty passes at most.
- *   (EXPORT-3) The size of a portion is estimated from an average bucket. If the copy outgrows its
- *       share, the source starts again with half as many buckets.
+ *   (EXPORT-2) Each portion costs one pass over the shard's keys. It is at least an eighth of
+ *       the shard, so an order reads about eight times the rows that it moves, at any size.
+ *   (EXPORT-3) The size of a portion is estimated from an average bucket. If the copy reaches twice
+ *       that size, the source starts again with half as many buckets.
  */
 #include "storage/move/private.h"
 
 #include "base/planted.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/txn/bucket_use.h"
 
 #define RETRY_US        100000
 #define RETRY_FULL_US   1000000
 #define SKIPPED_DIVISOR 16 /* for throttling, 16 skipped rows count as one copied row */
-/* The memory that a row takes besides its key and its bytes, without secondary indexes. */
-#define ROW_OVERHEAD_BYTES 48
 
 static const struct machine_state states[] = {
     [EXPORT_IDLE] = {"idle", TO(EXPORT_OFFERING)},
@@ -49,7 +48,7 @@ static void export_on_copied(void *context, uint32_t table_id, const struct frag
     struct shard *shard = context;
     shard->move->export.copied_rows++;
     shard->move->export.copied_bytes +=
-        ROW_OVERHEAD_BYTES + image->key.bytes.size + image->row.size;
+        MOVE_ROW_OVERHEAD_BYTES + image->key.bytes.size + image->row.size;
     export_add_row(shard, table_id, image);
 }
 
@@ -104,8 +103,10 @@ uint64_t export_next_id(struct shard *shard) {
 
 /* ---- moving one portion of the buckets ---- */
 
-static uint64_t portion_bytes_max(const struct shard *shard) {
-    return shard->store->options.memory_bytes / MOVE_MEMORY_SHARE;
+static uint64_t portion_bytes(const struct shard *shard, uint64_t bucket_bytes) {
+    const struct bucket_set owned = ownership_owned(shard);
+    return MAX(bucket_bytes * bucket_set_count(&owned) / MOVE_SHARD_SHARE,
+               shard->store->options.memory_bytes / MOVE_MEMORY_SHARE);
 }
 
 /* Chooses up to `count` of the wanted buckets. It continues after the previous portion, so that
@@ -135,8 +136,9 @@ static void export_offer(struct shard *shard, struct effects *out) {
     if (shard->move->ledger.cession_bytes.size > 0 || !move_is_due(shard, export->not_before_us))
         return;
     uint64_t bucket_bytes = move_bucket_bytes(shard) + 1;
-    /* The margin allows for buckets that are larger than the average (EXPORT-3). */
-    uint64_t count = MAX(portion_bytes_max(shard) / 8 * 7 / bucket_bytes, (uint64_t)1);
+    const uint64_t bytes = portion_bytes(shard, bucket_bytes);
+    const uint64_t count = MAX(bytes / bucket_bytes, (uint64_t)1);
+    export->copied_bytes_max = 2 * bytes; /* EXPORT-3 */
     machine_move(&export->machine, EXPORT_OFFERING);
     export->target = export->order_target;
     export->move_id = export_next_id(shard);
@@ -176,38 +178,44 @@ void export_on_imported(struct shard *shard, const struct imported *reply) {
     if (export->stream.stored == 1) export_begin_copy(shard, reply->buckets);
 }
 
-/* Copies rows until the work budget is used up. Returns whether the copy is complete. */
-static bool export_copy_chunk(struct shard *shard) {
+/* Copies rows until the work budget is used up. Returns END when the copy is complete. */
+static enum status export_copy_chunk(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     const struct fragment_listener listener = {&export->remaining, shard, export_on_copied};
     struct fragment *fragment;
     enum status status;
     while ((status = walk_fragment(shard, &export->walk, &fragment)) == STATUS_OK) {
-        if (fragment_copy(fragment, &listener, &export->walk.rows) == STATUS_OK) return false;
+        status = fragment_copy(fragment, &listener, &export->walk.rows);
+        if (status == STATUS_NOT_CACHED) return fragments_await_tree(shard->fragments);
+        if (status != STATUS_END) return status;
         walk_end_fragment(&export->walk);
     }
-    return status == STATUS_END;
+    return status == STATUS_END ? STATUS_END : STATUS_OK;
 }
 
-static void export_copy(struct shard *shard) {
+void export_copy(struct shard *shard) {
     struct move_export *export = &shard->move->export;
     uint64_t now_us = shard->store->now_us;
+    if (export->machine.state != EXPORT_COPYING || export->stream.failure != STATUS_OK) return;
     if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
     const uint32_t chunk_rows = walk_renew(shard, &export->walk);
     export->copied_rows = 0;
-    bool is_complete = export_copy_chunk(shard);
+    const enum status status = export_copy_chunk(shard);
     /* Throttle mainly by copied rows. Skipped rows of other buckets cause no log writes. */
     uint32_t row_count = MIN(chunk_rows, export->copied_rows + chunk_rows / SKIPPED_DIVISOR);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
-    if (export->copied_bytes > portion_bytes_max(shard) && bucket_count > 1) {
+    if (export->copied_bytes > export->copied_bytes_max && bucket_count > 1) {
         export->portion_max = bucket_count / 2; /* retry with half as many buckets (EXPORT-3) */
         export->stream.failure = STATUS_TOO_LARGE;
-    } else if (is_complete) {
+    } else if (status == STATUS_END) {
         machine_move(&export->machine, EXPORT_AGING);
         export->history_start = shard->times.max_commit_timestamp;
         export->since_us = export->advanced_us = now_us;
         export->portion_max = MIN(2 * export->portion_max, (uint32_t)BUCKET_COUNT);
-    } else {
+    } else if (status == STATUS_DAMAGED) {
+        export->not_before_us = now_us + MOVE_DAMAGED_US;
+        (void)move_is_due(shard, export->not_before_us);
+    } else if (status == STATUS_OK || export->copied_rows > 0) {
         enum move_pressure own = throttle_pressure(shard);
         export->not_before_us =
             now_us + throttle_pause_us(&shard->move->throttle, MAX(own, export->stream.pressure),
@@ -270,10 +278,9 @@ void export_work(struct shard *shard, struct effects *out) {
         return;
     }
     if (machine->state == EXPORT_IDLE) export_offer(shard, out);
+    export_copy(shard);
     /* After a stream failure the target may lack changes, so no new transfer may be committed. */
-    bool is_intact = export->stream.failure == STATUS_OK;
-    if (machine->state == EXPORT_COPYING && is_intact) export_copy(shard);
-    is_intact = export->stream.failure == STATUS_OK;
+    const bool is_intact = export->stream.failure == STATUS_OK;
     if (machine->state == EXPORT_CEDING || (machine->state >= EXPORT_AGING && is_intact))
         cut_over_work(shard, out);
     if (machine->state == EXPORT_IDLE) return;

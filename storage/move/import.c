@@ -8,33 +8,22 @@
  *   (IMPORT-2) A logged record must not fail on any replica, so the primary checks each row first.
  *       The two shards may have different table definitions. The target takes every row that it can
  *       read, and lets the source wait with the others until the schema change has reached both.
- *   (IMPORT-3) An import reserves its memory against other imports of the node, but not against
- *       clients. If they take it, the import is abandoned and their writes go on.
+ *   (IMPORT-3) An import takes only as many buckets as the disk has room for, but reserves nothing.
+ *       It is abandoned when a disk of the group runs low, before clients' writes are refused.
  */
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/memory_compact.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
-/* An import leaves 1/32 of the node's memory free for clients' writes. */
-#define HEADROOM_SHARE 32
 /* How many times its size a record is assumed to take in rows and indexes. */
 #define GROWTH_FACTOR 3
 
-static void import_release(struct shard *shard, uint64_t bytes) {
-    struct move_import *import = &shard->move->import;
-    bytes = MIN(bytes, import->reserved_bytes);
-    import->reserved_bytes -= bytes;
-    shard->store->import_reserved_bytes -= bytes;
-}
-
-void import_close(struct shard *shard) {
-    shard->move->import.is_open = false;
-    import_release(shard, UINT64_MAX);
-}
+void import_close(struct shard *shard) { shard->move->import.is_open = false; }
 
 /* Tells the move's source which of its numbered messages are logged and which are applied. */
 static void import_reply(struct shard *shard, uint16_t source, uint64_t move_id, enum status status,
@@ -65,13 +54,30 @@ static void import_accept(struct shard *shard, size_t bytes) {
 
 /* ---- accepting an offer of buckets ---- */
 
-/* Returns how many buckets of this size the node has room for. */
-static uint64_t import_room(const struct shard *shard, uint64_t bucket_bytes) {
-    const struct store_common *store = shard->store;
-    uint64_t memory_bytes = store->options.memory_bytes, free_bytes = move_free_bytes(shard);
-    free_bytes -= MIN(free_bytes, store->import_reserved_bytes + memory_bytes / HEADROOM_SHARE);
-    uint64_t share_bytes = MAX(memory_bytes / MOVE_MEMORY_SHARE, bucket_bytes);
-    return MIN(free_bytes, share_bytes) / MAX(bucket_bytes, (uint64_t)1);
+static bool disks_are_low(const struct group_disks *disks) {
+    for (uint32_t i = 0; i < disks->other_count; i++)
+        if (disks->others[i].is_low) return true;
+    return disks->is_any_full || disks->own.is_low;
+}
+
+/* Returns OK if the node can take a record of this size, and BUSY if it can do so soon. */
+static enum status import_check_room(struct shard *shard, size_t pending_bytes, size_t bytes) {
+    struct move_import *import = &shard->move->import;
+    struct memory *memory = &shard->store->memory;
+    if (disks_are_low(&shard->store->disks)) return STATUS_DISK_FULL;
+    /* Allow for unapplied records and their index entries. If none is pending, only the rows must
+     * fit, because index entries may use the memory reserve as in a replicated commit. */
+    size_t needed_bytes = pending_bytes == 0 ? bytes : GROWTH_FACTOR * (pending_bytes + bytes);
+    uint32_t page_count = (uint32_t)(needed_bytes / MEMORY_PAGE_BYTES + 1);
+    if (memory_has_pages(memory, page_count, MEMORY_GROW)) {
+        import->lacks_memory = false;
+        return STATUS_OK;
+    }
+    if (!import->lacks_memory) import->lacking_turn = memory->eviction.turn;
+    import->lacks_memory = true;
+    const bool may_free =
+        memory_want_room(memory) || !memory_is_exhausted(memory, import->lacking_turn);
+    return may_free || pending_bytes > 0 ? STATUS_BUSY : STATUS_FULL;
 }
 
 /* Reduces an offer to the buckets that the shard can take now. */
@@ -82,8 +88,8 @@ static enum status import_choose(const struct shard *shard, uint64_t bucket_byte
     if (!PLANTED(KEEP_CEDED_ROWS))
         bucket_set_subtract(buckets_io, &shard->move->purge.stale); /* old rows remain (PURGE-1) */
     if (bucket_set_is_empty(buckets_io)) return STATUS_BUSY;
-    uint64_t room = import_room(shard, bucket_bytes);
-    if (room == 0) return STATUS_FULL;
+    uint64_t room = shard->store->disks.spare_bytes / MAX(bucket_bytes, (uint64_t)1);
+    if (room == 0) return STATUS_DISK_FULL;
     for (uint32_t bucket = bucket_set_next(buckets_io, 0); bucket < BUCKET_COUNT;
          bucket = bucket_set_next(buckets_io, bucket + 1)) {
         if (room == 0) bucket_set_remove(buckets_io, bucket);
@@ -109,19 +115,16 @@ static enum status import_begin(struct shard *shard, const struct import *begin,
         import_close(shard); /* A source has one move at a time, so its previous one has ended. */
     }
     if (shard_is_retiring(shard)) return STATUS_UNAVAILABLE;
-    if (shard->store->disks.is_any_full) return STATUS_DISK_FULL;
     if (import->is_open || move_is_importing(shard) || !ledger_may_append(shard))
         return STATUS_BUSY;
-    enum status status = import_choose(shard, begin->bucket_bytes, &buckets);
+    enum status status = import_check_room(shard, 0, 0);
+    if (status == STATUS_OK) status = import_choose(shard, begin->bucket_bytes, &buckets);
     if (status != STATUS_OK) return status;
-    *import =
-        (struct move_import){.source = begin->from_shard,
-                             .move_id = begin->move_id,
-                             .is_open = true,
-                             .buckets = buckets,
-                             .reserved_bytes = bucket_set_count(&buckets) * begin->bucket_bytes,
-                             .heard_us = shard->store->now_us};
-    shard->store->import_reserved_bytes += import->reserved_bytes;
+    *import = (struct move_import){.source = begin->from_shard,
+                                   .move_id = begin->move_id,
+                                   .is_open = true,
+                                   .buckets = buckets,
+                                   .heard_us = shard->store->now_us};
     ledger_append(shard, (struct record_move){.step = MOVE_STEP_BEGIN, .peer = import->source},
                   &buckets, out);
     import_accept(shard, 0);
@@ -161,24 +164,11 @@ static enum status import_check_rows(struct shard *shard, struct slice bytes, st
     return rows.failed ? STATUS_INVALID : STATUS_OK;
 }
 
-static enum status import_check_room(const struct shard *shard, size_t bytes) {
-    const struct memory *memory = &shard->store->memory;
-    size_t pending_bytes = shard->move->import.pending_bytes;
-    if (shard->store->disks.is_any_full) return STATUS_DISK_FULL;
-    /* Allow for unapplied records and their index entries. If none is pending, only the rows must
-     * fit, because index entries may use the memory reserve as in a replicated commit. */
-    size_t needed_bytes = pending_bytes == 0 ? bytes : GROWTH_FACTOR * (pending_bytes + bytes);
-    uint32_t page_count = (uint32_t)(needed_bytes / MEMORY_PAGE_BYTES + 1);
-    if (memory_has_share(memory) && memory_has_pages(memory, page_count, MEMORY_GROW))
-        return STATUS_OK;
-    return pending_bytes > 0 ? STATUS_BUSY : STATUS_FULL;
-}
-
 static enum status import_rows(struct shard *shard, struct slice rows, struct effects *out) {
     struct record record = {.kind = RECORD_IMPORT, .import = {rows}};
     if (record_size(&record) > redo_record_bytes_max(shard->store->redo)) return STATUS_INVALID;
     if (shard->participants->is_frozen) return STATUS_BUSY;
-    enum status status = import_check_room(shard, rows.size);
+    enum status status = import_check_room(shard, shard->move->import.pending_bytes, rows.size);
     if (status == STATUS_OK) status = import_check_rows(shard, rows, out->arena);
     if (status != STATUS_OK) return status;
     replica_append(shard, &record, out);
@@ -198,7 +188,6 @@ static enum status import_ready(struct shard *shard, const struct import *ready,
         ready->round <= MAX(import->move_id, shard->move->ledger.ready_round))
         return STATUS_INVALID;
     if (shard_is_retiring(shard)) return STATUS_UNAVAILABLE;
-    import_release(shard, UINT64_MAX); /* the copy is complete, so free its memory reservation */
     import->ready_position = 0;
     if (inherited_range_has_room(shard)) {
         /* This vote replaces an undecided earlier one, whose round the source has aborted. */
@@ -265,7 +254,6 @@ static void import_acknowledge(struct shard *shard, struct effects *out) {
         uint32_t place = (import->stored + 1) % MOVE_WINDOW_STEPS;
         if (import->steps[place].position > shard->log.applied) break;
         import->pending_bytes -= import->steps[place].bytes;
-        import_release(shard, import->steps[place].bytes);
         import->stored++;
     }
     if (import->stored > before)

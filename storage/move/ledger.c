@@ -17,6 +17,7 @@
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/state/rows.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/participant.h"
 
@@ -155,13 +156,23 @@ enum status move_apply_step(struct shard *shard, const struct record *record, st
     return STATUS_OK;
 }
 
+static void import_await_blocks(struct shard *shard, struct reader rest) {
+    uint32_t budget = shard_prefetch_budget(shard);
+    for (struct record_row row; budget > 0 && record_row_next(&rest, &row);)
+        shard_prefetch_row(shard, row.table_id, row.key, &budget);
+    shard_log_await_blocks(shard, budget);
+}
+
 enum status move_apply_import(struct shard *shard, const struct record *record) {
     if (fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK) return STATUS_NOT_CACHED;
-    /* A lack of memory may leave the record partly applied (STATE-LOG-3). */
+    /* A wait may leave the record partly applied (STATE-LOG-3). */
     shard->log.reach = MAX(shard->log.reach, record->position);
     struct reader rows = reader_of(record->import.rows);
     const struct shard_table *table = NULL;
-    for (struct record_row row; record_row_next(&rows, &row);) {
+    size_t *done_bytes = &shard->log.done_bytes; /* STATE-ROWS-1 */
+    if (*done_bytes > 0) (void)reader_take(&rows, *done_bytes);
+    for (struct record_row row; record_row_next(&rows, &row);
+         *done_bytes = record->import.rows.size - reader_left(&rows)) {
         if (row.timestamp > TIMESTAMP_MAX) return STATUS_CORRUPT;
         if (table == NULL || table->table_id != row.table_id)
             table = schema_find(&shard->schema, row.table_id);
@@ -175,8 +186,10 @@ enum status move_apply_import(struct shard *shard, const struct record *record) 
                                              .position = record->position};
         times_raise_max_commit(&shard->times, row.timestamp);
         enum status status = fragment_apply(table->fragment, &image);
+        if (status == STATUS_NOT_CACHED) import_await_blocks(shard, rows);
         if (status != STATUS_OK) return status;
     }
+    *done_bytes = 0;
     shard->is_collect_due = true;
     store_want_turn_end(shard->store);
     return STATUS_OK;

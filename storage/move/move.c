@@ -4,6 +4,7 @@
 
 #include "row/json/json_build.h"
 #include "row/table/dictionary_table.h"
+#include "storage/lsm/estimate.h"
 #include "storage/move/retirement.h"
 #include "storage/txn/inherited_range.h"
 
@@ -67,28 +68,25 @@ uint64_t move_bucket_bytes(struct shard *shard) {
     struct move *move = shard->move;
     if (move->measured_us != 0 && shard->store->now_us < move->measured_us + MEASURE_US)
         return move->bucket_bytes;
-    uint64_t bytes = 0, cursor = 0;
+    uint64_t bytes = 0, cold_count = 0, cursor = 0;
     const struct shard_table *table;
     while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
         if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
         if (table->layout != NULL && !table->layout->is_movable) continue;
         /* The indexes of an emptied table keep some memory, which would not move. */
         if (!fragment_is_empty(table->fragment)) bytes += fragment_used_bytes(table->fragment);
+        cold_count += fragment_cold_count(table->fragment);
     }
+    /* Searching the files for each of many tables would take too long. */
+    if (cold_count > 0)
+        bytes =
+            MAX(bytes, lsm_tree_plain_bytes(shard->tree)) + cold_count * MOVE_ROW_OVERHEAD_BYTES;
     struct bucket_set stored = ownership_owned(shard);
     bucket_set_unite(&stored, &shard->ownership.hidden);
     uint32_t count = bucket_set_count(&stored);
     move->measured_us = shard->store->now_us;
     move->bucket_bytes = count == 0 ? 0 : (bytes + count - 1) / count;
     return move->bucket_bytes;
-}
-
-uint64_t move_free_bytes(const struct shard *shard) {
-    const struct memory *memory = &shard->store->memory;
-    uint64_t bytes_max =
-        (uint64_t)(memory->page_count - memory->kept_page_count[MEMORY_GROW]) * MEMORY_PAGE_BYTES;
-    if (memory->peer_bytes_max != 0) bytes_max = MIN(bytes_max, memory->peer_bytes_max);
-    return bytes_max - MIN(bytes_max, memory->used_bytes);
 }
 
 /* ---- reports ---- */
@@ -121,7 +119,6 @@ static void move_fill_report(struct shard *shard, struct message *message, struc
         .can_retire = is_settled && bucket_set_is_empty(&owned) && retirement_is_ready(shard),
         .obstacle = (uint8_t)(is_settled ? MOVE_OBSTACLE_NONE : export->obstacle),
         .bytes_owned = move_bucket_bytes(shard) * bucket_set_count(&owned),
-        .bytes_free = move_free_bytes(shard),
         .bytes_sent = export->bytes_sent,
         .is_importing = move_is_importing(shard) || shard->log.applied < shard->move->position};
 }
@@ -209,6 +206,11 @@ void move_work(struct shard *shard, struct effects *out) {
     if (shard->ownership.version != 0) move_report(shard, out);
     if (move->export.machine.state != EXPORT_IDLE || move->import.is_open)
         throttle_begin_sample(shard);
+}
+
+void move_on_tree(struct shard *shard) {
+    purge_work(shard);
+    export_copy(shard);
 }
 
 /* ---- status ---- */

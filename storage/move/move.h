@@ -66,6 +66,8 @@ void move_on_message(struct shard *shard, const struct message *message, struct 
 bool move_on_counter(struct shard *shard, const struct message *message);
 /* Does a bounded amount of all work that is due. Every replica calls it at the end of a turn. */
 void move_work(struct shard *shard, struct effects *out);
+/* Continues the copy and the purge, while the blocks that they have requested are cached. */
+void move_on_tree(struct shard *shard);
 /* Measures commit latency, to throttle moves. Call it when all replicas have stored more log. */
 void move_on_confirmed(struct shard *shard);
 /* Returns whether the shard takes no part in a move now (SCHEDULE-2). */

@@ -13,8 +13,13 @@
 #define MOVE_SILENCE_US 3000000
 /* The send window: the most messages to a move's target that may be unacknowledged. */
 #define MOVE_WINDOW_STEPS 64
-/* Several buckets move together only if they take at most 1/16 of a node's memory (E4). */
+/* A portion is an eighth of its shard, or a sixteenth of a node's memory if that is more (E4). */
+#define MOVE_SHARD_SHARE  8
 #define MOVE_MEMORY_SHARE 16
+/* The memory that a row takes besides its key and its bytes, without secondary indexes. */
+#define MOVE_ROW_OVERHEAD_BYTES 48
+/* A pass that has met a damaged block tries it again after this time. */
+#define MOVE_DAMAGED_US 1000000
 
 /* The logged progress of bucket moves. It is the same on all replicas at one log position. The
  * owned buckets are in shard->ownership. */
@@ -43,7 +48,8 @@ struct move_purge {
     struct bucket_set stale;   /* buckets no longer owned or imported, but not yet deleted */
     struct bucket_set passing; /* the subset of `stale` that the running scan deletes */
     struct move_walk walk;
-    uint64_t generation; /* the flush that follows the scan, or 0 (PURGE-3) */
+    uint64_t generation;      /* the flush for which the purge waits, or 0 */
+    uint64_t tombstone_count; /* those that it has put into memory since the last one (PURGE-4) */
     uint64_t resume_us;
 };
 
@@ -93,7 +99,7 @@ struct move_export {
     struct move_stream stream;
     struct fragment_listener listener;
     struct move_walk walk;
-    uint64_t copied_bytes;
+    uint64_t copied_bytes, copied_bytes_max;
     uint32_t copied_rows;   /* rows sent by the current chunk of the scan */
     uint64_t history_start; /* newest commit when the copy ended; older snapshots must end first */
     uint32_t ceded_count;
@@ -123,9 +129,10 @@ struct move_import {
         size_t bytes;
     } steps[MOVE_WINDOW_STEPS];
     size_t pending_bytes;    /* the sum of those sizes */
-    uint64_t reserved_bytes; /* this move's part of store->import_reserved_bytes */
     uint64_t ready_position; /* log position of the last vote to take buckets, or 0 after a no */
     uint64_t heard_us;
+    bool lacks_memory;
+    uint64_t lacking_turn; /* the turn of eviction since which it does */
 };
 
 struct move_adopt {
@@ -161,10 +168,8 @@ bool move_is_due(struct shard *shard, uint64_t at_us);
 /* Emits a message to another shard's primary. Returns NULL if that shard has none. */
 struct message *move_message(struct shard *shard, enum message_kind kind, uint16_t to_shard,
                              struct effects *out);
-/* Returns the memory of the rows and indexes in an average bucket. */
+/* Returns the size of the rows and indexes in an average bucket. */
 uint64_t move_bucket_bytes(struct shard *shard);
-/* Returns the memory that the smallest replica could still give to rows. */
-uint64_t move_free_bytes(const struct shard *shard);
 
 /* ---- ledger.c ---- */
 
@@ -201,7 +206,7 @@ void purge_add(struct shard *shard, const struct bucket_set *buckets);
 /* Deletes the next chunk of rows of moved buckets, unless the throttling pause is running. */
 void purge_work(struct shard *shard);
 /* Returns OK if no old rows of these buckets remain. Otherwise it deletes a chunk of rows, and
- * returns END (call again) or FULL (out of memory). */
+ * returns END (call again), FULL, NOT_CACHED or DAMAGED. */
 MUST_USE enum status purge_finish(struct shard *shard, const struct bucket_set *buckets);
 
 /* ---- throttle.c ---- */
@@ -234,6 +239,8 @@ void export_open(struct shard *shard);
 void export_step_down(struct shard *shard, struct effects *out);
 void export_on_order(struct shard *shard, const struct move_buckets *order);
 void export_on_imported(struct shard *shard, const struct imported *reply);
+/* Copies the next chunk of rows, if a copy is running and may go on. */
+void export_copy(struct shard *shard);
 void export_work(struct shard *shard, struct effects *out);
 /* Ends the current move. Buckets that were not transferred stay here, and may be retried. */
 void export_end(struct shard *shard, struct effects *out);

@@ -11,18 +11,22 @@
  *   (PURGE-2) A checkpoint names the buckets that were stale when it began. Its replay may purge
  *       rows that reached the files after their bucket had returned, but then imports them again.
  *   (PURGE-3) A bucket stays stale until the sorted files have the tombstones of its rows.
+ *   (PURGE-4) The tombstone of a cold row stays in memory until it is flushed. The purge waits for
+ *       a flush whenever those take about 1% of the memory, so that they displace no hot rows.
  */
 #include "base/planted.h"
 #include "storage/move/private.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/memory_compact.h"
 
 #define PURGE_DELAY_US 100000
 /* The pause for each row while the node serves clients, and the pause when a row cannot be removed
  * yet. */
-#define PURGE_PAUSE_ROW_US   3u
-#define PURGE_RETRY_US       10000
-#define MEMORY_SHORT_PERCENT 87
+#define PURGE_PAUSE_ROW_US         3u
+#define PURGE_RETRY_US             10000
+#define MEMORY_BYTES_PER_TOMBSTONE 8192 /* PURGE-4 */
 
 enum purge_state { PURGE_CLEAN, PURGE_WAITING, PURGE_PASSING };
 
@@ -43,7 +47,7 @@ void purge_forget(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     purge->stale = (struct bucket_set){0};
     walk_reset(&purge->walk);
-    purge->generation = 0;
+    purge->generation = purge->tombstone_count = 0;
     if (purge->machine.state != PURGE_CLEAN) machine_move(&purge->machine, PURGE_CLEAN);
 }
 
@@ -77,7 +81,6 @@ static void purge_end_pass(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
     bucket_set_subtract(&purge->stale, &purge->passing);
     walk_reset(&purge->walk);
-    purge->generation = 0;
     ledger_hide(shard);
     if (bucket_set_is_empty(&purge->stale))
         machine_move(&purge->machine, PURGE_CLEAN);
@@ -85,29 +88,48 @@ static void purge_end_pass(struct shard *shard) {
         purge_wait(shard);
 }
 
-/* Removes one chunk of rows. Returns FULL or BUSY if the next row cannot be removed yet, and
- * NOT_CACHED if it waits for the LSM tree. */
-static enum status purge_chunk(struct shard *shard, enum lsm_pressure limit) {
+static enum status purge_walk(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
-    if (purge->generation == 0 && fragments_await_room(shard->fragments, limit) != STATUS_OK)
-        return STATUS_NOT_CACHED;
-    if (purge->machine.state == PURGE_WAITING) {
-        machine_move(&purge->machine, PURGE_PASSING);
-        purge->passing = purge->stale;
-    }
     (void)walk_renew(shard, &purge->walk);
     struct fragment *fragment;
     enum status status;
     while ((status = walk_fragment(shard, &purge->walk, &fragment)) == STATUS_OK) {
+        const uint64_t before = fragment_resident_count(fragment);
         status = fragment_purge(fragment, &purge->passing, shard->log.applied, &purge->walk.rows);
+        purge->tombstone_count += MAX(fragment_resident_count(fragment), before) - before;
+        if (status == STATUS_NOT_CACHED) return fragments_await_tree(shard->fragments);
         if (status != STATUS_END) return status;
         walk_end_fragment(&purge->walk);
     }
-    if (status != STATUS_END) return STATUS_OK;
-    purge->walk.is_done = true;
-    status = fragments_await_flush(shard->fragments, &purge->generation);
-    if (status == STATUS_OK) purge_end_pass(shard);
-    return status;
+    purge->walk.is_done |= status == STATUS_END;
+    return STATUS_OK;
+}
+
+static bool purge_needs_flush(const struct shard *shard) {
+    const struct move_purge *purge = &shard->move->purge;
+    return purge->walk.is_done ||
+           purge->tombstone_count > shard->store->options.memory_bytes / MEMORY_BYTES_PER_TOMBSTONE;
+}
+
+/* Removes one chunk of rows. Returns FULL, BUSY or DAMAGED if the next row cannot be removed yet,
+ * and NOT_CACHED if it waits for the LSM tree. */
+static enum status purge_chunk(struct shard *shard, enum lsm_pressure limit) {
+    struct move_purge *purge = &shard->move->purge;
+    shard->is_collect_due = true;
+    if (!purge_needs_flush(shard)) {
+        if (fragments_await_room(shard->fragments, limit) != STATUS_OK) return STATUS_NOT_CACHED;
+        if (purge->machine.state == PURGE_WAITING) {
+            machine_move(&purge->machine, PURGE_PASSING);
+            purge->passing = purge->stale;
+        }
+        const enum status status = purge_walk(shard);
+        if (!purge_needs_flush(shard)) return status;
+    }
+    if (fragments_await_flush(shard->fragments, &purge->generation) != STATUS_OK)
+        return STATUS_NOT_CACHED;
+    purge->generation = purge->tombstone_count = 0;
+    if (purge->walk.is_done) purge_end_pass(shard);
+    return STATUS_OK;
 }
 
 /* Deletion waits while the primary copies the shard here, which may bring more rows to delete. */
@@ -127,7 +149,7 @@ enum status purge_finish(struct shard *shard, const struct bucket_set *buckets) 
         return STATUS_OK;
     }
     const enum status status = purge_chunk(shard, LSM_STALLED);
-    return status == STATUS_FULL || status == STATUS_NOT_CACHED ? status : STATUS_END;
+    return status == STATUS_OK || status == STATUS_BUSY ? STATUS_END : status;
 }
 
 void purge_work(struct shard *shard) {
@@ -136,10 +158,10 @@ void purge_work(struct shard *shard) {
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
     enum status status = purge_chunk(shard, LSM_PRESSED);
     if (status == STATUS_NOT_CACHED || purge->machine.state != PURGE_PASSING) return;
-    /* Slow down for client traffic, unless memory is short and the clients need it freed. */
-    bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE &&
-                  !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT);
+    const bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE;
     uint64_t pause_us = pauses ? (uint64_t)PURGE_PAUSE_ROW_US * (store->step_rows / 2 + 1) : 0;
-    purge->resume_us = store->now_us + (status == STATUS_OK ? pause_us : PURGE_RETRY_US);
+    if (status != STATUS_OK) pause_us = status == STATUS_DAMAGED ? MOVE_DAMAGED_US : PURGE_RETRY_US;
+    if (status == STATUS_FULL) (void)memory_want_room(&store->memory);
+    purge->resume_us = store->now_us + pause_us;
     if (move_is_due(shard, purge->resume_us)) store_want_turn_end(store);
 }

@@ -4,6 +4,7 @@
 
 #include "base/deadline.h"
 #include "row/json/json_build.h"
+#include "storage/log/space.h"
 #include "storage/node/store_private.h"
 #include "wire/admin_command.h"
 
@@ -22,7 +23,6 @@ void agent_open(struct agent *agent, struct store *store) {
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;
-    agent->memory_bytes = store->common.options.memory_bytes;
     leader_open(&store->common.leader);
     unreached_open(&agent->unreached, store->common.options.node);
     CHECK(store->common.incarnation == 0);
@@ -268,7 +268,6 @@ static void agent_on_beat(struct store *store, const struct message *message, st
     if (peer != NULL && message->header.from_incarnation == peer->incarnation) {
         peer->heard_us = store->common.now_us;
         peer->suspected_us = 0;
-        if (message->beat.memory_bytes != 0) peer->memory_bytes = message->beat.memory_bytes;
     }
     agent_tell_if_ended(store, &message->header, out);
     if (message->beat.answer) return;
@@ -284,9 +283,8 @@ static void agent_beat(struct store *store, struct effects *out) {
     struct agent *agent = &store->agent;
     /* Heartbeats are aligned to the clock, so that the daemons of a host wake up together. */
     agent->beat_us = (store->common.now_us / AGENT_BEAT_US + 1) * AGENT_BEAT_US;
-    const struct beat unasked = {.answer = 1,
-                                 .memory_bytes = agent->memory_bytes,
-                                 .memory_used = store->common.memory.used_bytes};
+    struct beat unasked = {.answer = 1, .data_bytes = store_data_bytes(store)};
+    unasked.capacity_bytes = unasked.data_bytes + space_free_bytes(store->space);
     struct beat report = unasked;
     report.log_floors = directory_log_floors(store, out->arena);
     report.led_shards = store_led_shards(store, out->arena);
@@ -303,20 +301,11 @@ static void agent_beat(struct store *store, struct effects *out) {
 
 /* ---- commands of the `tessera` tool ---- */
 
-/* A lower memory limit is accepted only if the rows fill less than this percentage of it. */
-#define LIMIT_FILLED_PERCENT 80
-
 static void agent_on_limit(struct store *store, const struct message *message,
                            struct effects *out) {
-    struct agent *agent = &store->agent;
-    const uint64_t bytes = MIN(message->admin.number, (uint64_t)store->common.options.memory_bytes);
-    const bool fits = bytes >= agent->memory_bytes ||
-                      store->common.memory.used_bytes < bytes / 100 * LIMIT_FILLED_PERCENT;
-    if (fits) agent->memory_bytes = bytes;
-    /* A heartbeat applies the limit, and tells the peers and the controller. */
-    if (fits && agent->beat_us != UINT64_MAX) agent_beat(store, out);
-    effects_answer(out, message, MESSAGE_ADMIN_REPLY)->admin_reply = (struct admin_reply){
-        .nonce = message->admin.nonce, .status = fits ? STATUS_OK : STATUS_FULL};
+    store_limit_memory(store, message->admin.number);
+    effects_answer(out, message, MESSAGE_ADMIN_REPLY)->admin_reply =
+        (struct admin_reply){.nonce = message->admin.nonce, .status = STATUS_OK};
 }
 
 /* ---- dispatch ---- */

@@ -48,7 +48,6 @@ struct agent_peer {
     /* When this node last reported the peer to the controller as possibly dead. It is 0 if the peer
      * is not suspected. */
     uint64_t suspected_us;
-    uint64_t memory_bytes; /* the peer's memory for rows, or 0 before its first heartbeat */
 };
 
 struct agent {
@@ -61,9 +60,6 @@ struct agent {
     uint64_t register_us, beat_us;
     struct agent_peer peers[AGENT_PEERS_MAX];
     uint32_t peer_count;
-    /* The memory that the node offers for rows. It is less than the node has if the next start will
-     * have less (ADMIN_LIMIT_MEMORY). */
-    uint64_t memory_bytes;
     struct unreached_tracker unreached;
     /* Why the controller does not admit the daemon yet, or empty, and the revision of the
      * configuration at that time (AGENT-6). */

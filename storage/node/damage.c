@@ -64,6 +64,10 @@ static bool store_is_covered(struct store *store) {
 /* Takes the next step towards giving a replica up. Returns true if the shard no longer uses it. */
 static bool shard_give_up(struct store *store, struct shard *shard, struct effects *out) {
     if (shard->role.state == SHARD_IDLE) return true;
+    /* A primary that cannot apply its log cannot hand over, so it causes a failover. */
+    if (shard_leads(shard) && shard->log.retry_us != 0)
+        store_stop(&store->common, STOP_RESTART,
+                   "a primary needs a damaged file to apply its log, so a backup takes over");
     if (!hand_over_is_idle(shard)) return false;
     if (shard_leads(shard)) {
         const bool is_patient = store->damage.covered_beats < PATIENT_BEATS;

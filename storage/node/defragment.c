@@ -12,6 +12,7 @@
 #define PAUSE_ROW_US   2u
 #define BACKOFF_US_MIN 50000u
 #define BACKOFF_FACTOR 8u
+#define EXCESS_US      2000000u
 
 static void table_enter(struct defragment *own, uint32_t table_id) {
     own->table_id = table_id;
@@ -68,6 +69,16 @@ void defragment_on_deadline(struct store *store) {
     }
     own->begin_us = store->common.now_us;
     pass_continue(store);
+}
+
+void defragment_on_beat(struct store *store) {
+    struct defragment *own = &store->defragment;
+    struct store_common *common = &store->common;
+    if (common->options.discard_pages == NULL || memory_is_compacting(&common->memory)) return;
+    memory_discard_excess(&common->memory, &own->discard_page, common->options.discard_pages);
+    if (common->now_us < MAX(own->resume_us, own->excess_us)) return;
+    own->excess_us = common->now_us + EXCESS_US;
+    if (memory_compact_excess(&common->memory)) own->begin_us = own->resume_us = common->now_us;
 }
 
 bool defragment_make_room(struct store *store) {

@@ -13,10 +13,14 @@ struct defragment {
     /* When the running pass continues. Between passes, it is the end of the backoff after the last
      * one. */
     uint64_t resume_us;
+    uint64_t excess_us;    /* when the pages beyond the limit may be emptied again */
+    uint32_t discard_page; /* the cursor of memory_discard_excess */
 };
 
 /* Begins or continues a pass if that is due. No request may be running. */
 void defragment_on_deadline(struct store *store);
+/* Gives the memory beyond the limit back, after decided changes or a higher limit have used it. */
+void defragment_on_beat(struct store *store);
 /* Compacts a little for a log record that lacks memory. Returns false if compaction cannot help. */
 bool defragment_make_room(struct store *store);
 /* Does the same even after futile passes, if memory has changed since. It is the last resort. */

@@ -22,7 +22,7 @@
 
 #include "base/planted.h"
 #include "row/json/json_build.h"
-#include "storage/lsm/lsm.h"
+#include "storage/lsm/cursor.h"
 #include "storage/node/store_private.h"
 #include "storage/replica/replica.h"
 
@@ -31,6 +31,10 @@
 #define PROBES_NEEDED 5
 #define SHARED_FACTOR 10
 #define FORGET_BEATS  10 /* a report that is not repeated for this long is forgotten */
+/* A backlog is lasting once the time with it exceeds the time without it by five minutes. The
+ * excess has a limit, so that the verdict ends soon after the backlog. */
+#define LASTING_BEATS    (300 * 1000000 / AGENT_BEAT_US)
+#define EXCESS_BEATS_MAX (LASTING_BEATS + LASTING_BEATS / 10)
 
 /* The values of disk_report.is_damaged. */
 enum { FILES_UNCHECKED, FILES_DAMAGED, FILES_VERIFIED };
@@ -47,6 +51,7 @@ void disk_watch_open(struct store *store) {
     struct group_disk *own = &store->common.disks.own;
     bool has_host = options->node_host.size > 0;
     own->node = options->node;
+    store->common.disks.spare_bytes = UINT64_MAX;
     snprintf(own->description, sizeof own->description, "%.*s (%.*s%s%.*s)",
              (int)options->node_name.size, (const char *)options->node_name.data,
              (int)options->node_host.size, has_host ? (const char *)options->node_host.data : "",
@@ -62,11 +67,31 @@ static void disks_sum_up(struct group_disks *disks) {
 
 /* ---- the store's own disk ---- */
 
+/* A backup confirms records before it has read their rows, so slow reads would let them pile up in
+ * its memory. They count as a backlog from this share of the memory to twice as much (L9). */
+#define UNAPPLIED_MEMORY_SHARE 256
+
+static uint8_t backlog_percent(const struct store *store) {
+    const uint64_t harmless = MAX(store->common.options.memory_bytes / UNAPPLIED_MEMORY_SHARE, MIB);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard_log *log = &store->shards[i]->log;
+        if (store->shards[i]->role.state != SHARD_BACKUP || log->applied == log->confirmed)
+            continue;
+        if (log->retry_us == 0 && lsm_ticket_is_served(store->common.lsm, log->ticket)) continue;
+        const uint64_t record_bytes = log->tail.bytes / (log->tail.last + 1 - log->tail.first);
+        bytes += record_bytes * (log->confirmed - log->applied);
+    }
+    const uint64_t excess = MIN(bytes - MIN(bytes, harmless), harmless);
+    return MAX((uint8_t)(100 * excess / harmless), lsm_backlog_percent(store->common.lsm));
+}
+
 static void report_send(struct store *store, struct effects *out) {
     const struct group_disk *own = &store->common.disks.own;
     struct disk_watch *watch = &store->disk_watch;
     bool is_troubled = own->level != DISK_AMPLE || own->waited_beats >= SLOW_BEATS ||
-                       watch->recovery_probes > 0 || own->backlog_percent > 0 || own->is_damaged;
+                       watch->recovery_probes > 0 || own->backlog_percent > 0 || own->is_low ||
+                       own->is_damaged;
     if (!is_troubled && !own->is_verified && !watch->was_troubled) return;
     watch->was_troubled = is_troubled || own->is_verified;
     const uint8_t undamaged = own->is_verified ? FILES_VERIFIED : FILES_UNCHECKED;
@@ -77,6 +102,7 @@ static void report_send(struct store *store, struct effects *out) {
                                  .wait_number = own->wait_number,
                                  .has_stalled = watch->recovery_probes > 0,
                                  .backlog = own->backlog_percent,
+                                 .is_low = own->is_low,
                                  .is_damaged = own->is_damaged ? FILES_DAMAGED : undamaged,
                                  .disk_id = store->common.options.disk_id,
                                  .description = slice_of_text(own->description)};
@@ -111,8 +137,13 @@ static bool own_on_beat(struct store *store, struct effects *out) {
     own->waited_beats = still_waits ? own->waited_beats + 1 : 0;
     own->wait_number = progress.done_count;
     /* The backlog peaks before the end of each flush, so writers follow its moving average. */
-    own->backlog_percent =
-        (uint8_t)((3 * own->backlog_percent + lsm_backlog_percent(store->common.lsm)) / 4);
+    own->backlog_percent = (uint8_t)((3 * own->backlog_percent + backlog_percent(store)) / 4);
+    if (own->backlog_percent > 0) {
+        watch->throttled_beats++;
+        watch->excess_beats += watch->excess_beats < EXCESS_BEATS_MAX;
+    } else {
+        watch->excess_beats -= watch->excess_beats > 0;
+    }
     watch->sync_count = progress.sync_count;
     if (own->waited_beats == STALL_BEATS) {
         if (watch->recovery_probes == 0)
@@ -196,6 +227,7 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
     disk->description[size] = '\0';
     disk->level = MIN(report->level, DISK_EXHAUSTED);
     disk->backlog_percent = MIN(report->backlog, 100);
+    disk->is_low = report->is_low != 0;
     disk->is_damaged = report->is_damaged == FILES_DAMAGED;
     disk->is_verified = report->is_damaged == FILES_VERIFIED;
     if (disk->wait_number != report->wait_number) disk->probe_count = 0;
@@ -216,4 +248,6 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
 void disk_watch_describe(const struct store *store, struct json_builder *json) {
     json_add_text(json, "disk", store->common.disks.own.description);
     json_add_bool(json, "disk_stalled", store->disk_watch.recovery_probes > 0);
+    json_add_number(json, "throttled_us", store->disk_watch.throttled_beats * AGENT_BEAT_US);
+    json_add_bool(json, "has_lasting_backlog", store->disk_watch.excess_beats >= LASTING_BEATS);
 }

@@ -12,7 +12,9 @@ struct disk_watch {
     uint64_t sync_count; /* the syncs of the redo log at the previous heartbeat */
     /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;
-    bool was_troubled; /* the last report said that the disk was full, slow or stalled */
+    uint64_t throttled_beats; /* the heartbeats at which a backlog has slowed writers (L9) */
+    uint32_t excess_beats;    /* how far they have recently outnumbered the other heartbeats */
+    bool was_troubled;        /* the last report said that the disk was full, slow or stalled */
 };
 
 void disk_watch_open(struct store *store);

@@ -5,6 +5,7 @@ sources = files(
     'directory.c',
     'disk_watch.c',
     'drain.c',
+    'evict.c',
     'schedule.c',
     'store.c',
 )

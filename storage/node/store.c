@@ -23,6 +23,7 @@
 #include "storage/feed/feed.h"
 #include "storage/log/recovery.h"
 #include "storage/log/space.h"
+#include "storage/lsm/cursor.h"
 #include "storage/lsm/manifest.h"
 #include "storage/move/move.h"
 #include "storage/move/retirement.h"
@@ -38,11 +39,8 @@
 #include "storage/txn/participant.h"
 #include "wire/pack.h"
 
-#define MEMORY_ROWS_PERCENT 90 /* of memory_bytes; writes that need more fail with STATUS_FULL */
-#define WALL_OFFSET_US      1000000 /* how often the driver reads the wall clock for the store */
-/* Each write buffer and the block cache take these fractions of memory_bytes. */
-#define WRITE_BUFFER_SHARE 32
-#define BLOCK_CACHE_SHARE  16
+#define WALL_OFFSET_US 1000000   /* how often the driver reads the wall clock for the store */
+#define TAIL_BYTES_MAX (8 * MIB) /* of each shard */
 
 struct checkpoint_scan {
     struct store *store;
@@ -56,31 +54,34 @@ struct checkpoint_scan {
 
 static struct recovery_sink store_recovery_sink(struct store *store);
 
-size_t store_spare_bytes(size_t memory_bytes) {
-    return memory_bytes / 2 + (size_t)MEMORY_CLASS_MAX * MEMORY_PAGE_BYTES;
+static enum status store_make_room(struct shard *shard) {
+    struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    if (defragment_make_room(store)) return STATUS_END;
+    const enum status status = evict_make_room(store);
+    if (status == STATUS_NOT_CACHED) return fragments_await_tree(shard->fragments);
+    if (status == STATUS_END) return status;
+    /* This comes last, because a backup gives up snapshots for it. */
+    schedule_enter_all(store);
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (shard_make_room(store->shards[i])) return STATUS_END;
+    return defragment_insist(store) ? STATUS_END : STATUS_FULL;
 }
 
-static bool store_make_room(struct shard *shard) {
-    struct store *store = CONTAINER_OF(shard->store, struct store, common);
-    /* Compaction comes first, because the other ways give up snapshots. */
-    if (defragment_make_room(store) || shard_make_room(shard)) return true;
-    schedule_enter_all(store);
-    for (uint32_t i = 0; i < store->shard_count; i++) {
-        struct shard *other = store->shards[i];
-        if (other != shard && shard_make_room(other)) return true;
-    }
-    return defragment_insist(store);
+void store_limit_memory(struct store *store, uint64_t bytes) {
+    struct store_common *common = &store->common;
+    common->budget = budget_divide(&common->options, MIN(bytes, common->options.memory_bytes));
+    memory_set_limit(&common->memory, common->budget.row_bytes);
 }
 
 static void store_open_files(struct store_common *common) {
     const struct store_options *options = &common->options;
-    const uint64_t buffer_bytes = options->memory_bytes / WRITE_BUFFER_SHARE;
+    const uint64_t buffer_bytes = common->budget.write_buffer_bytes;
     const struct lsm_options lsm = {.source = options->source,
                                     .tag_owner = DISK_TAG_LSM,
                                     .buffer_bytes = options->write_buffer_bytes != 0
                                                         ? options->write_buffer_bytes
                                                         : buffer_bytes,
-                                    .cache_bytes = options->memory_bytes / BLOCK_CACHE_SHARE,
+                                    .cache_bytes = common->budget.block_cache_bytes,
                                     .block_bytes = options->sorted_block_bytes};
     common->lsm = lsm_open(&common->store_arena, &lsm);
     struct checkpoint_options checkpoint = {.redo = common->redo,
@@ -117,19 +118,20 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     disk_watch_open(store);
     store->defragment.progress.resume = buffer_of(&store->common.store_arena);
     uint64_t region_bytes = (uint64_t)options->memory_bytes + options->memory_spare_bytes;
-    if (region_bytes > MEMORY_REGION_BYTES_MAX)
+    if (options->memory_bytes > MEMORY_REGION_BYTES_MAX / 5 * 4)
         effects_log(out, LOG_LEVEL_WARNING,
-                    SLICE_LITERAL("a storage daemon can use only about 42 GiB of --memory, and the "
+                    SLICE_LITERAL("a storage daemon can use only about 50 GiB of --memory, and the "
                                   "rest stays unused. Run more storage daemons on this host."));
-    uint64_t rows_percent = options->memory_bytes * MEMORY_ROWS_PERCENT / MAX(region_bytes, 1u);
-    if (memory_open(&store->common.memory, options->memory, region_bytes,
-                    100 - (uint32_t)rows_percent) != STATUS_OK) {
+    if (memory_open(&store->common.memory, options->memory, region_bytes, 0) != STATUS_OK) {
         store->common.stop_reason =
             "there is too little memory for rows. Start this node with a larger --memory.";
         effects_stop(out, store->common.stop_reason);
         return store;
     }
-    struct redo_options redo = {.segment_bytes = options->log_segment_bytes,
+    store_limit_memory(store, options->memory_bytes);
+    evict_open(store);
+    struct redo_options redo = {.buffer_bytes = store->common.budget.redo_buffer_bytes,
+                                .segment_bytes = options->log_segment_bytes,
                                 .held_bytes = options->log_held_bytes,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
@@ -209,21 +211,12 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
         store->shards[at] = store->shards[at - 1];
     store->shards[at] = shard;
     store->common.even_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
+    store->common.tail_bytes = store->common.options.tail_bytes;
+    if (store->common.tail_bytes == 0)
+        store->common.tail_bytes =
+            MIN(store->common.budget.tail_bytes / store->shard_count, TAIL_BYTES_MAX);
     schedule_enter(store, shard);
     return shard;
-}
-
-/* Counts the other nodes of the group. Each may lead some shards and accept rows that this node
- * must also store, so the memory reserve depends on their number (ROWS-MEMORY-6). */
-static void store_count_peers(struct store *store, uint16_t group) {
-    const struct cluster_configuration *configuration = store->common.configuration;
-    uint32_t peer_count = 0;
-    for (uint32_t i = 0; i < configuration->node_count; i++) {
-        const struct configuration_node *node = &configuration->nodes[i];
-        peer_count += node->role == ROLE_STORAGE && node->group == group &&
-                      node->node != store->common.options.node;
-    }
-    store->common.memory.peer_count = peer_count;
 }
 
 void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
@@ -232,7 +225,6 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
         configuration_node_find(configuration, store->common.options.node);
     CHECK(own != NULL);
     store->common.configuration = configuration;
-    store_count_peers(store, own->group);
     for (uint32_t i = 0; i < configuration->shard_count; i++) {
         const struct configuration_shard *entry = &configuration->shards[i];
         if (entry->group != own->group) continue;
@@ -264,39 +256,28 @@ struct slice store_led_shards(const struct store *store, struct arena *arena) {
     return buffer_slice(&led);
 }
 
-static bool store_has_in_sync(const struct store *store, uint16_t node) {
+uint64_t store_data_bytes(const struct store *store) {
+    const struct lsm_disk_usage usage = lsm_disk_usage(store->common.lsm);
+    uint64_t bytes = usage.live_bytes + usage.buffered_bytes;
     for (uint32_t i = 0; i < store->shard_count; i++)
-        if (configuration_replica_find(&store->shards[i]->configured, node) != NULL) return true;
-    return false;
-}
-
-/* Limits row memory to that of the smallest node in the group, because each stores all rows
- * (ROWS-MEMORY-8). A joining node that is too small is ignored, so that it cannot stop
- * writes. */
-static void store_limit_rows(struct store *store) {
-    struct memory *memory = &store->common.memory;
-    uint64_t least_bytes = store->agent.memory_bytes;
-    const bool is_limited = least_bytes < store->common.options.memory_bytes;
-    memory->peer_bytes_max = is_limited ? least_bytes / 100 * MEMORY_ROWS_PERCENT : 0;
-    for (uint32_t i = 0; i < store->agent.peer_count; i++) {
-        const struct agent_peer *peer = &store->agent.peers[i];
-        if (peer->memory_bytes == 0 || peer->memory_bytes >= least_bytes) continue;
-        if (peer->memory_bytes < memory->used_bytes && !store_has_in_sync(store, peer->node))
-            continue;
-        least_bytes = peer->memory_bytes;
-        memory->peer_bytes_max = least_bytes / 100 * MEMORY_ROWS_PERCENT;
-    }
+        bytes += copy_fetch_received_bytes(store->shards[i]);
+    return bytes;
 }
 
 void store_on_beat(struct store *store, struct effects *out) {
     if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
     schedule_enter_all(store);
-    store_limit_rows(store);
+    defragment_on_beat(store);
     damage_on_beat(store, out);
     disk_watch_on_beat(store, out);
     for (uint32_t i = 0; i < store->shard_count; i++) retirement_on_beat(store->shards[i], out);
     for (uint32_t i = 0; i < store->shard_count; i++) compare_on_beat(store->shards[i], out);
-    for (uint32_t i = 0; i < store->shard_count; i++) shard_copy_on_beat(store->shards[i]);
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        shard_copy_on_beat(store->shards[i]);
+        shard_collect_on_beat(store->shards[i]);
+        shard_warm_up_on_beat(store->shards[i]);
+        warm_keys_on_beat(store->shards[i], out);
+    }
 }
 
 /* ---- checkpoints and disk space ---- */
@@ -393,6 +374,8 @@ static void store_on_space(struct store *store, const struct event *event, struc
     space_on_measured(store->space, event, out);
     disk_watch_set_level(store, space_level(store->space), out);
     store->common.disks.is_own_low = space_is_low(store->space);
+    store->common.disks.spare_bytes = space_spare_bytes(store->space);
+    store->common.disks.own.is_low = store->common.disks.spare_bytes == 0;
     if (space_has_plan(store->space)) store_want_turn_end(&store->common);
 }
 
@@ -641,8 +624,11 @@ static void store_on_log_moved(struct store *store, struct effects *out) {
 /* Retries all work that waits for the LSM trees. */
 static void store_wake_tree_waiters(struct store *store, struct effects *out) {
     store->pressure = LSM_RELAXED;
+    /* A full block cache serves only the first attempt, so the shards take turns (LSM-CURSOR-2). */
+    if (lsm_ticket_is_served(store->common.lsm, UINT64_MAX)) store->first_woken++;
     for (uint32_t i = 0; i < store->shard_count; i++) {
-        struct shard *shard = store->shards[i];
+        struct shard *shard =
+            store->shards[((uint64_t)store->first_woken + i) % store->shard_count];
         if (!fragments_take_waiting(shard->fragments)) continue;
         schedule_enter(store, shard);
         shard_on_tree(shard, out);
@@ -722,6 +708,7 @@ static void store_step_recovered(struct store *store, const struct event *event,
         UNREACHABLE(); /* a storage daemon never uses the configuration store */
     }
     store_on_log_moved(store, out);
+    evict_end_step(store, event, out);
     store_end_step(store, out);
 }
 
@@ -756,6 +743,8 @@ static void store_step_recovering(struct store *store, const struct event *event
     if (store->common.is_recovered) {
         store_end_step(store, out);
     } else if (store->common.stop_reason == NULL && store->directory.damage == NULL) {
+        evict_end_step(store, event, out);
+        defragment_on_deadline(store);
         lsm_end_step(store->common.lsm, store->common.now_us, out);
         effects_deadline(out, recovery_deadline_us(store->recovery));
     }
@@ -792,17 +781,20 @@ static bool is_index_table(struct slice definition) {
            fragment_is_index_table(head.options, head.name);
 }
 
-/* Returns the number of rows in the shard's tables, without the dictionary and the index tables. It
- * reads one counter for each table. */
-static uint64_t shard_row_count(const struct shard *shard) {
-    uint64_t count = 0, cursor = 0;
+/* Adds the number of rows in the shard's tables, without the dictionary and the index tables, and
+ * an estimate of those in memory. It reads two counters for each table. */
+static void describe_rows(const struct shard *shard, struct json_builder *json) {
+    uint64_t count = 0, resident_count = 0, cursor = 0;
     const struct shard_table *table;
     while ((table = map_next(&shard->schema.tables, &cursor, NULL)) != NULL) {
         if (table->is_dropped || table_id_is_dictionary(table->table_id)) continue;
-        if (!is_index_table(schema_definition_of(&shard->schema, table)))
-            count += fragment_row_count(table->fragment);
+        if (is_index_table(schema_definition_of(&shard->schema, table))) continue;
+        count += fragment_row_count(table->fragment);
+        resident_count +=
+            MIN(fragment_row_count(table->fragment), fragment_resident_count(table->fragment));
     }
-    return count;
+    json_add_number(json, "rows", count);
+    json_add_number(json, "resident_rows", resident_count);
 }
 
 static void shard_describe(struct shard *shard, struct json_builder *shards) {
@@ -816,7 +808,7 @@ static void shard_describe(struct shard *shard, struct json_builder *shards) {
     json_add_number(&json, "term", shard->term);
     json_add_number(&json, "version", shard->version);
     json_add_number(&json, "primary", shard->configured.primary);
-    json_add_number(&json, "rows", shard_row_count(shard));
+    describe_rows(shard, &json);
     json_add_number(&json, "appended", log->appended);
     json_add_number(&json, "persisted", log->kept);
     json_add_number(&json, "synced", log->synced);
@@ -872,13 +864,13 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_number(json, "revision", store->agent.revision);
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
-    json_add_number(json, "memory_bytes", store->agent.memory_bytes);
+    json_add_number(json, "memory_bytes", store->common.budget.total_bytes);
+    evict_describe(store, json);
     describe_allocations(&store->common.memory, json);
     if (store->recovery != NULL) {
         struct recovery_totals totals = recovery_totals(store->recovery);
         json_add_number(json, "recovery_read_bytes", totals.read_bytes);
         json_add_number(json, "recovery_file_bytes", totals.file_bytes);
-        json_add_number(json, "recovery_loaded_rows", store->common.loaded_rows);
         json_add_number(json, "recovery_records", totals.record_count);
     }
     redo_describe(store->common.redo, json);

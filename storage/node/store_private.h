@@ -9,6 +9,7 @@
 #include "storage/node/directory.h"
 #include "storage/node/disk_watch.h"
 #include "storage/node/drain.h"
+#include "storage/node/evict.h"
 #include "storage/node/schedule.h"
 #include "storage/shard/shard.h"
 
@@ -24,12 +25,14 @@ struct store {
     struct directory directory;
     struct disk_watch disk_watch;
     struct drain drain;
+    struct evict evict;
     struct schedule schedule;
     struct space *space;
     struct shard *shards[SHARDS_MAX]; /* sorted by shard id */
     uint32_t shard_count;
     uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
     enum lsm_pressure pressure;       /* the highest since the waiting work was last retried */
+    uint32_t first_woken;             /* selects the shard whose work is retried first */
     struct checkpoint_scan *checkpoint_scan;
     struct recovery *recovery; /* NULL once recovery has finished */
     uint64_t damaged_file;     /* a sorted file that recovery has found damaged or missing, or 0 */
@@ -44,6 +47,10 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
 void store_on_peer(struct store *store, const struct peer *peer, struct effects *out);
 /* Does the periodic work that needs no timer of its own. The agent calls it with each heartbeat. */
 void store_on_beat(struct store *store, struct effects *out);
+/* Changes the budget of memory. It cannot exceed the one of the start. */
+void store_limit_memory(struct store *store, uint64_t bytes);
+/* Returns the disk space that the rows take. */
+uint64_t store_data_bytes(const struct store *store);
 /* Encodes the shards of which this node is the serving primary, for a heartbeat (wire/member.h). */
 struct slice store_led_shards(const struct store *store, struct arena *arena);
 /* Returns the shard with this id, or NULL if this store has none. */

@@ -436,12 +436,17 @@ const struct lsm_manifest *copy_fetch_files(const struct shard *shard) {
     return fetch == NULL || backup_replica_follows_log(shard) ? NULL : fetch->kept;
 }
 
-void copy_fetch_describe(const struct shard *shard, struct json_builder *json) {
+uint64_t copy_fetch_received_bytes(const struct shard *shard) {
     const struct copy_fetch *fetch = shard->following->fetch;
-    if (fetch == NULL) return;
+    if (fetch == NULL) return 0;
     uint64_t bytes = fetch->attempt.ready_bytes;
     for (uint32_t i = 0; i < COPY_LANES; i++)
         if (fetch->lanes[i].file != NULL) bytes += fetch->lanes[i].offset;
-    json_add_number(json, "copy_bytes", fetch->attempt.file_bytes);
-    json_add_number(json, "copy_received_bytes", bytes);
+    return bytes;
+}
+
+void copy_fetch_describe(const struct shard *shard, struct json_builder *json) {
+    if (shard->following->fetch == NULL) return;
+    json_add_number(json, "copy_bytes", shard->following->fetch->attempt.file_bytes);
+    json_add_number(json, "copy_received_bytes", copy_fetch_received_bytes(shard));
 }

@@ -18,6 +18,7 @@ void copy_fetch_work(struct shard *shard, struct effects *out);
 MUST_USE enum status copy_fetch_next_item(struct shard *shard, struct item *item_out);
 /* Returns the files of an unfinished copy that are on the disk, or NULL (COPY-FETCH-2). */
 const struct lsm_manifest *copy_fetch_files(const struct shard *shard);
+uint64_t copy_fetch_received_bytes(const struct shard *shard);
 void copy_fetch_describe(const struct shard *shard, struct json_builder *json);
 /* Frees everything. No disk operation may be running. */
 void copy_fetch_close(struct shard *shard);

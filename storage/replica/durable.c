@@ -45,11 +45,19 @@ bool durable_covers(const struct shard *shard, uint64_t position) {
     return position <= shard->replication->durable || PLANTED(TRUST_UNSYNCED);
 }
 
-void durable_sync_early(struct shard *shard) {
-    if (shard->configured.durability != DURABILITY_REPLICATED) return;
-    if (PLANTED(TRUST_UNSYNCED)) return;
+static void sync_appended(struct shard *shard) {
     shard->replication->urgent = shard->log.appended;
     redo_sync_early(shard->store->redo, shard->id, shard->log.appended);
+}
+
+void durable_sync_early(struct shard *shard) {
+    if (shard->configured.durability == DURABILITY_REPLICATED && !PLANTED(TRUST_UNSYNCED))
+        sync_appended(shard);
+}
+
+void durable_confirm_early(struct shard *shard) {
+    if (shard->configured.durability == DURABILITY_SYNC || replica_is_alone(shard))
+        sync_appended(shard);
 }
 
 /* Copies the only field of variable size that these kinds of message have. */

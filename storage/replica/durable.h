@@ -30,6 +30,8 @@ bool durable_covers(const struct shard *shard, uint64_t position);
 /* Makes all replicas sync the records appended so far at once, instead of within 10 ms. The request
  * travels with the last record, so call this in the step that appends it. */
 void durable_sync_early(struct shard *shard);
+/* Lets the PART record that was just appended be confirmed without waiting for a periodic sync. */
+void durable_confirm_early(struct shard *shard);
 /* Sends a copy of the message once the log is durable up to `position`. If too many wait, a reply
  * becomes a BUSY refusal, and a commit decision for another shard (COMPLETE) is dropped. */
 void durable_send(struct shard *shard, const struct message *message, uint64_t position,

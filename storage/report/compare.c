@@ -1,6 +1,6 @@
 /* compare.c: the background comparison of a shard's replicas by checksums (R11).
  *
- * The primary walks through all rows in key order, one small range in each heartbeat. It hashes the
+ * The primary walks through all rows in key order, one small range at a time. It hashes the
  * range in one step, and sends the checksums with its applied log position to the in-sync backups.
  * Each backup hashes the same range at the moment when it has applied exactly that position.
  * Percona's pt-table-checksum compares replicas in the same way. It needs no snapshot and no log
@@ -16,6 +16,10 @@
  *       more entries, because it may have more tombstones in the range.
  *   (COMPARE-4) A difference stays in the status until a whole pass has found none on that backup,
  *       or until the backup has restarted or left the in-sync set.
+ *   (COMPARE-5) Cold rows are hashed in the block cache and stay cold. The primary ends a range at
+ *       the first block that it lacks. A backup reads the whole range without holding up its log,
+ *       so the primary may have to repeat the range at a later position.
+ *   (COMPARE-6) Each heartbeat allows one range, and further ones up to a number of bytes.
  */
 #include "storage/report/compare.h"
 
@@ -23,6 +27,7 @@
 #include "row/json/json_build.h"
 #include "storage/move/move.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/state/message.h"
 #include "storage/txn/participant.h"
 
@@ -32,6 +37,11 @@
 #define BACKUP_FACTOR   4  /* a backup replica's budget is larger, as it may have more tombstones */
 #define ENTRY_BYTES     12 /* a table id and its checksum */
 #define ATTEMPTS_MAX    5  /* a key range is skipped after this many failed comparisons */
+/* A heartbeat allows this many bytes for each row of a step, which gives a daemon 10 MiB a second.
+ * Each examined entry and each table counts as some bytes too. */
+#define BEAT_BYTES_PER_ROW 1024
+#define ENTRY_COST_BYTES   128
+#define TABLE_COST_BYTES   16384
 /* A comparison of all rows begins this long after the primary or the in-sync set has changed. */
 #define SETTLE_US 5000000
 #define REMEDY    "Rebuild the wrong replica: see docs/operating/disks.md."
@@ -39,18 +49,24 @@
 struct compared_backup {
     struct configuration_replica replica;
     bool has_answered; /* whether this backup has compared the current key range */
+    bool is_reading;   /* whether it is reading that range from its disk */
     /* Whether its rows differ from the primary's, whether this pass saw that, and in which
      * table. */
     bool differs, differs_in_pass;
     uint32_t table_id;
 };
 
+enum disk_wait { WAITS_NOT, WAITS_AS_PRIMARY, WAITS_AS_BACKUP };
+
 struct comparison {
     /* On a primary, the request to compare the current key range, or NULL between two passes. On a
      * backup, the request that waits until the log is applied up to its position. */
     const struct message *request;
     struct arena request_arena;
-    uint32_t term, version; /* the configuration for which `backups` was listed */
+    enum disk_wait disk_wait; /* whether that request waits for blocks */
+    uint64_t request_id;      /* the last one that this primary has used */
+    size_t beat_bytes_left;   /* COMPARE-6 */
+    uint32_t term, version;   /* the configuration for which `backups` was listed */
     struct compared_backup backups[GROUP_NODES_MAX];
     uint32_t backup_count;
     uint32_t attempt_count;
@@ -70,6 +86,7 @@ void compare_close(struct comparison *comparison) { arena_close(&comparison->req
 
 /* Replaces the saved request by a copy of `request`, which may be NULL but must not alias it. */
 static void request_keep(struct comparison *comparison, const struct message *request) {
+    comparison->disk_wait = WAITS_NOT;
     arena_reset(&comparison->request_arena);
     comparison->request =
         request == NULL ? NULL : message_copy(&comparison->request_arena, request);
@@ -83,6 +100,7 @@ struct walk {
     /* The range to hash. If the budget ends first, the walk moves the end to where it stopped. */
     struct compare range;
     size_t rows_left, bytes_left;
+    size_t cost_bytes;
     struct buffer checksums;
 };
 
@@ -98,12 +116,13 @@ static uint64_t batch_hash(struct walk *walk, const struct fragment *fragment,
     }
     walk->rows_left -= MIN(walk->rows_left, (size_t)batch->examined + batch->chain_work);
     walk->bytes_left -= MIN(walk->bytes_left, batch->bytes);
+    walk->cost_bytes += batch->bytes + (size_t)batch->examined * ENTRY_COST_BYTES;
     return checksum;
 }
 
-/* Hashes one table's part of the range. Returns the key at which the budget ended, or an empty
- * slice if that part is complete. */
-static struct slice walk_table(struct walk *walk, const struct shard_table *table) {
+/* Hashes one table's part of the range. *last_out gets the last key that is done, if any. */
+static enum scan_result walk_table(struct walk *walk, const struct shard_table *table,
+                                   struct slice *last_out) {
     const struct compare *range = &walk->range;
     bool has_end = table->table_id == range->last_table && range->last.size > 0;
     struct fragment_scan scan = {.fragment = table->fragment,
@@ -111,6 +130,7 @@ static struct slice walk_table(struct walk *walk, const struct shard_table *tabl
                                  .want = SCAN_VISIBLE,
                                  .range_flags = RANGE_LOWER_NONE | (has_end ? 0 : RANGE_UPPER_NONE),
                                  .has_parts = true,
+                                 .is_long = true,
                                  .upper = range->last,
                                  .view = {SNAPSHOT_DECIDED, WRITER_NONE, UINT32_MAX, false},
                                  .resume = table->table_id == range->first_table ? range->after
@@ -135,11 +155,12 @@ static struct slice walk_table(struct walk *walk, const struct shard_table *tabl
     store_le64(entry + 4, checksum);
     if (range->row_count > row_count)
         buffer_append(&walk->checksums, slice_of(entry, sizeof entry));
-    return result == SCAN_MORE ? scan.resume : SLICE_EMPTY;
+    *last_out = scan.resume;
+    return result;
 }
 
-/* Hashes the range. Returns false if the budget ended before the range did. */
-static bool walk_range(struct walk *walk) {
+/* Hashes the range. Unless it returns SCAN_END, it has shortened the range. */
+static enum scan_result walk_range(struct walk *walk) {
     struct shard_schema *schema = &walk->shard->schema;
     struct compare *range = &walk->range;
     range->row_count = 0;
@@ -148,17 +169,29 @@ static bool walk_range(struct walk *walk) {
     const struct shard_table *table = schema_next(schema, range->first_table);
     while (table != NULL && table->table_id <= range->last_table) {
         uint32_t table_id = table->table_id;
-        struct slice stop = walk_table(walk, schema_find(schema, table_id));
-        if (stop.size == 0 && table_id == range->last_table) break;
+        struct slice last;
+        const enum scan_result result = walk_table(walk, schema_find(schema, table_id), &last);
+        if (result != SCAN_END) {
+            range->last_table = last.size > 0 ? table_id : table_id - 1;
+            range->last = last;
+            return result;
+        }
+        if (table_id == range->last_table) break;
         walk->rows_left -= MIN(walk->rows_left, (size_t)TABLE_ROWS);
-        if (stop.size > 0 || walk->rows_left == 0 || walk->bytes_left == 0) {
+        walk->cost_bytes += TABLE_COST_BYTES;
+        if (walk->rows_left == 0 || walk->bytes_left == 0) {
             range->last_table = table_id;
-            range->last = stop;
-            return false;
+            range->last = SLICE_EMPTY;
+            return SCAN_MORE;
         }
         table = schema_next(schema, table_id + 1);
     }
-    return true;
+    return SCAN_END;
+}
+
+static bool range_is_empty(const struct compare *range) {
+    if (range->last_table != range->first_table) return range->last_table < range->first_table;
+    return range->last.size > 0 && slice_equal(range->last, range->after);
 }
 
 /* Returns whether the rows contain no change after the applied position (COMPARE-1). The caller
@@ -202,17 +235,20 @@ static struct compared backup_compare(struct shard *shard, const struct message 
                         .rows_left =
                             BACKUP_FACTOR * ((size_t)shard->store->even_rows / 2 + TABLE_ROWS),
                         .bytes_left = BACKUP_FACTOR * RANGE_BYTES_MAX};
-    bool is_whole = walk_range(&walk);
-    if (!is_whole && walk.range.row_count <= theirs->row_count)
+    const enum scan_result result = walk_range(&walk);
+    if (result == SCAN_MUST_READ)
+        return (struct compared){.status = (uint8_t)fragments_await_tree(shard->fragments)};
+    if (result == SCAN_DAMAGED ||
+        (result == SCAN_MORE && walk.range.row_count <= theirs->row_count))
         return (struct compared){.status = STATUS_BUSY};
     struct slice ours = buffer_slice(&walk.checksums);
     if (slice_equal(ours, theirs->checksums)) return (struct compared){.status = STATUS_OK};
     return (struct compared){STATUS_CORRUPT, first_difference(ours, theirs->checksums)};
 }
 
-static void backup_answer(struct shard *shard, const struct message *request, struct effects *out) {
+static void backup_answer(struct shard *shard, const struct message *request,
+                          struct compared compared, struct effects *out) {
     struct comparison *comparison = shard->comparison;
-    const struct compared compared = backup_compare(shard, request, out->arena);
     shard_answer(shard, request, MESSAGE_COMPARED, out)->compared = compared;
     if (compared.status != STATUS_CORRUPT) return;
     uint64_t now_us = shard->store->now_us, pause_us = shard->store->options.compare_pause_us;
@@ -224,24 +260,43 @@ static void backup_answer(struct shard *shard, const struct message *request, st
     effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
 
+static bool log_is_exactly_at(const struct shard_log *log, uint64_t position) {
+    return log->applied == position && log->confirmed == position;
+}
+
 void compare_on_compare(struct shard *shard, const struct message *message, struct effects *out) {
     const struct shard_log *log = &shard->log;
     uint64_t position = message->compare.position;
     if (shard->role.state != SHARD_BACKUP || message->header.term != shard->term) return;
-    if (log->applied < position) {
-        request_keep(shard->comparison, message);
-        shard->compare_position = position;
-    } else if (log->applied == position && log->confirmed == position) {
-        backup_answer(shard, message, out);
-    } else {
-        shard_answer(shard, message, MESSAGE_COMPARED, out)->compared.status = STATUS_BUSY;
+    if (log->applied >= position && !log_is_exactly_at(log, position)) {
+        backup_answer(shard, message, (struct compared){.status = STATUS_BUSY}, out);
+        return;
     }
+    request_keep(shard->comparison, message);
+    shard->compare_position = position;
+    if (log->applied == position) compare_on_applied(shard, out);
 }
 
 void compare_on_applied(struct shard *shard, struct effects *out) {
+    struct comparison *comparison = shard->comparison;
     CHECK(shard->log.applied == shard->compare_position);
     shard->compare_position = 0;
-    backup_answer(shard, shard->comparison->request, out);
+    const struct compared compared = backup_compare(shard, comparison->request, out->arena);
+    backup_answer(shard, comparison->request, compared, out);
+    if (compared.status == STATUS_NOT_CACHED)
+        comparison->disk_wait = WAITS_AS_BACKUP;
+    else
+        request_keep(comparison, NULL);
+}
+
+static void backup_on_tree(struct shard *shard, struct effects *out) {
+    const struct message *request = shard->comparison->request;
+    struct compared compared = backup_compare(shard, request, out->arena);
+    if (compared.status == STATUS_NOT_CACHED) return;
+    /* If the log has moved on, the walk has only filled the cache (COMPARE-1). */
+    if (!log_is_exactly_at(&shard->log, request->compare.position))
+        compared = (struct compared){.status = STATUS_BUSY};
+    backup_answer(shard, request, compared, out);
     request_keep(shard->comparison, NULL);
 }
 
@@ -287,6 +342,21 @@ static void primary_follow_configuration(struct shard *shard) {
     request_keep(comparison, NULL);
 }
 
+/* Remembers a range whose first row cannot be read. After damage, its table is skipped. */
+static void primary_hold(struct shard *shard, const struct compare *range,
+                         enum scan_result result) {
+    struct comparison *comparison = shard->comparison;
+    const struct message unsent = {.header.kind = MESSAGE_COMPARE,
+                                   .compare = {.first_table = range->first_table,
+                                               .after = range->after,
+                                               .last_table = range->first_table}};
+    request_keep(comparison, &unsent);
+    if (result == SCAN_DAMAGED)
+        comparison->attempt_count = ATTEMPTS_MAX;
+    else if (fragments_await_tree(shard->fragments) == STATUS_NOT_CACHED)
+        comparison->disk_wait = WAITS_AS_PRIMARY;
+}
+
 /* Hashes the next key range, which starts after the key `after`, and sends it to the backup
  * replicas. */
 static void primary_send(struct shard *shard, uint32_t table_id, struct slice after,
@@ -300,16 +370,23 @@ static void primary_send(struct shard *shard, uint32_t table_id, struct slice af
                                   .last_table = UINT32_MAX},
                         .rows_left = shard->store->even_rows / 2 + 1,
                         .bytes_left = RANGE_BYTES_MAX};
-    (void)walk_range(&walk);
+    const enum scan_result result = walk_range(&walk);
+    for (uint32_t i = 0; i < comparison->backup_count; i++)
+        comparison->backups[i].has_answered = comparison->backups[i].is_reading = false;
+    if (range_is_empty(&walk.range)) {
+        primary_hold(shard, &walk.range, result);
+        return;
+    }
+    comparison->beat_bytes_left -= MIN(comparison->beat_bytes_left, walk.cost_bytes);
+    comparison->request_id = MAX(comparison->request_id + 1, shard->store->now_us);
     walk.range.checksums = buffer_slice(&walk.checksums);
     comparison->attempt_count++;
     struct message *message = NULL;
     for (uint32_t i = 0; i < comparison->backup_count; i++) {
         struct compared_backup *backup = &comparison->backups[i];
-        backup->has_answered = false;
         message = shard_message(shard, MESSAGE_COMPARE, backup->replica.node, shard->id, out);
         message->header.to_incarnation = backup->replica.incarnation;
-        message->header.request_id = shard->store->now_us;
+        message->header.request_id = comparison->request_id;
         message->compare = walk.range;
     }
     request_keep(comparison, message);
@@ -324,13 +401,24 @@ static void primary_end_pass(struct shard *shard) {
     request_keep(comparison, NULL);
 }
 
+static bool all_have_answered(const struct comparison *comparison) {
+    for (uint32_t i = 0; i < comparison->backup_count; i++)
+        if (!comparison->backups[i].has_answered) return false;
+    return true;
+}
+
+static bool any_is_reading(const struct comparison *comparison) {
+    for (uint32_t i = 0; i < comparison->backup_count; i++)
+        if (comparison->backups[i].is_reading) return true;
+    return false;
+}
+
 /* Repeats the current range until all backup replicas have compared it, and then moves on. */
 static void primary_continue(struct shard *shard, struct effects *out) {
     struct comparison *comparison = shard->comparison;
     const struct compare *range = &comparison->request->compare;
-    bool is_compared = true;
-    for (uint32_t i = 0; i < comparison->backup_count; i++)
-        is_compared &= comparison->backups[i].has_answered;
+    const bool is_compared = all_have_answered(comparison);
+    comparison->attempt_count -= any_is_reading(comparison); /* A slow disk is no failure. */
     if (!is_compared && comparison->attempt_count < ATTEMPTS_MAX) {
         primary_send(shard, range->first_table, range->after, out);
         return;
@@ -346,7 +434,7 @@ static void primary_continue(struct shard *shard, struct effects *out) {
         primary_end_pass(shard);
 }
 
-void compare_on_beat(struct shard *shard, struct effects *out) {
+static void primary_advance(struct shard *shard, struct effects *out) {
     struct comparison *comparison = shard->comparison;
     if (!shard_is_primary(shard) || shard->store->options.compare_pause_us == 0) return;
     if (comparison->term != shard->term || comparison->version != shard->version)
@@ -364,6 +452,28 @@ void compare_on_beat(struct shard *shard, struct effects *out) {
     }
 }
 
+void compare_on_beat(struct shard *shard, struct effects *out) {
+    shard->comparison->beat_bytes_left = (size_t)shard->store->even_rows * BEAT_BYTES_PER_ROW;
+    primary_advance(shard, out);
+}
+
+void compare_on_tree(struct shard *shard, struct effects *out) {
+    if (shard->comparison->disk_wait == WAITS_AS_PRIMARY) primary_advance(shard, out);
+    if (shard->comparison->disk_wait == WAITS_AS_BACKUP) backup_on_tree(shard, out);
+}
+
+static void primary_note_difference(struct shard *shard, struct compared_backup *backup,
+                                    uint32_t table_id, struct effects *out) {
+    bool is_news = !backup->differs_in_pass || backup->table_id != table_id;
+    backup->differs = backup->differs_in_pass = true;
+    backup->table_id = table_id;
+    if (!is_news) return;
+    const char *text = arena_printf(
+        out->arena, "shard %u: %s differs between this primary and %s. " REMEDY, shard->id,
+        table_text(shard, backup->table_id, out->arena), backup_name(shard, backup, out->arena));
+    effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+}
+
 void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out) {
     struct comparison *comparison = shard->comparison;
     const struct message_header *header = &message->header;
@@ -372,16 +482,18 @@ void compare_on_compared(struct shard *shard, const struct message *message, str
     if (!shard_is_primary(shard) || comparison->term != shard->term || backup == NULL) return;
     bool is_current =
         comparison->request != NULL && comparison->request->header.request_id == header->request_id;
-    if (is_current && message->compared.status != STATUS_BUSY) backup->has_answered = true;
-    if (message->compared.status != STATUS_CORRUPT) return;
-    bool is_news = !backup->differs_in_pass || backup->table_id != message->compared.table_id;
-    backup->differs = backup->differs_in_pass = true;
-    backup->table_id = message->compared.table_id;
-    if (!is_news) return;
-    const char *text = arena_printf(
-        out->arena, "shard %u: %s differs between this primary and %s. " REMEDY, shard->id,
-        table_text(shard, backup->table_id, out->arena), backup_name(shard, backup, out->arena));
-    effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
+    const enum status status = (enum status)message->compared.status;
+    if (status == STATUS_CORRUPT)
+        primary_note_difference(shard, backup, message->compared.table_id, out);
+    if (!is_current || backup->has_answered) return;
+    const bool was_reading = backup->is_reading;
+    backup->has_answered = status == STATUS_OK || status == STATUS_CORRUPT;
+    backup->is_reading = status == STATUS_NOT_CACHED;
+    /* A range that the backups have just read is repeated while their caches still have it. */
+    const bool goes_on = all_have_answered(comparison)
+                             ? comparison->beat_bytes_left > 0
+                             : was_reading && status == STATUS_BUSY && !any_is_reading(comparison);
+    if (goes_on) primary_advance(shard, out);
 }
 
 void compare_describe(struct shard *shard, struct json_builder *json) {

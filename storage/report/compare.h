@@ -16,6 +16,8 @@ void compare_on_compared(struct shard *shard, const struct message *message, str
 /* Answers the primary's waiting request to compare checksums. Call it when a backup replica has
  * applied its log up to exactly shard->compare_position. */
 void compare_on_applied(struct shard *shard, struct effects *out);
+/* Continues with a range whose blocks were not cached. */
+void compare_on_tree(struct shard *shard, struct effects *out);
 /* Adds the results of comparing the replicas to a primary's status. */
 void compare_describe(struct shard *shard, struct json_builder *json);
 

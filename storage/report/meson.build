@@ -1,4 +1,5 @@
 sources = files(
+    'cold_samples.c',
     'compare.c',
     'row_count.c',
     'table_sizes.c',

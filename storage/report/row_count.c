@@ -6,6 +6,7 @@
 #include "storage/report/row_count.h"
 
 #include "storage/replica/leader_check.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/state/message.h"
 
 /* Bounds memory: a table's row counts per bucket take 30 KiB. Small tables do not keep theirs. */
@@ -16,7 +17,7 @@
 
 struct table_count_scan {
     struct list_link link;         /* in row_counts.all */
-    struct list_link running_link; /* in row_counts.running until the scan is complete */
+    struct list_link running_link; /* in row_counts.running until it ends or meets damage */
     struct arena scan_arena;       /* holds this struct too */
     uint32_t table_id;
     uint64_t asked_us;
@@ -49,6 +50,7 @@ static struct table_count_scan *count_scan_begin(struct shard *shard, struct sha
     fragment_set_count_scan(table->fragment, &entry->count_scan);
     map_put(&counts->by_table, table->table_id, entry);
     list_push_last(&counts->all, &entry->link);
+    list_push_last(&counts->running, &entry->running_link);
     counts->count++;
     return entry;
 }
@@ -71,6 +73,15 @@ void row_count_forget(struct shard *shard) {
     map_close(&shard->row_counts->by_table);
 }
 
+/* Returns as fragment_count_scan_advance. */
+static enum status count_scan_advance(struct shard *shard, struct table_count_scan *entry,
+                                      struct fragment *fragment, uint32_t budget) {
+    const enum status status = fragment_count_scan_advance(fragment, budget);
+    if (status == STATUS_NOT_CACHED) return fragments_await_tree(shard->fragments);
+    if (status != STATUS_OK) list_remove(&entry->running_link);
+    return status;
+}
+
 bool row_count_work(struct shard *shard, uint32_t budget) {
     struct row_counts *counts = shard->row_counts;
     if (counts->count == 0) return false;
@@ -85,8 +96,8 @@ bool row_count_work(struct shard *shard, uint32_t budget) {
     struct shard_table *table = schema_find(&shard->schema, entry->table_id);
     if (table == NULL)
         count_scan_end(shard, entry);
-    else if (fragment_count_scan_advance(table->fragment, budget))
-        list_remove(&entry->running_link);
+    else if (count_scan_advance(shard, entry, table->fragment, budget) == STATUS_NOT_CACHED)
+        return false;
     return !list_is_empty(&counts->running);
 }
 
@@ -108,14 +119,18 @@ static enum status count_hidden(struct shard *shard, struct shard_table *table,
     if (entry == NULL) {
         if (counts->count == COUNT_SCANS_MAX) return STATUS_BUSY;
         entry = count_scan_begin(shard, table);
-        is_small = fragment_count_scan_advance(table->fragment, shard->store->options.step_rows);
-        if (!is_small) list_push_last(&counts->running, &entry->running_link);
+        is_small = count_scan_advance(shard, entry, table->fragment,
+                                      shard->store->options.step_rows) == STATUS_END;
         if (!is_small) store_want_turn_end(shard->store);
     }
     entry->asked_us = shard->store->now_us;
     list_remove(&entry->link);
     list_push_last(&counts->all, &entry->link);
-    if (!entry->count_scan.is_complete) return STATUS_BUSY;
+    if (list_holds(&entry->running_link)) return STATUS_BUSY;
+    if (!entry->count_scan.is_complete) {
+        count_scan_end(shard, entry);
+        return STATUS_DAMAGED;
+    }
     *count_out = count_scan_sum(&entry->count_scan, &shard->ownership.hidden);
     if (is_small) count_scan_end(shard, entry);
     return STATUS_OK;
@@ -145,7 +160,7 @@ void row_count_on_request(struct shard *shard, const struct message *message, st
     enum status status = may_hide ? count_hidden(shard, table, &hidden_count) : STATUS_OK;
     /* The counts include uncommitted rows, so they are exact only without a writer (V10). */
     if (status != STATUS_OK || table->use_count > 0) {
-        shard_refuse(shard, message, STATUS_BUSY, out);
+        shard_refuse(shard, message, status == STATUS_OK ? STATUS_BUSY : status, out);
         return;
     }
     struct message answer;

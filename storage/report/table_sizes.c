@@ -1,4 +1,4 @@
-/* table_sizes.c: a shard's largest tables for `tessera status`, and the memory of given tables. */
+/* table_sizes.c: a shard's largest tables for `tessera status`, and the sizes of given tables. */
 #include "storage/report/table_sizes.h"
 
 #include "row/json/json_build.h"

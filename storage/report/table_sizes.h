@@ -11,7 +11,7 @@ struct json_builder;
  * exceeds. A shard that stores rows of a bucket move adds nothing, because its counts include them.
  */
 void table_sizes_describe(const struct shard *shard, struct json_builder *json);
-/* Answers a SIZES request with the row count and the index memory of each listed table. */
+/* Answers a SIZES request with the row count and the index sizes of each listed table. */
 void table_sizes_on_request(struct shard *shard, const struct message *message,
                             struct effects *out);
 

@@ -14,7 +14,9 @@
  * the writer's write set. If an allocation fails, the earlier ones are released and the row is
  * unchanged.
  */
+#include "base/planted.h"
 #include "row/format/stub.h"
+#include "storage/lsm/estimate.h"
 #include "storage/rows/fragment_private.h"
 
 /* ---- the fragments of a shard ---- */
@@ -33,7 +35,9 @@ struct fragments *fragments_open(const struct fragments_options *options) {
     fragments->other_key = buffer_of(arena);
     fragments->prefix = fragments->chain = buffer_of(arena);
     fragments->tree = options->tree;
+    fragments->checks_loads = options->checks_loads;
     list_open(&fragments->watchers);
+    map_open(&fragments->pin_counts, arena->source);
     writers_open(&fragments->writers, options->memory, arena, options->writer_count);
     return fragments;
 }
@@ -160,8 +164,8 @@ static enum status indexes_make(struct fragment *fragment, const struct fragment
     struct fragment_index *indexes = memset(memory_at(memory, *allocation_out), 0, size);
     for (uint32_t i = 0; i < count; i++) {
         indexes[i].id = schema->definition->indexes[i].id;
-        indexes[i].had_rows = fragment->stored_count > 0;
         ordered_index_open(&indexes[i].tree, memory);
+        if (fragment_has_cold_rows(fragment)) ordered_index_open_gap(&indexes[i].tree);
         for (uint32_t old = 0; old < fragment->index_count; old++)
             if (fragment->indexes[old].id == indexes[i].id) indexes[i] = fragment->indexes[old];
     }
@@ -229,6 +233,7 @@ enum status fragment_set_schema(struct fragment *fragment, const struct fragment
     fragment->indexes_handle = allocation;
     fragment->index_count = count;
     fragment->schema = schema;
+    fragment_set_priority(fragment, cache_priority_of(schema->definition));
     fragment_persist_schema(fragment);
     return STATUS_OK;
 }
@@ -269,9 +274,7 @@ const struct fragment_schema *fragment_schema_of(const struct fragment *fragment
     return fragment->schema;
 }
 
-/* Frees a row of a dropped table with all its versions. It leaves the indexes alone, because they
- * are freed as a whole. */
-static void row_forget(struct fragment *fragment, uint32_t row) {
+void row_forget(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     struct row_anchor *anchor = row_at(memory, row);
     bool is_newest = true;
@@ -292,6 +295,7 @@ bool fragment_drop(struct fragment *fragment, uint32_t budget) {
     CHECK(budget > 0);
     if (fragment->state == FRAGMENT_OPEN) place_remove(fragment->owner, fragment->table_id);
     fragment->state = FRAGMENT_DROPPING;
+    fragment_set_priority(fragment, CACHE_NORMAL);
     fragment->count_scan = NULL;
     for (uint32_t i = 0; i < fragment->index_count; i++)
         index_drop_space(fragment, &fragment->indexes[i]);
@@ -332,6 +336,7 @@ void fragments_close(struct fragments *fragments) {
     }
     while (!fragments_empty(fragments, STEP_ROWS_MAX)) {}
     writers_abandon(&fragments->writers);
+    map_close(&fragments->pin_counts);
     garbage_abandon(fragments);
     fragments_free_retired(fragments);
     CHECK(fragments->place_count == 0);
@@ -343,8 +348,14 @@ void fragments_close(struct fragments *fragments) {
 enum version_found fragment_read(const struct fragment *fragment, const struct fragment_key *key,
                                  const struct version_view *view, struct version_read *read_out) {
     CHECK(fragment->state == FRAGMENT_OPEN);
-    uint32_t row = fragment_row_find(fragment, key->bytes, key->hash), newest = MEMORY_NONE;
-    if (row != MEMORY_NONE) newest = row_at(fragment_memory(fragment), row)->newest;
+    uint32_t row = fragment_loaded_row(fragment, key), newest = MEMORY_NONE;
+    if (row != MEMORY_NONE) {
+        struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
+        row_note_use(anchor);
+        /* Otherwise fragment_load has counted the row. */
+        if (fragment->residency != RESIDENCY_PARTIAL) fragment->owner->cache.hit_count++;
+        newest = anchor->newest;
+    }
     return version_find(&fragment->owner->writers, newest, view, read_out);
 }
 
@@ -365,7 +376,7 @@ bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
 
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key) {
     const struct memory *memory = fragment_memory(fragment);
-    uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    uint32_t row = fragment_loaded_row(fragment, key);
     return row == MEMORY_NONE || version_is_absent_row(memory, row_at(memory, row)->newest);
 }
 
@@ -438,7 +449,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
                                struct write_parts *parts) {
     const struct memory *memory = fragment_memory(fragment);
     if (!write_key_is_right(fragment, write)) return STATUS_INVALID;
-    parts->row = fragment_row_find(fragment, write->key.bytes, write->key.hash);
+    parts->row = fragment_loaded_row(fragment, &write->key);
     parts->is_new_row = parts->row == MEMORY_NONE;
     if (write->lacks_lock && !write_is_of_part(fragment, write, parts->row)) return STATUS_INVALID;
     parts->need = write->need;
@@ -477,11 +488,8 @@ static enum status write_take(struct fragment *fragment, const struct fragment_w
      * reserve. */
     enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK);
     const struct memory *memory = fragment_memory(fragment);
-    /* Leave room for the rows that the primaries of other shards will replicate to this node
-     * (ROWS-MEMORY-6). */
-    bool may_write = parts->need != MEMORY_GROW || memory_has_share(memory);
-    enum status status = may_write ? STATUS_OK : STATUS_FULL;
-    if (parts->is_new_row && status == STATUS_OK)
+    enum status status = STATUS_OK;
+    if (parts->is_new_row)
         status = row_make(fragment, &write->key, write->row.size, parts->need, &parts->row);
     if (status != STATUS_OK) return status;
     status = version_make(fragment, parts->row, &make, &parts->version);
@@ -534,7 +542,11 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     row_at(memory, parts.row)->newest = parts.version;
     uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have freed memory */
     writer_charge(&fragment->owner->writers, write->writer, used - used_before);
-    if (parts.replaces) version_drop(fragment, parts.row, parts.version, parts.older);
+    if (parts.replaces)
+        version_drop(fragment, parts.row, parts.version, parts.older);
+    else if (!parts.is_new_row)
+        writer_at(&fragment->owner->writers, write->writer)->replaced_bytes +=
+            version_bytes(version_at(memory, parts.older));
     fragment->pending_count += !parts.replaces;
     if (table_is_replicated(fragment->schema->definition))
         writer_at(&fragment->owner->writers, write->writer)->has_replicated = true;
@@ -570,7 +582,7 @@ static void apply_chain(struct fragment *fragment, const struct write_parts *par
     int32_t live = row_live(fragment, parts->row);
     version_set_older(version, parts->older);
     version_set_committed(version, image->timestamp, image->position);
-    if (!image->is_stored) row_persist_version(fragment, parts->row, version, image->position);
+    row_persist_version(fragment, parts->row, version, image->position);
     if (above == MEMORY_NONE) {
         row_at(memory, parts->row)->newest = parts->version;
     } else {
@@ -630,6 +642,10 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
 enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     CHECK(image->timestamp <= TIMESTAMP_MAX);
+    if (fragment->residency == RESIDENCY_PARTIAL && !PLANTED(APPLY_UNLOADED)) {
+        const enum status loaded = fragment_load(fragment, &image->key, MEMORY_APPLY);
+        if (loaded != STATUS_OK) return loaded;
+    }
     if (image->is_delete || !fragment->schema->may_reclaim) return apply_image(fragment, image);
     /* Strip dropped columns now. The row may predate a DROP COLUMN, and the background scan that
      * frees such columns would not visit it (FRAGMENT-RECLAIM-3). */
@@ -644,7 +660,10 @@ enum status fragment_apply(struct fragment *fragment, const struct fragment_imag
 
 /* ---- statistics ---- */
 
-bool fragment_is_empty(const struct fragment *fragment) { return fragment->hash.entry_count == 0; }
+bool fragment_is_empty(const struct fragment *fragment) {
+    if (fragment->hash.entry_count > 0) return false;
+    return !fragment_has_cold_rows(fragment) || !fragment->indexes[0].tree.ends_in_gap;
+}
 
 uint64_t fragment_used_bytes(const struct fragment *fragment) {
     uint64_t bytes = fragment->row_bytes;
@@ -652,6 +671,23 @@ uint64_t fragment_used_bytes(const struct fragment *fragment) {
     for (uint32_t i = 0; i < fragment->index_count; i++)
         bytes += ordered_index_bytes(&fragment->indexes[i].tree);
     return bytes;
+}
+
+uint64_t fragment_cold_count(const struct fragment *fragment) { return fragment->cold_count; }
+
+/* Estimates the memory that the cold entries of an index would take. */
+static uint64_t index_cold_bytes(const struct fragment *fragment, uint32_t index) {
+    enum { ROW_OVERHEAD_BYTES = 48, ENTRY_OVERHEAD_BYTES = 16 }; /* beyond their size in a file */
+    if (fragment->cold_count == 0) return 0;
+    const struct lsm_space_size size =
+        lsm_space_size(fragment->owner->tree, fragment->indexes[index].space);
+    /* The files lack the newest rows, and may have several entries for each of the others. */
+    const uint64_t stored_count =
+        MAX(MIN(size.value_count, fragment->row_count), fragment->cold_count);
+    const uint64_t bytes =
+        size.plain_bytes +
+        size.value_count * (index == 0 ? ROW_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES);
+    return (uint64_t)((double)bytes * (double)fragment->cold_count / (double)stored_count);
 }
 
 uint32_t fragment_index_sizes(const struct fragment *fragment,
@@ -662,6 +698,7 @@ uint32_t fragment_index_sizes(const struct fragment *fragment,
         sizes_out[i] = (struct fragment_index_size){
             index->id, i == 0 ? left_bytes : ordered_index_bytes(&index->tree)};
         left_bytes -= sizes_out[i].bytes;
+        sizes_out[i].bytes += index_cold_bytes(fragment, i);
     }
     return fragment->index_count;
 }
@@ -680,6 +717,7 @@ void fragment_statistics_of(const struct fragment *fragment,
         uint64_t distinct = i == 0 ? fragment->row_count : 0;
         if (index->distinct != MEMORY_NONE)
             distinct = distinct_estimate(memory_at(fragment_memory(fragment), index->distinct));
+        statistics_out->used_bytes += index_cold_bytes(fragment, i);
         statistics_out->distinct[i] = MIN(distinct, fragment->row_count);
     }
 }

@@ -36,6 +36,7 @@
 #include "wire/pack.h"    /* struct pack_range */
 #include "wire/request.h" /* enum write_kind, enum range_flags */
 
+struct expiry_filter;
 struct fragment;
 struct fragments;
 struct lsm_tree;
@@ -52,6 +53,8 @@ struct fragments_options {
     /* The most fragments at one time, including index tables and tables that are being dropped. It
      * must not exceed FRAGMENTS_MAX. */
     uint32_t fragment_count_max;
+    /* Tests set this to assert L2, which costs a lookup in the files for each missing key. */
+    bool checks_loads;
 };
 struct fragments *fragments_open(const struct fragments_options *options);
 /* Frees all fragments at once, when the shard stops or leaves the node. */
@@ -85,8 +88,9 @@ bool fragments_has_garbage(const struct fragments *fragments);
 bool fragments_is_freeing(const struct fragments *fragments);
 /* Returns whether garbage can be collected if all live snapshots to `complete_below` are known. */
 bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_below);
-/* Returns an estimate of the garbage bytes that live snapshots keep from being collected. */
-uint64_t fragments_held_bytes(const struct fragments *fragments);
+/* Returns whether tombstones wait for a flush (FRAGMENT-COLLECT-4), or for a collection after
+ * it. */
+bool fragments_have_parked_tombstones(const struct fragments *fragments);
 
 /* ---- schema ---- */
 
@@ -141,12 +145,16 @@ bool fragment_may_unload_schema(const struct fragment *fragment);
 void fragment_unload_schema(struct fragment *fragment);
 /* Gives an unloaded fragment its schema back. The table definition must be unchanged. */
 void fragment_load_schema(struct fragment *fragment, const struct fragment_schema *schema);
-/* Fills a new index from existing rows, for CREATE INDEX. It adds entries for all versions of up to
- * `budget` rows after the primary key in `resume`, and stores the last row's key there. The index
- * must be in state WRITE_ONLY or BACKFILL. Returns END after the last row, OK if rows remain, or
- * FULL. After FULL, retry when there is memory or drop the index. */
+struct fragment_backfill {
+    struct buffer resume; /* the primary key of the last row that is done */
+    uint64_t row_count;   /* the rows that are done */
+};
+/* Fills a new index from existing rows, for CREATE INDEX. It adds entries for all versions of the
+ * next rows, until it has done the work of `budget` small rows. The index must be in state
+ * WRITE_ONLY or BACKFILL. Returns END after the last row, OK if rows remain, or FULL. Cold rows
+ * stay cold, and may cause NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
-                                       enum memory_need need, struct buffer *resume);
+                                       enum memory_need need, struct fragment_backfill *progress);
 /* Returns a row in the table's newest row format, or nothing for a piece of a dropped column's long
  * value. Replicas free dropped columns at their own pace, so compare rows in this form. */
 struct slice fragment_newest_form(const struct fragment *fragment, struct slice key,
@@ -170,7 +178,7 @@ MUST_USE bool fragment_compact(struct fragment *fragment, struct fragment_compac
 /* Frees up to `budget` nodes of the trees of dropped indexes. Returns true if none is left. */
 MUST_USE bool fragments_empty(struct fragments *fragments, uint32_t budget);
 
-/* ---- one row ---- */
+/* ---- one row, whose key must be loaded (fragment_cache.h) ---- */
 
 /* An encoded primary key and its hash (key_hash), which the caller has usually computed already to
  * choose the shard. */
@@ -295,12 +303,11 @@ struct fragment_image {
     /* The image replaces a version with the same timestamp and position. A bucket move needs this,
      * because it may log several versions of a row in one record (T5). */
     bool wins_tie;
-    bool is_stored; /* The image comes from the LSM tree, so it is not appended again. */
     uint64_t timestamp, position;
 };
 /* Adds a committed version to a row, using the memory reserve if needed. Does nothing if the row
  * already has this version or a newer one (D4). Dropped columns are not stored. Returns FULL or
- * TOO_LARGE if it cannot be stored. */
+ * TOO_LARGE if it cannot be stored. It loads the row first, and may fail as fragment_load. */
 MUST_USE enum status fragment_apply(struct fragment *fragment, const struct fragment_image *image);
 
 /* ---- fully replicated tables (E9) ---- */
@@ -333,18 +340,18 @@ struct fragment_walk {
     uint32_t keys_left;   /* the budget, from which each call subtracts its work */
 };
 /* Passes the newest committed version of the next rows to `listener`. Returns END after the last
- * row, and OK when the budget is used up. */
+ * row, and OK when the budget is used up. Cold rows may cause NOT_CACHED or DAMAGED. */
 MUST_USE enum status fragment_copy(const struct fragment *fragment,
                                    const struct fragment_listener *listener,
                                    struct fragment_walk *walk);
 /* Removes the next rows of the buckets with all of their versions. The log must be applied up to
- * `position`. Returns END or OK like fragment_copy. After FULL, or BUSY for a row with a pending
+ * `position`. Returns as fragment_copy. After FULL, or BUSY for a row with a pending
  * version, a later call continues with that row. */
 MUST_USE enum status fragment_purge(struct fragment *fragment, const struct bucket_set *buckets,
                                     uint64_t position, struct fragment_walk *walk);
 /* Returns whether the fragment has no row, no piece of a long row and no tombstone. */
 bool fragment_is_empty(const struct fragment *fragment);
-/* Returns the used_bytes of the statistics, without the cost of the estimates. */
+/* Returns the memory of the fragment's resident rows and index entries. */
 uint64_t fragment_used_bytes(const struct fragment *fragment);
 
 /* ---- garbage collection ---- */
@@ -380,7 +387,7 @@ enum scan_want {
     SCAN_CANDIDATES,
 };
 struct fragment_scan {
-    const struct fragment *fragment;
+    struct fragment *fragment;
     uint32_t index; /* position in the table's list of indexes; 0 is the primary key */
     enum scan_direction direction;
     enum scan_want want;
@@ -388,6 +395,14 @@ struct fragment_scan {
     /* Whether to also return the internal records that hold the pieces of long rows. The
      * comparison of replicas needs them. */
     bool has_parts;
+    /* A long scan reads ahead in the files, loads no row, and marks none as used. */
+    bool is_long;
+    /* The caller needs only keys, so a cold row behind a secondary index is not read. */
+    bool omits_rows;
+    /* With omits_rows, such a row is made up from its entry (row/format/key_row.h). */
+    bool decodes_entries;
+    /* If this is not NULL, a scan for candidates may omit the cold rows that have not expired. */
+    const struct expiry_filter *expired;
     struct slice lower, upper;
     struct version_view view;
     struct slice resume; /* entry key after which to continue; empty for the first call */
@@ -409,6 +424,7 @@ struct fragment_batch {
     size_t bytes_max;          /* stop once keys and rows reach this size; 0 means no limit */
     struct arena *arena;       /* holds `resume` and the entry keys */
     uint32_t row_count;        /* out: rows returned */
+    uint32_t cold_count;       /* out: those of them that were not resident */
     uint32_t examined;         /* out: index entries examined */
     /* out: cost of skipping invisible versions, in rows; limited by examine_max */
     uint32_t chain_work;
@@ -429,9 +445,15 @@ struct fragment_seeks {
 void fragment_seek(const struct fragment *fragment, uint32_t index, struct reader ranges,
                    struct fragment_seeks *seeks_out);
 
-enum scan_result { SCAN_MORE, SCAN_END, SCAN_MUST_WAIT };
-/* Scans the next batch of rows. Returns SCAN_MORE, SCAN_END, or SCAN_MUST_WAIT if it reached a row
- * of a prepared transaction. The batch may hold rows in each case. */
+enum scan_result {
+    SCAN_MORE,
+    SCAN_END,
+    SCAN_MUST_WAIT, /* the next row is that of a prepared transaction */
+    SCAN_MUST_READ, /* the next entry needs blocks that were requested (fragment_cache.h) */
+    SCAN_DAMAGED,   /* the next entry needs a block that cannot be read */
+};
+/* Scans the next batch of rows. The batch may hold rows whatever the result. They need not be
+ * resident. A fragment with cold rows needs its schema. */
 MUST_USE enum scan_result fragment_scan_next(const struct fragment_scan *scan,
                                              struct fragment_batch *batch);
 /* Appends the key of a row's entry in an index, so that a scan can resume in the middle of a batch.
@@ -471,7 +493,7 @@ bool fragment_row_recurs(const struct fragment *fragment, uint32_t index,
 
 struct fragment_statistics {
     uint64_t row_count;  /* rows whose newest version, even a pending one, is no tombstone */
-    uint64_t used_bytes; /* memory of rows, versions and indexes */
+    uint64_t used_bytes; /* the sum of the index sizes */
     uint32_t index_count;
     /* estimated distinct keys of each index, over all key parts */
     uint64_t distinct[TABLE_INDEX_COUNT_MAX];
@@ -482,9 +504,12 @@ struct fragment_index_size {
     uint32_t id; /* the index's id in the table definition */
     uint64_t bytes;
 };
-/* Reports each index's memory, and returns their number. The primary key's includes the rows. */
+/* Reports about how much memory each index would take if all rows were resident, and returns their
+ * number. The primary key's size includes the rows. */
 uint32_t fragment_index_sizes(const struct fragment *fragment,
                               struct fragment_index_size sizes_out[TABLE_INDEX_COUNT_MAX]);
+/* Estimates how many rows are not resident. */
+uint64_t fragment_cold_count(const struct fragment *fragment);
 /* Returns the row_count of the statistics, without the cost of the estimates. */
 uint64_t fragment_row_count(const struct fragment *fragment);
 /* A scan that counts the rows of each bucket. Start with a zeroed struct and an empty last_key. */
@@ -495,13 +520,8 @@ struct fragment_count_scan {
 };
 /* Attaches per-bucket row counts, which every write then keeps up to date. NULL detaches them. */
 void fragment_set_count_scan(struct fragment *fragment, struct fragment_count_scan *count_scan);
-/* Counts up to `budget` more rows, and returns whether the scan is complete. The schema must be
- * loaded. */
-bool fragment_count_scan_advance(struct fragment *fragment, uint32_t budget);
-/* Appends evenly spaced sample keys of each index, encoded for the planner (STATISTICS_REPLY). */
-void fragment_sample(const struct fragment *fragment, struct buffer *out);
-/* Appends a sample of rows, which may include uncommitted ones, in the format of STATISTICS_REPLY.
- */
-void fragment_sample_rows(const struct fragment *fragment, uint32_t shard, struct buffer *out);
+/* Counts up to `budget` more rows. Returns END when the scan is complete, OK if rows remain,
+ * NOT_CACHED or DAMAGED. The schema must be loaded. */
+MUST_USE enum status fragment_count_scan_advance(struct fragment *fragment, uint32_t budget);
 
 #endif

@@ -27,7 +27,10 @@
  *   (FRAGMENT-COLLECT-3) All versions that one visit frees leave the chain first. Their index keys
  *       are then compared with the remaining versions. A long chain thus costs linear instead of
  *       quadratic time, and each visit does a bounded share of it.
+ *   (FRAGMENT-COLLECT-4) A tombstone hides an older version in the sorted files. It is parked until
+ *       it is flushed, unless the fragment never reads the files (L4).
  */
+#include "base/planted.h"
 #include "storage/rows/fragment_private.h"
 
 static struct garbage_entry *entry_at(const struct fragments *fragments, uint32_t entry) {
@@ -111,15 +114,15 @@ void garbage_abandon(struct fragments *fragments) {
     garbage_abandon_queue(fragments, &fragments->garbage.queue);
     for (uint32_t i = 0; i < GARBAGE_PARKED_MAX; i++)
         garbage_abandon_queue(fragments, &fragments->garbage.parked[i].queue);
+    garbage_abandon_queue(fragments, &fragments->garbage.unflushed.queue);
     fragments->garbage.parked_count = 0;
     CHECK(fragments->garbage.entry_count == 0);
 }
 
 /* ---- deciding which versions are needed ---- */
 
-/* Finds the greatest live snapshot in [from, below). Returns false if there is none. */
-static bool horizon_find(const struct fragment_horizon *horizon, uint64_t from, uint64_t below,
-                         uint64_t *snapshot_out) {
+bool horizon_find(const struct fragment_horizon *horizon, uint64_t from, uint64_t below,
+                  uint64_t *snapshot_out) {
     uint32_t low = 0, high = horizon->snapshot_count;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
@@ -142,6 +145,7 @@ struct leftover {
     uint64_t timestamp; /* if waits_for_horizon: the lowest GC horizon that frees more */
     bool waits_for_snapshot;
     uint64_t snapshot;
+    bool waits_for_flush;
 };
 
 static void leftover_wait_horizon(struct leftover *leftover, uint64_t timestamp) {
@@ -247,6 +251,9 @@ static struct leftover collect_row(struct fragment *fragment, uint32_t row,
     if (!is_alone || !version_is_tombstone(newest)) return leftover;
     if (version_timestamp(newest) > horizon->complete_below) {
         leftover_wait_horizon(&leftover, version_timestamp(newest));
+    } else if (fragment->residency != RESIDENCY_WHOLE && !row_is_flushed(fragment, anchor) &&
+               !PLANTED(COLLECT_UNFLUSHED)) {
+        leftover.waits_for_flush = true;
     } else if ((anchor->inline_units & (ROW_QUEUED | ROW_PARKED)) == 0) {
         version_drop(fragment, row, MEMORY_NONE, at);
         row_remove(fragment, row);
@@ -291,7 +298,6 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
     struct garbage_entry *entry = entry_at(fragments, handle);
     struct row_anchor *anchor = row_at(fragments->memory, entry->row);
     uint32_t flag = leftover->waits_for_horizon ? ROW_QUEUED : ROW_PARKED;
-    CHECK(leftover->waits_for_horizon || leftover->waits_for_snapshot);
     if ((anchor->inline_units & flag) != 0) {
         entry_finish(fragments, fragment, handle);
         return;
@@ -303,7 +309,9 @@ static void entry_requeue(struct fragments *fragments, struct fragment *fragment
     } else {
         /* An entry that waits for a snapshot is due when that ends, whatever its timestamp. */
         entry->is_parked = true;
-        struct garbage_parked *parked = parked_find(fragments, leftover->snapshot);
+        struct garbage_parked *parked = leftover->waits_for_flush
+                                            ? &fragments->garbage.unflushed
+                                            : parked_find(fragments, leftover->snapshot);
         queue_push(fragments, &parked->queue, handle);
         parked->count++;
         fragments->garbage.parked_count++;
@@ -331,7 +339,7 @@ static uint32_t collect_entry(struct fragments *fragments, uint32_t handle,
     uint32_t work = MAX(leftover.dropped_count, 1u);
     bool is_due = !leftover.is_gone && (anchor->inline_units & ROW_RECLAIM_DUE) != 0;
     if (!leftover.is_gone) row_move_version_inline(fragment, row);
-    if (leftover.waits_for_horizon || leftover.waits_for_snapshot)
+    if (leftover.waits_for_horizon || leftover.waits_for_snapshot || leftover.waits_for_flush)
         entry_requeue(fragments, fragment, handle, &leftover);
     else
         entry_finish(fragments, fragment, handle);
@@ -346,6 +354,12 @@ static bool horizon_holds(const struct fragment_horizon *horizon, uint64_t snaps
     return horizon_find(horizon, snapshot, snapshot + 1, &found);
 }
 
+static void parked_release(struct fragments *fragments, struct garbage_parked *parked) {
+    queue_splice(fragments, &fragments->garbage.queue, &parked->queue);
+    fragments->garbage.parked_count -= parked->count;
+    parked->count = 0;
+}
+
 /* Finds the rows that were set aside (parked) because a snapshot needed their old versions. If that
  * snapshot has ended, moves them to the front of the garbage queue. */
 static void unpark(struct fragments *fragments, const struct fragment_horizon *horizon) {
@@ -354,11 +368,11 @@ static void unpark(struct fragments *fragments, const struct fragment_horizon *h
         struct garbage_parked *parked = &garbage->parked[i];
         if (parked->queue.first == MEMORY_NONE) continue;
         CHECK(parked->queue.last != MEMORY_NONE);
-        if (horizon_holds(horizon, parked->snapshot)) continue;
-        queue_splice(fragments, &garbage->queue, &parked->queue);
-        garbage->parked_count -= parked->count;
-        parked->count = 0;
+        if (!horizon_holds(horizon, parked->snapshot)) parked_release(fragments, parked);
     }
+    const uint64_t flushed = lsm_flushed(fragments->tree).generation;
+    if (flushed != garbage->flushed_generation) parked_release(fragments, &garbage->unflushed);
+    garbage->flushed_generation = flushed;
 }
 
 bool fragments_has_garbage(const struct fragments *fragments) {
@@ -377,11 +391,8 @@ bool fragments_can_collect(const struct fragments *fragments, uint64_t complete_
                                              fragments->garbage.timestamp_max) <= complete_below;
 }
 
-uint64_t fragments_held_bytes(const struct fragments *fragments) {
-    const struct garbage *garbage = &fragments->garbage;
-    CHECK(garbage->parked_count <= garbage->entry_count);
-    if (garbage->parked_count == 0) return 0;
-    return garbage->bytes / garbage->entry_count * garbage->parked_count;
+bool fragments_have_parked_tombstones(const struct fragments *fragments) {
+    return fragments->garbage.unflushed.count > 0;
 }
 
 bool fragment_collect(struct fragments *fragments, const struct fragment_horizon *horizon,
@@ -398,4 +409,59 @@ bool fragment_collect(struct fragments *fragments, const struct fragment_horizon
         budget -= MIN(budget, work);
     }
     return true;
+}
+
+/* ---- eviction of queued rows, which are queued again when they are loaded ---- */
+
+/* Returns whether the entry was freed. */
+static bool entry_try_evict(struct fragments *fragments, uint32_t handle,
+                            struct fragment_eviction *eviction) {
+    const struct garbage_entry *entry = entry_at(fragments, handle);
+    struct fragment *fragment = fragment_at(fragments, entry->fragment_slot);
+    if (fragment->state == FRAGMENT_OPEN) {
+        struct row_anchor *anchor = row_at(fragments->memory, entry->row);
+        const uint32_t flag = entry->is_parked ? ROW_PARKED : ROW_QUEUED;
+        row_clear_flag(anchor, flag);
+        /* A row that is also queued needs no parked entry, because it will be parked again. */
+        const bool is_spare = (anchor->inline_units & ROW_QUEUED) != 0;
+        if (!is_spare && !row_try_evict(fragment, entry->row, eviction)) {
+            row_set_flag(anchor, flag);
+            return false;
+        }
+    }
+    entry_finish(fragments, fragment, handle);
+    return true;
+}
+
+/* Examines each entry at most once, and returns how many it has freed. */
+static uint64_t queue_evict(struct fragments *fragments, struct garbage_queue *queue,
+                            struct fragment_eviction *eviction) {
+    const uint32_t last = queue->last;
+    uint64_t freed_count = 0;
+    for (uint32_t entry = MEMORY_NONE; entry != last && eviction->budget > 0;) {
+        entry = queue_pop(fragments, queue);
+        eviction->budget--;
+        if (entry_try_evict(fragments, entry, eviction))
+            freed_count++;
+        else
+            queue_push(fragments, queue, entry);
+    }
+    return freed_count;
+}
+
+void fragments_evict_garbage(struct fragments *fragments, struct fragment_eviction *eviction) {
+    enum { TURN_UNFLUSHED = GARBAGE_PARKED_MAX, TURN_QUEUE, TURN_COUNT };
+    struct garbage *garbage = &fragments->garbage;
+    for (uint32_t i = 0; i < TURN_COUNT && eviction->budget > 0 && garbage->entry_count > 0; i++) {
+        const uint32_t turn = garbage->eviction_turn++ % TURN_COUNT;
+        if (turn == TURN_QUEUE) {
+            queue_evict(fragments, &garbage->queue, eviction);
+            continue;
+        }
+        struct garbage_parked *parked =
+            turn == TURN_UNFLUSHED ? &garbage->unflushed : &garbage->parked[turn];
+        const uint64_t freed_count = queue_evict(fragments, &parked->queue, eviction);
+        parked->count -= freed_count;
+        garbage->parked_count -= freed_count;
+    }
 }

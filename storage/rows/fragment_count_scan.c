@@ -5,7 +5,9 @@
  * One pass walks the primary index. A change of a row that the pass has reached adjusts the count
  * of its bucket, so the counts stay exact for as long as they are attached.
  */
+#include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
 
 void fragment_set_count_scan(struct fragment *fragment, struct fragment_count_scan *count_scan) {
     CHECK(fragment->state == FRAGMENT_OPEN);
@@ -20,23 +22,26 @@ void fragment_count_scan_note(struct fragment *fragment, uint32_t row, int32_t c
             (uint64_t)(int64_t)change;
 }
 
-bool fragment_count_scan_advance(struct fragment *fragment, uint32_t budget) {
+static bool entry_is_live(const struct merge_cursor *cursor) {
+    if (cursor->row != MEMORY_NONE) return row_live(cursor->fragment, cursor->row) != 0;
+    const struct lsm_version *newest = &cursor->history.versions[0];
+    return !newest->is_tombstone && !row_is_part(newest->value);
+}
+
+enum status fragment_count_scan_advance(struct fragment *fragment, uint32_t budget) {
     struct fragment_count_scan *count_scan = fragment->count_scan;
     CHECK(!count_scan->is_complete && budget > 0);
-    const struct ordered_point from =
-        ordered_point_of(buffer_slice(&count_scan->last_key),
-                         count_scan->last_key.size == 0 ? ORDERED_BEFORE : ORDERED_AFTER);
-    struct ordered_cursor cursor;
-    struct slice key = SLICE_EMPTY;
-    bool has_more = ordered_seek_right(&fragment->indexes[0].tree, &from, &cursor);
-    for (; has_more && budget > 0; budget--, has_more = ordered_next(&cursor)) {
-        const uint32_t row = ordered_row(&cursor);
-        key = row_key(row_at(fragment_memory(fragment), row));
-        count_scan->row_counts[fragment_bucket_of(fragment->schema, key)] +=
-            (uint64_t)row_live(fragment, row);
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    struct merge_cursor cursor;
+    merge_cursor_open_pass(&cursor, fragment, buffer_slice(&count_scan->last_key), &scratch);
+    enum status status;
+    for (; (status = merge_cursor_next(&cursor)) == STATUS_OK && budget > 0; budget--) {
+        const struct slice key = buffer_slice(&cursor.key);
+        count_scan->row_counts[fragment_bucket_of(fragment->schema, key)] += entry_is_live(&cursor);
+        buffer_replace(&count_scan->last_key, key);
     }
-    count_scan->is_complete = !has_more;
-    count_scan->last_key.size = 0;
-    if (has_more) buffer_append(&count_scan->last_key, key);
-    return count_scan->is_complete;
+    arena_close(&scratch);
+    count_scan->is_complete = status == STATUS_END;
+    return status;
 }

@@ -25,7 +25,11 @@
 #include "base/hash.h"
 #include "row/format/dropped.h"
 #include "row/format/shard_key.h"
+#include "row/format/stub.h"
+#include "row/table/dictionary_table.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
 
 /* The most versions whose VERSION_SAME_KEYS flags row_keys_are_same examines. For a row with more
  * versions, comparing the index key is cheaper. */
@@ -119,7 +123,6 @@ static uint32_t index_mark(const struct fragment *fragment, uint32_t index) {
 
 static bool index_takes_entries(const struct fragment *fragment, uint32_t index) {
     CHECK(index < fragment->index_count);
-    if ((fragment->owner->unfilled_indexes >> (index - 1) & 1) != 0) return false;
     /* An index in state DELETE_ONLY, the first stage of its creation and the last of its removal,
      * gets no new entries (FRAGMENT-INDEX-2). */
     return fragment->schema->definition->indexes[index].state != INDEX_DELETE_ONLY;
@@ -374,25 +377,53 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
     return STATUS_OK;
 }
 
+/* Appends the entries of a cold row's versions, oldest first (FRAGMENT-PERSIST-2). */
+static void backfill_cold_row(struct fragment *fragment, uint32_t index,
+                              const struct lsm_history *history,
+                              const struct fragment_horizon *horizon) {
+    struct row_change change = {.key = history->key.bytes};
+    for (uint32_t i = history_needed_count(history, horizon); i-- > 0;) {
+        change.before = change.after;
+        change.after = history->versions[i].value;
+        change.timestamp = history->versions[i].timestamp;
+        fragment_persist_index(fragment, index, &change);
+    }
+    if (change.after.size == 0 || row_is_part(change.after) || index_is_inverted(fragment, index))
+        return;
+    struct distinct *distinct = index_distinct(fragment, &fragment->indexes[index]);
+    struct buffer *parts = &fragment->owner->key;
+    parts->size = 0;
+    key_of_row(fragment->schema->parts[index], change.after, parts);
+    if (distinct != NULL) distinct_add(distinct, hash_bytes(buffer_slice(parts)));
+}
+
 enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_t budget,
-                              enum memory_need need, struct buffer *resume) {
+                              enum memory_need need, struct fragment_backfill *progress) {
     CHECK(index > 0 && index < fragment->index_count);
     CHECK(budget > 0);
-    struct memory *memory = fragment_memory(fragment);
-    struct ordered_point from =
-        ordered_point_of(buffer_slice(resume), resume->size == 0 ? ORDERED_BEFORE : ORDERED_AFTER);
-    struct ordered_cursor cursor;
-    bool more = ordered_seek_right(&fragment->indexes[0].tree, &from, &cursor);
-    for (; more && budget > 0; budget--) {
-        uint32_t row = ordered_row(&cursor);
-        enum status status = backfill_row(fragment, index, row, need);
-        if (status != STATUS_OK) return status;
-        row_persist_backfill(fragment, index, row);
-        resume->size = 0;
-        buffer_append(resume, row_key(row_at(memory, row)));
-        more = ordered_next(&cursor); /* still valid, because the primary tree is unchanged */
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    struct merge_cursor cursor; /* It stays valid, because the primary tree is unchanged. */
+    merge_cursor_open_pass(&cursor, fragment, buffer_slice(&progress->resume), &scratch);
+    enum status status;
+    for (uint64_t work = 0; (status = merge_cursor_next(&cursor)) == STATUS_OK && work < budget;) {
+        const uint64_t entries_before = fragment->owner->appended_entry_count;
+        if (cursor.row == MEMORY_NONE) {
+            backfill_cold_row(fragment, index, &cursor.history, &horizon);
+        } else {
+            status = backfill_row(fragment, index, cursor.row, need);
+            if (status != STATUS_OK) break;
+            row_persist_backfill(fragment, index, cursor.row);
+        }
+        const struct slice row = merge_cursor_newest(&cursor);
+        work += MAX(fragment->owner->appended_entry_count - entries_before, (uint64_t)1) +
+                row.size / BYTES_PER_WORK_ROW;
+        progress->row_count += row.size > 0 && !row_is_part(row);
+        buffer_replace(&progress->resume, buffer_slice(&cursor.key));
     }
-    return more ? STATUS_OK : STATUS_END;
+    arena_close(&scratch);
+    return status;
 }
 
 bool fragments_empty(struct fragments *fragments, uint32_t budget) {

@@ -83,6 +83,7 @@ static size_t entry_append(struct fragment *fragment, const struct fragment_entr
     const struct lsm_entry entry = {{index_take_space(fragment, entries->index), key, prefix_size},
                                     version};
     lsm_append(fragment->owner->tree, &entry);
+    fragment->owner->appended_entry_count++;
     return key.size;
 }
 
@@ -124,6 +125,7 @@ void fragment_persist(struct fragment *fragment, const struct row_change *change
     fragment->stored_count += is_table_row(change->after);
     fragment->stored_count -= is_table_row(change->before);
     if (change->has_same_keys) return;
+    if (PLANTED(SPLIT_CHANGE)) lsm_manifest_release(lsm_manifest_capture(fragment->owner->tree));
     for (uint32_t i = 1; i < fragment->index_count; i++) index_append(fragment, i, change);
 }
 
@@ -156,6 +158,7 @@ void row_persist_version(struct fragment *fragment, uint32_t row, const struct v
                          uint64_t position) {
     struct row_change change = change_of(fragment_memory(fragment), row, version);
     change.position = position;
+    row_note_appended(fragment, row);
     fragment_persist(fragment, &change);
 }
 
@@ -178,6 +181,7 @@ void row_erase_history(struct fragment *fragment, uint32_t row) {
     const struct version *version = version_at(memory, row_at(memory, row)->newest);
     struct row_change change = {.key = row_key(row_at(memory, row)), .timestamp = TIMESTAMP_LOWEST};
     for (uint32_t n = 0; n < STEP_ROWS_MAX && version_older(version) != MEMORY_NONE; n++) {
+        row_note_appended(fragment, row);
         version = version_at(memory, version_older(version));
         change.before = version_row(version);
         for (uint32_t i = 1; i < fragment->index_count; i++)
@@ -185,14 +189,14 @@ void row_erase_history(struct fragment *fragment, uint32_t row) {
     }
 }
 
-void row_erase(struct fragment *fragment, uint32_t row, uint64_t position) {
-    const struct memory *memory = fragment_memory(fragment);
-    const struct row_anchor *anchor = row_at(memory, row);
+void row_erase(struct fragment *fragment, uint32_t row, struct slice newest, uint64_t position) {
+    const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
     const struct row_change change = {.key = row_key(anchor),
-                                      .before = version_row(version_at(memory, anchor->newest)),
+                                      .before = newest,
                                       .timestamp = TIMESTAMP_LOWEST,
                                       .position = position};
     fragment->owner->unlogged_bytes += change.key.size * fragment->index_count;
+    row_note_appended(fragment, row);
     if (!PLANTED(PURGE_ONLY_MEMORY)) fragment_persist(fragment, &change);
 }
 
@@ -231,7 +235,6 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
         if (index->distinct != MEMORY_NONE)
             sketch = memory_at(fragment_memory(fragment), index->distinct);
         buffer_append_varint(out, index->space);
-        buffer_append_byte(out, index->had_rows);
         buffer_append_byte(out, (uint8_t)sketch->count);
         for (uint32_t k = 0; k < sketch->count; k++) buffer_append_le64(out, sketch->smallest[k]);
     }
@@ -239,12 +242,15 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
 
 enum status fragment_restore(struct fragment *fragment, struct slice saved) {
     struct reader reader = reader_of(saved);
-    fragment->stored_count = reader_varint(&reader);
+    fragment->row_count = fragment->cold_count = fragment->stored_count = reader_varint(&reader);
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         struct fragment_index *index = &fragment->indexes[i];
         index->space = reader_varint(&reader);
-        index->had_rows = reader_u8(&reader) != 0;
         if (index->space != 0) lsm_space_restore(fragment->owner->tree, index->space);
+        if (fragment->indexes[0].space != 0) {
+            fragment->residency = RESIDENCY_PARTIAL;
+            ordered_index_open_gap(&index->tree);
+        }
         for (uint32_t left = reader_u8(&reader); left > 0; left--) {
             const uint64_t hash = reader_u64(&reader);
             struct distinct *sketch = index_distinct(fragment, index);
@@ -253,19 +259,6 @@ enum status fragment_restore(struct fragment *fragment, struct slice saved) {
     }
     declare_table(fragment);
     return reader.failed || reader_left(&reader) > 0 ? STATUS_CORRUPT : STATUS_OK;
-}
-
-enum status fragment_load_image(struct fragment *fragment, const struct fragment_image *image,
-                                uint64_t unfilled_indexes) {
-    CHECK(image->is_stored);
-    /* An index of an empty table is complete from the start. A shard that was created during the
-     * ALTER may never be asked to backfill it. */
-    for (uint32_t i = 1; unfilled_indexes != 0 && i < fragment->index_count; i++)
-        if (!fragment->indexes[i].had_rows) unfilled_indexes &= ~((uint64_t)1 << (i - 1));
-    fragment->owner->unfilled_indexes = unfilled_indexes;
-    const enum status status = fragment_apply(fragment, image);
-    fragment->owner->unfilled_indexes = 0;
-    return status;
 }
 
 void fragments_watch(struct fragments *fragments, struct fragment_watcher *watcher) {

@@ -51,11 +51,6 @@ MUST_USE enum status fragments_await_flush(struct fragments *fragments, uint64_t
 void fragment_save(const struct fragment *fragment, struct buffer *out);
 /* Gives a new fragment that state. Returns CORRUPT if it does not fit the fragment's indexes. */
 MUST_USE enum status fragment_restore(struct fragment *fragment, struct slice saved);
-/* Applies an image from the tree. The index at position i gets no entry if bit i - 1 of
- * unfilled_indexes is set, which requires that its backfill is still to reach the row. */
-MUST_USE enum status fragment_load_image(struct fragment *fragment,
-                                         const struct fragment_image *image,
-                                         uint64_t unfilled_indexes);
 
 /* Is called before anything changes that a checkpoint stores about a table. */
 struct fragment_watcher {

@@ -4,8 +4,10 @@
 #define STORAGE_ROWS_FRAGMENT_PRIVATE_H
 
 #include "base/list.h"
+#include "base/map.h"
+#include "storage/lsm/cursor.h"
 #include "storage/rows/distinct.h"
-#include "storage/rows/fragment.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/hash_index.h"
 #include "storage/rows/lock.h"
 #include "storage/rows/memory_compact.h"
@@ -13,9 +15,13 @@
 #include "storage/rows/version_private.h"
 
 enum { GARBAGE_PARKED_MAX = 64 };
-/* Comparing this many keys, or skipping this many versions, costs about as much as processing one
- * row. */
-enum { KEYS_PER_WORK_ROW = 16, VERSIONS_PER_WORK_ROW = 64 };
+/* Each of these costs about as much as processing one row. */
+enum {
+    KEYS_PER_WORK_ROW = 16,     /* compared keys */
+    VERSIONS_PER_WORK_ROW = 64, /* skipped versions */
+    VISITS_PER_WORK_ROW = 8,    /* rows that a pass looks at, but leaves in place */
+    BYTES_PER_WORK_ROW = 2048,  /* copied bytes */
+};
 
 /* ---- the inline version, which is stored in the same allocation as the row's key ---- */
 
@@ -58,6 +64,10 @@ static inline void row_set_flag(struct row_anchor *anchor, uint32_t flag) {
 static inline void row_clear_flag(struct row_anchor *anchor, uint32_t flag) {
     anchor->inline_units = (uint16_t)(anchor->inline_units & ~flag);
 }
+/* The test keeps the cache line of a hot row clean. */
+static inline void row_note_use(struct row_anchor *anchor) {
+    if (!anchor->is_used) anchor->is_used = true;
+}
 
 /* ---- garbage collection ---- */
 
@@ -87,6 +97,10 @@ struct garbage_parked {
 struct garbage {
     struct garbage_queue queue;
     struct garbage_parked parked[GARBAGE_PARKED_MAX];
+    /* The tombstones that wait for a flush (FRAGMENT-COLLECT-4). They count as parked. */
+    struct garbage_parked unflushed;
+    uint64_t flushed_generation; /* the tree's, when they were last examined */
+    uint32_t eviction_turn;      /* selects the queue from which rows are evicted next */
     uint64_t entry_count, parked_count;
     uint64_t bytes;         /* total size of the superseded versions */
     uint64_t timestamp_max; /* the largest timestamp that any entry has had */
@@ -100,7 +114,6 @@ struct fragment_index {
     /* The memory handle of the sketch that estimates the index's number of distinct keys (struct
      * distinct). It is MEMORY_NONE if no key was added or there was no memory. */
     uint32_t distinct;
-    bool had_rows;  /* whether the table had rows when it gained the index */
     uint64_t space; /* the key space in the LSM tree, or 0 before the first entry */
 };
 
@@ -111,10 +124,19 @@ enum fragment_state {
     FRAGMENT_DROPPED, /* freed, but garbage queue entries still refer to its slot */
 };
 
+/* fragment_evict.c draws the transitions. */
+enum residency {
+    RESIDENCY_WHOLE,    /* all rows are resident */
+    RESIDENCY_FLUSHING, /* they still are, but eviction begins after a flush */
+    RESIDENCY_PARTIAL,
+};
+
 struct fragment {
     struct fragments *owner;
     const struct fragment_schema *schema;
     enum fragment_state state;
+    enum residency residency;
+    enum cache_priority priority;
     uint32_t slot;
     uint32_t next_free; /* in state FREE: the next free slot */
     uint32_t table_id;
@@ -128,6 +150,10 @@ struct fragment {
     uint64_t pending_count;                 /* write set entries that refer to this slot */
     struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
+    uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING */
+    uint64_t eviction_count;
+    uint64_t counted_bytes;     /* its part of the allocator's total for its priority */
+    uint64_t cold_count;        /* the part of row_count that is not resident */
     uint64_t stored_count;      /* the rows in the LSM tree, including its write buffers */
     bool tree_needs_definition; /* whether rows may have dropped columns or expire */
 };
@@ -168,10 +194,14 @@ struct fragments {
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */
     struct buffer prefix, chain;  /* scratch buffers of fragment_persist.c */
     struct lsm_tree *tree;
-    struct list watchers;    /* struct fragment_watcher */
-    uint64_t unlogged_bytes; /* see fragments_take_unlogged_bytes */
+    struct list watchers;          /* struct fragment_watcher */
+    uint64_t unlogged_bytes;       /* see fragments_take_unlogged_bytes */
+    uint64_t appended_entry_count; /* of secondary indexes; it measures the work of passes */
+    struct map pin_counts;         /* by the name of a key (struct fragment_pins) */
     bool awaits_tree;
-    uint64_t unfilled_indexes; /* the argument of a running fragment_load_image, or 0 */
+    bool checks_loads;
+    struct fragment_cache_totals cache;
+    uint64_t cold_pin_count;
 };
 
 #define FRAGMENT_BLOCK 64
@@ -192,6 +222,47 @@ void fragment_free(struct fragment *fragment);
 static inline struct memory *fragment_memory(const struct fragment *fragment) {
     return fragment->owner->memory;
 }
+
+/* Frees a row with all its versions, and leaves the indexes alone. */
+void row_forget(struct fragment *fragment, uint32_t row);
+
+/* ---- fragment_load.c and fragment_evict.c: cold rows ---- */
+
+/* Returns the snapshots whose versions the files keep. */
+struct fragment_horizon fragment_tree_horizon(const struct fragment *fragment);
+/* Returns the number of versions up to the oldest that a live snapshot sees and that is no
+ * tombstone. It is 0 for a key that is dead at all of them. */
+uint32_t history_needed_count(const struct lsm_history *history,
+                              const struct fragment_horizon *horizon);
+/* Looks a primary key up in the files, like lsm_get. */
+MUST_USE enum status cold_row_get(const struct fragment *fragment, struct slice key,
+                                  uint64_t oldest_snapshot, struct arena *arena,
+                                  struct lsm_history *history_out);
+/* Asserts that a key without an anchor has no cold row either (L2). */
+void fragment_check_loaded(const struct fragment *fragment, const struct fragment_key *key);
+/* Returns the row of a key that the caller has loaded, or MEMORY_NONE if it has none. */
+static inline uint32_t fragment_loaded_row(const struct fragment *fragment,
+                                           const struct fragment_key *key) {
+    const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    if (row == MEMORY_NONE && fragment->owner->checks_loads) fragment_check_loaded(fragment, key);
+    return row;
+}
+/* Tries to load the rows of a scan's next batch, and returns how many it has loaded. */
+uint32_t fragment_load_range(const struct fragment_scan *scan, const struct lsm_range *range,
+                             const struct fragment_batch *batch);
+enum cache_priority cache_priority_of(const struct table_definition *definition);
+/* Also counts the fragment's present memory in the total for that priority. */
+void fragment_set_priority(struct fragment *fragment, enum cache_priority priority);
+static inline void fragment_recount(struct fragment *fragment) {
+    if (fragment->priority != CACHE_NORMAL) fragment_set_priority(fragment, fragment->priority);
+}
+/* Notes that the write buffer has just received a change of the row. */
+void row_note_appended(const struct fragment *fragment, uint32_t row);
+bool row_is_flushed(const struct fragment *fragment, struct row_anchor *anchor);
+/* Removes a row from memory and leaves gaps. Returns the work done, in rows. */
+uint32_t row_unload(struct fragment *fragment, uint32_t row);
+/* Applies CLOCK to one row, and returns whether it was evicted. */
+bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction);
 
 /* ---- fragment_row.c: allocation of rows and versions ---- */
 
@@ -266,6 +337,12 @@ struct distinct *index_distinct(struct fragment *fragment, struct fragment_index
 
 #define TIMESTAMP_LOWEST 1 /* of the tombstones that a purge leaves (FRAGMENT-MOVE-1) */
 
+/* Returns the primary key to which a live secondary entry leads (FRAGMENT-PERSIST-3). */
+static inline struct slice entry_primary_key(const struct lsm_key *key,
+                                             const struct lsm_version *version) {
+    if (version->value.size > 0) return version->value;
+    return slice_part(key->bytes, key->prefix_size, key->bytes.size);
+}
 /* Tells the tree about the definition that the fragment has just received. */
 void fragment_persist_schema(struct fragment *fragment);
 void index_drop_space(struct fragment *fragment, struct fragment_index *index);
@@ -276,8 +353,8 @@ void row_persist_version(struct fragment *fragment, uint32_t row, const struct v
 void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t row);
 /* Erases the index entries of the versions that row_drop_history will free. */
 void row_erase_history(struct fragment *fragment, uint32_t row);
-/* Erases a row at all snapshots, with the index entries of its only version. */
-void row_erase(struct fragment *fragment, uint32_t row, uint64_t position);
+/* Erases a row at all snapshots, with the index entries of its newest version. */
+void row_erase(struct fragment *fragment, uint32_t row, struct slice newest, uint64_t position);
 
 /* ---- fragment_inverted.c: indexes with an entry for each key in a list ---- */
 
@@ -330,6 +407,9 @@ void fragment_tell_listener(const struct fragment *fragment, uint32_t row,
 
 /* ---- fragment_collect.c: the garbage queue ---- */
 
+/* Finds the greatest live snapshot in [from, below). Returns false if there is none. */
+bool horizon_find(const struct fragment_horizon *horizon, uint64_t from, uint64_t below,
+                  uint64_t *snapshot_out);
 /* Frees up to STEP_ROWS_MAX versions below the row's newest one, which must be committed, whichever
  * snapshots could see them. Returns how many it has freed. */
 uint32_t row_drop_history(struct fragment *fragment, uint32_t row);

@@ -24,11 +24,8 @@
 #include "row/format/dropped.h"
 #include "storage/rows/fragment_private.h"
 
-/* Copying this many bytes costs about as much as processing one row. */
-#define BYTES_PER_WORK_ROW  2048
-#define VISITS_PER_WORK_ROW 8 /* rows that compaction looks at, but leaves in place */
-#define SEGMENT_WORK_ROWS   4
-#define MOVED_VERSIONS_MAX  16 /* A longer chain is garbage that will be freed anyway. */
+#define SEGMENT_WORK_ROWS  4
+#define MOVED_VERSIONS_MAX 16 /* A longer chain is garbage that will be freed anyway. */
 
 struct slice row_without_dropped(const struct fragment *fragment, struct slice key,
                                  struct slice stored, struct arena *scratch) {
@@ -94,7 +91,8 @@ static enum status row_move(struct fragment *fragment, uint32_t row, struct slic
     version_set_committed(version_at(memory, version), version_timestamp(old),
                           version_position(old));
     row_at(memory, moved)->newest = version;
-    row_at(memory, moved)->marks = anchor->marks;
+    row_at(memory, moved)->generation = anchor->generation;
+    row_at(memory, moved)->is_used = anchor->is_used;
     *work_io += indexes_follow(fragment, row, moved) + (uint32_t)(bytes.size / BYTES_PER_WORK_ROW);
     version_free(fragment, row, anchor->newest);
     fragment_retire(fragment, row, row_allocation_bytes(anchor));

@@ -53,6 +53,7 @@ void fragment_retire(struct fragment *fragment, uint32_t handle, size_t size) {
     owner->retired_first = handle;
     CHECK(fragment->row_bytes >= memory_class_bytes(size));
     fragment->row_bytes -= memory_class_bytes(size);
+    fragment_recount(fragment);
 }
 
 bool fragments_step_end(struct fragments *fragments, uint32_t budget) {
@@ -102,8 +103,7 @@ enum status row_allocate(struct fragment *fragment, struct slice key, size_t siz
     return STATUS_OK;
 }
 
-/* Creates the hash index when the first row is added. It may use the memory reserve, so that a
- * table that was truncated to free memory can accept rows again. */
+/* Creates the hash index when the first row is added. */
 static enum status fragment_open_hash(struct fragment *fragment, enum memory_need need) {
     struct memory *memory = fragment_memory(fragment);
     CHECK(fragment->hash.group_count == 0);
@@ -175,6 +175,7 @@ enum status version_make(struct fragment *fragment, uint32_t row, const struct v
         if (status != STATUS_OK) return status;
         fragment->row_bytes += memory_class_bytes(bytes);
     }
+    fragment_recount(fragment);
     struct version *version = version_at(memory, *version_out);
     version->low = version->high = 0; /* a struct assignment would overrun a 16-byte tombstone */
     if (make->is_tombstone) {

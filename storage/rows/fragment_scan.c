@@ -14,10 +14,18 @@
  *     entry. An entry whose row must be waited for is not finished.
  *   - A row that an open transaction has changed n times has n versions and up to n entries. A call
  *     therefore caches the visibility result of the last row, and counts skipped versions as work.
+ *   (FRAGMENT-SCAN-2) A batch from the B+ tree counts only if it has crossed no gap (L5). Otherwise
+ *       the call scans again, and merges the files in. Its result never depends on what it loads.
  */
+#include "base/planted.h"
+#include "row/format/key_row.h"
+#include "row/format/stub.h"
+#include "row/table/expiry.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
 
 enum { SEEK_ROWS_FETCHED = 4 };
+#define SKIPPED_COUNT_MIN 16 /* A batch that skips fewer tombstones does not report them. */
 
 static struct ordered_point lower_point(struct slice lower, uint32_t flags) {
     if ((flags & RANGE_LOWER_NONE) != 0) return ordered_point_of(SLICE_EMPTY, ORDERED_BEFORE);
@@ -32,25 +40,30 @@ static struct ordered_point upper_point(struct slice upper, uint32_t flags) {
                                                                      : ORDERED_AFTER);
 }
 
+/* Returns the place at which this call begins. */
+static struct ordered_point scan_start(const struct fragment_scan *scan) {
+    const bool is_forward = scan->direction == SCAN_FORWARD;
+    if (scan->resume.size > 0)
+        return ordered_point_of(scan->resume, is_forward ? ORDERED_AFTER : ORDERED_BEFORE);
+    return is_forward ? lower_point(scan->lower, scan->range_flags)
+                      : upper_point(scan->upper, scan->range_flags);
+}
+
 /* Positions the cursor on the first entry that this call examines. Returns false if there is none.
  */
 static bool scan_seek(const struct fragment_scan *scan, struct ordered_cursor *cursor) {
     CHECK(scan->index < scan->fragment->index_count);
     const struct ordered_index *tree = &scan->fragment->indexes[scan->index].tree;
-    const bool resumes = scan->resume.size > 0;
-    if (scan->direction == SCAN_BACKWARD) {
-        const struct ordered_point point = resumes ? ordered_point_of(scan->resume, ORDERED_BEFORE)
-                                                   : upper_point(scan->upper, scan->range_flags);
-        return ordered_seek_left(tree, &point, cursor);
-    }
-    if (scan->begin != NULL && !resumes) {
-        CHECK(scan->begin->index == tree);
+    /* With cold rows, an earlier range may have changed the tree since `begin` was found. */
+    if (scan->begin != NULL && scan->resume.size == 0 &&
+        scan->fragment->residency != RESIDENCY_PARTIAL) {
+        CHECK(scan->begin->index == tree && scan->direction == SCAN_FORWARD);
         *cursor = *scan->begin;
         return cursor->leaf != MEMORY_NONE;
     }
-    const struct ordered_point point = resumes ? ordered_point_of(scan->resume, ORDERED_AFTER)
-                                               : lower_point(scan->lower, scan->range_flags);
-    return ordered_seek_right(tree, &point, cursor);
+    const struct ordered_point start = scan_start(scan);
+    return scan->direction == SCAN_FORWARD ? ordered_seek_right(tree, &start, cursor)
+                                           : ordered_seek_left(tree, &start, cursor);
 }
 
 void fragment_seek(const struct fragment *fragment, uint32_t index, struct reader ranges,
@@ -122,20 +135,24 @@ static bool open_row_may_have(const struct fragment_scan *scan, const struct ord
     return false;
 }
 
+static inline bool scan_returns_entries(const struct fragment_scan *scan) {
+    return scan->want == SCAN_CANDIDATES ||
+           (scan->index > 0 && index_is_inverted(scan->fragment, scan->index));
+}
+
 static inline void batch_add(const struct fragment_scan *scan, struct fragment_batch *batch,
                              const struct ordered_cursor *cursor, const struct row_anchor *anchor,
                              const struct version_read *read) {
     CHECK(batch->row_count < batch->row_capacity);
     struct fragment_row *row = &batch->rows[batch->row_count++];
     *row = (struct fragment_row){.key = row_key(anchor)};
-    bool is_candidate = scan->want == SCAN_CANDIDATES;
-    if (is_candidate || (scan->index > 0 && index_is_inverted(scan->fragment, scan->index))) {
+    if (scan_returns_entries(scan)) {
         struct buffer entry = buffer_of(batch->arena);
         ordered_key(cursor, &entry);
         row->entry = buffer_slice(&entry);
     }
     if (read->version != NULL) row->row = version_row(read->version);
-    if (is_candidate) return;
+    if (scan->want == SCAN_CANDIDATES) return;
     batch->bytes += row->key.size + row->row.size;
     row->timestamp = read->timestamp;
     row->position = read->position;
@@ -161,7 +178,8 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
                        const struct ordered_cursor *cursor, uint32_t row, struct last_read *last) {
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
-    const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
+    struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
+    if (!scan->is_long) row_note_use(anchor);
     /* Skip the internal records that hold pieces of long rows, unless the scan is copying the whole
      * fragment (FRAGMENT-ROW-2). */
     if (anchor_is_part(anchor) && !scan->has_parts) return true;
@@ -245,16 +263,258 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
     return SCAN_END;
 }
 
-enum scan_result fragment_scan_next(const struct fragment_scan *scan,
+/* ---- ranges with gaps ---- */
+
+/* Returns the index's own columns if all entries of the range have the same, so that the filters of
+ * the files apply. */
+static struct slice scan_filter_prefix(const struct fragment_scan *scan, struct arena *arena) {
+    const struct key_layout *parts = scan->fragment->schema->parts[scan->index];
+    const uint32_t flags = scan->range_flags;
+    if (parts == NULL || scan->index == 0) return SLICE_EMPTY;
+    if (flags != RANGE_UPPER_PREFIX && flags != RANGE_UPPER_OPEN) return SLICE_EMPTY;
+    const struct slice lower = scan->lower;
+    size_t size = 0;
+    for (uint32_t i = 0; i < parts->part_count; i++) {
+        const size_t part_size = key_part_size(parts, i, slice_part(lower, size, lower.size));
+        if (part_size == 0 || part_size > lower.size - size) return SLICE_EMPTY;
+        size += part_size;
+    }
+    const struct slice upper = flags == RANGE_UPPER_PREFIX ? lower : key_successor(lower, arena);
+    return size == lower.size && slice_equal(upper, scan->upper) ? lower : SLICE_EMPTY;
+}
+
+static struct lsm_bound bound_of(struct ordered_point point) {
+    return (struct lsm_bound){point.key, (enum lsm_side)point.side};
+}
+
+static struct lsm_expiry scan_expired(const struct fragment_scan *scan) {
+    if (scan->expired == NULL || scan->index > 0 || scan->want != SCAN_CANDIDATES)
+        return (struct lsm_expiry){0};
+    const uint16_t slot = scan->fragment->schema->row->columns[scan->expired->column].slot;
+    return (struct lsm_expiry){(uint16_t)(slot + 1), scan->expired->threshold};
+}
+
+/* Returns the part of the range that is left to scan. */
+static struct lsm_range scan_rest(const struct fragment_scan *scan, struct arena *arena) {
+    const struct lsm_range range = {.lower = bound_of(lower_point(scan->lower, scan->range_flags)),
+                                    .upper = bound_of(upper_point(scan->upper, scan->range_flags)),
+                                    .is_backward = scan->direction == SCAN_BACKWARD,
+                                    .is_long = scan->is_long,
+                                    .expired = scan_expired(scan),
+                                    .prefix = scan_filter_prefix(scan, arena)};
+    return merge_range_after(range, scan->resume);
+}
+
+/* Returns the version that a snapshot sees, or NULL if that is none or a tombstone. */
+static const struct lsm_version *history_at(const struct lsm_history *history, uint64_t snapshot) {
+    for (uint32_t i = 0; i < history->version_count; i++) {
+        const struct lsm_version *version = &history->versions[i];
+        if (version->timestamp <= snapshot) return version->is_tombstone ? NULL : version;
+    }
+    return NULL;
+}
+
+/* Applies the rules of version_find to a cold row, all of whose versions are committed. */
+static const struct lsm_version *cold_version_find(const struct lsm_history *row,
+                                                   const struct version_view *view) {
+    const bool sees_newest = view->is_dirty && !row_is_stub(row->versions[0].value);
+    return history_at(row, sees_newest ? SNAPSHOT_NEWEST : view->snapshot);
+}
+
+/* The visible version of a cold row. */
+struct cold_row {
+    struct slice key;
+    struct lsm_version version;
+};
+
+/* Follows a secondary entry from the files to its row. Returns NOT_FOUND if the view does not see a
+ * cold row under this entry. */
+static enum status cold_entry_follow(const struct fragment_scan *scan,
+                                     const struct merge_cursor *cursor, struct arena *arena,
+                                     struct cold_row *row_out) {
+    const struct fragment *fragment = scan->fragment;
+    const struct version_view *view = &scan->view;
+    const struct lsm_version *entry = history_at(&cursor->history, view->snapshot);
+    if (entry == NULL && view->is_dirty) entry = history_at(&cursor->history, SNAPSHOT_NEWEST);
+    if (entry == NULL) return STATUS_NOT_FOUND;
+    const struct slice key = merge_cursor_primary_key(cursor, entry);
+    if (fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE &&
+        !PLANTED(TRUST_FILE_ENTRY))
+        return STATUS_NOT_FOUND; /* The B+ tree has all entries of a resident row (L1). */
+    *row_out = (struct cold_row){.key = key};
+    if (scan->omits_rows && !view->is_dirty) return STATUS_OK;
+    struct lsm_history history;
+    const enum status status = cold_row_get(fragment, key, view->snapshot, arena, &history);
+    if (status != STATUS_OK) return status;
+    const struct lsm_version *version = cold_version_find(&history, view);
+    if (version == NULL) return STATUS_NOT_FOUND;
+    row_out->version = *version;
+    /* A dirty read may see the entry and the row at different times. */
+    const bool matches =
+        !view->is_dirty || fragment_entry_matches(fragment, scan->index, version->value,
+                                                  cursor->history.key.bytes, arena);
+    return matches ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+static enum status cold_row_find(const struct fragment_scan *scan,
+                                 const struct merge_cursor *cursor, struct arena *arena,
+                                 struct cold_row *row_out) {
+    if (scan->index > 0) return cold_entry_follow(scan, cursor, arena, row_out);
+    const struct lsm_version *version = cold_version_find(&cursor->history, &scan->view);
+    if (version == NULL || (row_is_part(version->value) && !scan->has_parts))
+        return STATUS_NOT_FOUND;
+    *row_out = (struct cold_row){cursor->history.key.bytes, *version};
+    return STATUS_OK;
+}
+
+/* Examines an entry from the files, and adds its row to the batch if it qualifies. */
+static enum status cold_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
+                              const struct merge_cursor *cursor) {
+    struct cold_row cold;
+    const enum status status = cold_row_find(scan, cursor, batch->arena, &cold);
+    if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    struct fragment_row *row = &batch->rows[batch->row_count++];
+    *row = (struct fragment_row){.key = arena_copy(batch->arena, cold.key),
+                                 .row = cold.version.value,
+                                 .timestamp = cold.version.timestamp,
+                                 .position = cold.version.position & POSITION_MASK};
+    const bool decodes = scan->decodes_entries && row->row.size == 0;
+    if (decodes || scan_returns_entries(scan))
+        row->entry = arena_copy(batch->arena, cursor->history.key.bytes);
+    if (decodes)
+        row->row =
+            key_row_make(scan->fragment->schema->entries[scan->index], row->entry, batch->arena);
+    batch->bytes += row->key.size + row->row.size;
+    batch->cold_count++;
+    return STATUS_OK;
+}
+
+/* Requests the rows behind the next entries of a secondary index, so that their reads overlap. */
+static void cold_rows_prefetch(const struct fragment_scan *scan, struct fragment_batch *batch,
+                               struct merge_cursor *cursor) {
+    const struct lsm *lsm = lsm_of_tree(scan->fragment->owner->tree);
+    struct cold_row row;
+    for (uint32_t i = 1; i < batch->row_capacity && lsm_may_prefetch(lsm); i++) {
+        if (merge_cursor_next(cursor) != STATUS_OK) return;
+        batch->chain_work++;
+        if (cursor->row == MEMORY_NONE &&
+            cold_entry_follow(scan, cursor, batch->arena, &row) == STATUS_DAMAGED)
+            return;
+    }
+}
+
+static enum scan_result scan_result_of(enum status status) {
+    if (status == STATUS_OK) return SCAN_MORE;
+    if (status == STATUS_END) return SCAN_END;
+    if (status == STATUS_BUSY) return SCAN_MUST_WAIT;
+    return status == STATUS_NOT_CACHED ? SCAN_MUST_READ : SCAN_DAMAGED;
+}
+
+/* Tells the tree about the work that a flush or a compaction would have saved. The files had
+ * deleted_count of the skipped entries. */
+static void scan_note_waste(const struct fragment_scan *scan, const struct fragment_batch *batch,
+                            uint32_t deleted_count) {
+    const struct fragments *owner = scan->fragment->owner;
+    const struct lsm_key last = {.space = scan->fragment->indexes[scan->index].space,
+                                 .bytes = batch->resume};
+    const uint64_t unflushed_count =
+        MIN((uint64_t)(batch->examined - batch->row_count - deleted_count),
+            owner->garbage.unflushed.count);
+    if (unflushed_count >= SKIPPED_COUNT_MIN)
+        lsm_note_unflushed_waste(owner->tree, (uint32_t)unflushed_count);
+    if (deleted_count >= SKIPPED_COUNT_MIN)
+        lsm_note_waste(owner->tree, &last, LSM_WASTE_DELETED, deleted_count, batch->arena);
+    else if (batch->cold_count > 0 && scan_expired(scan).slot_number != 0)
+        lsm_note_waste(owner->tree, &last, LSM_WASTE_UNEXPIRED, batch->cold_count, batch->arena);
+}
+
+static enum scan_result scan_merged(const struct fragment_scan *scan, const struct lsm_range *range,
                                     struct fragment_batch *batch) {
-    CHECK(scan->fragment->state == FRAGMENT_OPEN);
-    CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
-    batch->row_count = batch->examined = batch->chain_work = 0;
+    struct merge_cursor cursor;
+    merge_cursor_open(&cursor, scan->fragment, scan->index, range, batch->arena);
+    struct last_read last_read = {.row = MEMORY_NONE};
+    enum status moved = STATUS_OK, visited = STATUS_OK;
+    uint32_t deleted_count = 0;
+    while (!batch_is_full(batch) && batch->chain_work < batch->examine_max) {
+        moved = merge_cursor_next(&cursor);
+        if (moved != STATUS_OK) break;
+        const uint32_t row_count = batch->row_count;
+        if (cursor.row == MEMORY_NONE)
+            visited = cold_visit(scan, batch, &cursor);
+        else if (!scan_visit(scan, batch, &cursor.resident, cursor.row, &last_read))
+            visited = STATUS_BUSY;
+        if (visited != STATUS_OK) break;
+        batch->examined++;
+        deleted_count += batch->row_count == row_count && cursor.row == MEMORY_NONE &&
+                         cursor.history.versions[0].is_tombstone;
+    }
+    const struct buffer *last = visited == STATUS_OK ? &cursor.key : &cursor.previous_key;
+    batch->resume = arena_copy(batch->arena, last->size > 0 ? buffer_slice(last) : scan->resume);
+    scan_note_waste(scan, batch, deleted_count);
+    if (visited == STATUS_NOT_CACHED) cold_rows_prefetch(scan, batch, &cursor);
+    return scan_result_of(visited == STATUS_OK ? moved : visited);
+}
+
+/* ---- the scan ---- */
+
+static void batch_clear(struct fragment_batch *batch) {
+    batch->row_count = batch->examined = batch->chain_work = batch->cold_count = 0;
     batch->bytes = 0;
     batch->writer = WRITER_NONE;
+}
+
+/* The merged scan shares the functions for one entry, so they would not be inlined otherwise. */
+__attribute__((flatten)) static enum scan_result scan_resident(const struct fragment_scan *scan,
+                                                               struct fragment_batch *batch) {
+    batch_clear(batch);
     struct ordered_cursor cursor, last = {0};
     enum scan_result result =
         scan_seek(scan, &cursor) ? scan_walk(scan, batch, cursor, &last) : SCAN_END;
     scan_set_resume(scan, batch, &last);
+    return result;
+}
+
+/* Returns whether the scan meets a gap on the way to one of its first `count` resident entries. */
+static bool scan_meets_gap(const struct fragment_scan *scan, uint32_t count) {
+    const struct ordered_point start = scan_start(scan);
+    return ordered_index_meets_gap(&scan->fragment->indexes[scan->index].tree, &start,
+                                   scan->direction == SCAN_FORWARD ? 1 : -1, count);
+}
+
+static enum scan_result scan_partial(const struct fragment_scan *scan,
+                                     struct fragment_batch *batch) {
+    if (!scan->is_long || !scan_meets_gap(scan, 1)) {
+        const enum scan_result result = scan_resident(scan, batch);
+        if (!scan_meets_gap(scan, batch->examined + (result != SCAN_MORE))) {
+            if (batch->examined > batch->row_count) scan_note_waste(scan, batch, 0);
+            return result;
+        }
+    }
+    batch_clear(batch);
+    const struct lsm_range range = scan_rest(scan, batch->arena);
+    /* A scan that omits unexpired rows must not close the gaps in which they are. */
+    const bool loads = !scan->is_long && !scan->omits_rows && range.expired.slot_number == 0;
+    const uint32_t loaded_count = loads ? fragment_load_range(scan, &range, batch) : 0;
+    const enum scan_result result = scan_merged(scan, &range, batch);
+    /* The comparison of replicas would distort the hit rate. */
+    if (!scan->has_parts) scan->fragment->owner->cache.miss_count += batch->cold_count;
+    batch->cold_count = MIN(batch->row_count, batch->cold_count + loaded_count);
+    return result;
+}
+
+void fragment_scan_prefetch(const struct fragment_scan *scan, struct fragment_batch *batch) {
+    const struct lsm_range range = scan_rest(scan, batch->arena);
+    batch_clear(batch);
+    scan_merged(scan, &range, batch);
+}
+
+enum scan_result fragment_scan_next(const struct fragment_scan *scan,
+                                    struct fragment_batch *batch) {
+    CHECK(scan->fragment->state == FRAGMENT_OPEN);
+    CHECK(batch->row_capacity > 0 && batch->examine_max > 0);
+    if (scan->fragment->residency != RESIDENCY_PARTIAL) return scan_resident(scan, batch);
+    const enum scan_result result = scan_partial(scan, batch);
+    if (!scan->has_parts)
+        scan->fragment->owner->cache.hit_count += batch->row_count - batch->cold_count;
     return result;
 }

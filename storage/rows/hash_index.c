@@ -24,8 +24,8 @@
  *   (HASH-INDEX-3) When memory is short, groups are not split. Overflow chains then grow longer,
  *       but the index stays correct.
  *
- * Groups are never merged. An emptied fragment keeps about 8 bytes for each row that it once had,
- * until it is dropped.
+ * When the groups are less than a sixth full, a removal undoes the last split. Otherwise each table
+ * that has once filled the cache would keep a part of it.
  */
 #include "storage/rows/hash_index.h"
 
@@ -34,7 +34,8 @@
 
 enum {
     GROUP_ENTRIES = 12,
-    GROUP_ENTRIES_MEAN = 8, /* a higher mean number of entries per bucket triggers a split */
+    GROUP_ENTRIES_MEAN = 8,   /* a higher mean number of entries per bucket triggers a split */
+    GROUP_ENTRIES_SPARSE = 2, /* a lower one triggers a merge */
     SEGMENT_GROUPS = 64,
     DIRECTORY_SEGMENTS = 256,
     ROOT_PAGES_FIRST = 4,
@@ -349,13 +350,14 @@ static void hash_index_split(struct row_hash_index *index) {
     if (index->group_count == 2u << index->level) index->level++;
 }
 
-static void hash_index_grow(struct row_hash_index *index) {
+static void hash_index_grow(struct row_hash_index *index, enum memory_need need) {
     if (index->entry_count <= (uint64_t)index->group_count * GROUP_ENTRIES_MEAN) return;
     if (index->group_count == UINT32_MAX) return;
     if (index->group_count == index->segment_count * SEGMENT_GROUPS) {
         CHECK(index->group_count % SEGMENT_GROUPS == 0);
         /* Without memory for a new segment, skip the split (HASH-INDEX-3). */
-        if (hash_index_add_segment(index, MEMORY_GROW) != STATUS_OK) return;
+        if (hash_index_add_segment(index, need == MEMORY_APPLY ? need : MEMORY_GROW) != STATUS_OK)
+            return;
     }
     hash_index_split(index);
 }
@@ -392,12 +394,42 @@ enum status hash_index_insert(struct row_hash_index *index, uint64_t hash, uint3
     group->tags[place] = tag_of(hash);
     group->rows[place] = row;
     index->entry_count++;
-    hash_index_grow(index);
+    hash_index_grow(index, need);
     return STATUS_OK;
+}
+
+static uint32_t group_entry_count(const struct hash_group *group) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < GROUP_ENTRIES; i++) count += group->tags[i] != 0;
+    return count;
+}
+
+/* Appends the last group to the chain from which it was split, unless memory is lacking. */
+static void hash_index_merge(struct row_hash_index *index) {
+    const uint32_t number = index->group_count - 1;
+    const uint32_t level = index->level - (number < 1u << index->level);
+    struct hash_group *last = group_at(index, number);
+    struct hash_group *tail = group_at(index, number - (1u << level));
+    while (tail->overflow != MEMORY_NONE) tail = group_overflow(index, tail);
+    if (group_entry_count(tail) + group_entry_count(last) > GROUP_ENTRIES) {
+        if (group_add_overflow(index, tail, MEMORY_APPLY) != STATUS_OK) return;
+        tail = group_overflow(index, tail);
+    }
+    struct split merge = {.index = index, .tails = {tail}};
+    for (uint32_t i = 0; i < GROUP_ENTRIES; i++)
+        if (last->tags[i] != 0) split_append(&merge, 0, last->tags[i], last->rows[i]);
+    tail->overflow = last->overflow;
+    *last = (struct hash_group){0};
+    index->group_count = number;
+    index->level = level;
+    if (number % SEGMENT_GROUPS == 0) hash_index_drop_segment(index);
 }
 
 void hash_index_remove(struct row_hash_index *index, uint64_t hash, uint32_t row) {
     CHECK(index->entry_count > 0);
+    if (index->entry_count < (uint64_t)index->group_count * GROUP_ENTRIES_SPARSE &&
+        index->group_count > SEGMENT_GROUPS)
+        hash_index_merge(index);
     struct hash_group *group = group_at(index, group_of(index, hash)), *before = NULL;
     for (; group != NULL; before = group, group = group_overflow(index, group)) {
         uint32_t place = 0;

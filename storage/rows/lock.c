@@ -158,8 +158,14 @@ void lock_fetch_first(const struct lock_table *table, struct lock_name name) {
     if (first != MEMORY_NONE) __builtin_prefetch(lock_at(table, first));
 }
 
-static enum memory_need lock_need(const struct lock_request *wanted) {
-    return MAX(wanted->need, MEMORY_SHRINK);
+/* Allocates a lock or an entry, which have the same size. */
+static enum status lock_allocate(struct lock_table *table, const struct lock_request *wanted,
+                                 uint32_t *handle_out) {
+    const uint64_t held_bytes = owner_at(table, wanted->owner)->count * sizeof(struct lock);
+    if (!memory_admits(table->memory, held_bytes) && wanted->need != MEMORY_APPLY)
+        return STATUS_FULL;
+    return memory_take(table->memory, sizeof(struct lock), MAX(wanted->need, MEMORY_SHRINK),
+                       handle_out);
 }
 
 /* Returns the address of the link in the bucket's chain that points to `lock`. */
@@ -206,8 +212,7 @@ static enum status lock_make(struct lock_table *table, const struct lock_request
                              uint32_t *lock_out) {
     struct lock_name name = wanted->name;
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
-    enum status status =
-        memory_take(table->memory, sizeof(struct lock), lock_need(wanted), lock_out);
+    enum status status = lock_allocate(table, wanted, lock_out);
     if (status != STATUS_OK) return status;
     buckets_grow(table);
     uint32_t *bucket = bucket_of(table, name);
@@ -230,8 +235,7 @@ static enum status lock_expand(struct lock_table *table, const struct lock_reque
                                uint32_t *lock_io) {
     uint32_t allocation = *lock_io, opened;
     if (!lock_at(table, allocation)->holding.is_inline) return STATUS_OK;
-    enum status status =
-        memory_take(table->memory, sizeof(struct lock), lock_need(wanted), &opened);
+    enum status status = lock_allocate(table, wanted, &opened);
     if (status != STATUS_OK) return status;
     const struct lock inline_lock = *lock_at(table, allocation);
     *lock_link(table, allocation) = opened;
@@ -256,8 +260,7 @@ static void lock_forget(struct lock_table *table, uint32_t lock) {
 static enum status lock_entry_make(struct lock_table *table, uint32_t lock,
                                    const struct lock_request *wanted, uint32_t *entry_out) {
     CHECK(wanted->mode == LOCK_SHARED || wanted->mode == LOCK_EXCLUSIVE);
-    enum status status =
-        memory_take(table->memory, sizeof(struct lock_entry), lock_need(wanted), entry_out);
+    enum status status = lock_allocate(table, wanted, entry_out);
     if (status != STATUS_OK) return status;
     *lock_entry_at(table, *entry_out) = (struct lock_entry){
         .lock = lock, .holding = {.owner = wanted->owner, .mode = (uint8_t)wanted->mode}};

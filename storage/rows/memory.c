@@ -24,12 +24,6 @@
  *   (ROWS-MEMORY-5) MEMORY_SHRINK allocations, which are short-lived, use separate pages. Rows
  *       therefore never fill the pages that those took from the reserve, and a lock never pins a
  *       page of rows.
- *   (ROWS-MEMORY-7) MEMORY_GROW may take as much from the reserve as the used pages have holes, up
- *       to an eighth of it. This covers the holes that compaction leaves: one partly used page of
- *       each class, and those that are too few to be worth a pass.
- *   (ROWS-MEMORY-9) Beyond its limit, MEMORY_GROW gets only slots that have been freed. Two nodes
- *       that are each other's backups would otherwise never stop: each would fill the pages that it
- *       has opened for the other's rows, and so make the other open more.
  */
 #include "storage/rows/memory_private.h"
 
@@ -40,7 +34,8 @@ enum {
     OCTAVE_BYTES_MAX = 4096,
     SLOT_BYTES_MAX = MEMORY_PAGE_BYTES / 2,
     PAGE_COUNT_MIN = 16,
-    HOLES_PART = 8, /* ROWS-MEMORY-7 */
+    MARGIN_PART = 64,
+    RESERVE_MARGINS = 2, /* ROWS-MEMORY-1 */
 };
 
 static const uint16_t class_bytes[CLASS_COUNT] = {
@@ -115,35 +110,6 @@ uint32_t memory_find_free_page(const struct memory *memory, uint32_t from) {
     return memory->page_count;
 }
 
-bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need) {
-    CHECK(memory->page_free_count < memory->page_count);
-    /* the reserve pages that an allocation of this urgency must leave free (ROWS-MEMORY-1) */
-    uint32_t kept = memory->kept_page_count[need];
-    if (need == MEMORY_GROW) kept -= MIN(hole_pages(memory), kept / HOLES_PART);
-    uint32_t free_count = memory->page_free_count + memory->page_empty_count;
-    return free_count >= kept && free_count - kept >= page_count;
-}
-
-/* Checks that the free memory could hold this node's uncommitted bytes once more for each peer.
- * Free memory is counted in whole pages, because the free slots of one size class are useless to
- * the others. A sixty-fourth of the region is always allowed, so that small transactions can fill
- * the holes that deletes left. */
-bool memory_has_share(const struct memory *memory) {
-    if (memory->peer_bytes_max != 0 && memory->used_bytes > memory->peer_bytes_max) return false;
-    uint32_t free_count = memory->page_free_count + memory->page_empty_count;
-    uint32_t kept_count = 2 * memory->kept_page_count[MEMORY_SHRINK];
-    uint64_t left_bytes = 0, least_bytes = (uint64_t)memory->page_count * (MEMORY_PAGE_BYTES / 64);
-    if (free_count > kept_count)
-        left_bytes = (uint64_t)(free_count - kept_count) * MEMORY_PAGE_BYTES;
-    return memory->peer_count * memory->undecided_bytes <= MAX(left_bytes, least_bytes);
-}
-
-bool memory_is_filled(const struct memory *memory, uint32_t percent) {
-    uint64_t rows_page_count = memory->page_count - memory->kept_page_count[MEMORY_GROW];
-    uint32_t left_count = (uint32_t)(rows_page_count * (100 - percent) / 100);
-    return !memory_has_pages(memory, left_count, MEMORY_GROW);
-}
-
 static uint32_t page_find_run_from(const struct memory *memory, uint32_t from, uint32_t count) {
     uint32_t start = memory_find_free_page(memory, from), length = 0;
     for (uint32_t page = start; page < memory->page_count; page++) {
@@ -198,6 +164,15 @@ enum status memory_open(struct memory *memory, void *region, uint64_t region_byt
     for (uint32_t page = own_count; page < page_count; page++) page_mark_free(memory, page);
     CHECK(memory->page_free_count == page_count - own_count);
     return STATUS_OK;
+}
+
+void memory_set_limit(struct memory *memory, uint64_t bytes) {
+    const uint64_t wanted = MAX(bytes / MEMORY_PAGE_BYTES, (uint64_t)PAGE_COUNT_MIN);
+    const uint32_t count = (uint32_t)MIN(wanted, (uint64_t)memory->page_count);
+    memory->margin_page_count = count / MARGIN_PART + 1;
+    memory->kept_page_count[MEMORY_SHRINK] = memory->page_count - count;
+    memory->kept_page_count[MEMORY_GROW] =
+        memory->page_count - count + RESERVE_MARGINS * memory->margin_page_count;
 }
 
 void memory_close(struct memory *memory) {
@@ -334,15 +309,6 @@ static enum status memory_take_run(struct memory *memory, size_t size, enum memo
     return STATUS_OK;
 }
 
-/* Returns whether the list's first page has a usable slot. Near the memory limit, new rows get only
- * freed slots (ROWS-MEMORY-9). Pages with such slots come first, so one page decides. */
-static bool list_has_slot(const struct memory *memory, uint32_t list, enum memory_need need) {
-    const uint32_t page = memory->partial[list];
-    if (page == 0) return false;
-    return need != MEMORY_GROW || memory->pages[page].free_first != 0 ||
-           memory_has_pages(memory, 0, need);
-}
-
 enum status memory_take(struct memory *memory, size_t size, enum memory_need need,
                         uint32_t *handle_out) {
     CHECK(size > 0);
@@ -352,7 +318,7 @@ enum status memory_take(struct memory *memory, size_t size, enum memory_need nee
     uint32_t list =
         /* Short-lived allocations use separate pages (ROWS-MEMORY-5). */
         need == MEMORY_SHRINK ? MEMORY_CLASS_MAX + class_number : class_number;
-    if (!list_has_slot(memory, list, need) && list_add_page(memory, list, need) != STATUS_OK)
+    if (memory->partial[list] == 0 && list_add_page(memory, list, need) != STATUS_OK)
         return STATUS_FULL;
     memory->list_slot_count[list]++;
     uint8_t *slot = page_take_slot(memory, memory->partial[list], size);

@@ -9,16 +9,13 @@
  *     invalid. Allocations are aligned to 16 bytes. Those of 32 or 64 bytes are aligned to their
  *     size, and B+ tree nodes to 64 bytes.
  *   - An allocation moves only when its owner asks for that during a compaction (memory_compact.h).
- *   (ROWS-MEMORY-1) A part of the region is a reserve, and each request states its need.
- *       MEMORY_GROW fails with FULL instead of using the reserve. MEMORY_SHRINK, for operations
- *       that free memory in the end or hold it only until their transaction ends, may use three
- *       quarters of it. MEMORY_APPLY, for changes that are already decided, may use all of it.
- *   (ROWS-MEMORY-6) Every replica must store a transaction once it commits, and several primaries
- *       may share the same replicas. A primary therefore refuses new rows as soon as its free
- *       memory could not also hold an equal amount of uncommitted data from each peer, with room
- *       left for deletes. Code that writes rows checks this with memory_has_share.
- *   (ROWS-MEMORY-8) The replicas of a shard hold the same rows. A primary therefore also refuses
- *       new rows that would not fit into the replica with the least memory (E1).
+ *   (ROWS-MEMORY-1) The pages in use have a limit, and each request states its need. MEMORY_GROW
+ *       leaves a reserve below the limit. MEMORY_SHRINK, for memory that is held only briefly, may
+ *       use that reserve. MEMORY_APPLY, for changes that are already decided, may use the whole
+ *       region.
+ *   (ROWS-MEMORY-6) Eviction cannot free a transaction's rows and locks, or a pinned table. Large
+ *       transactions therefore stop one margin earlier than small ones, and pinned data has a fixed
+ *       share, so that neither can stop the other clients.
  *   - In AddressSanitizer builds, free slots and the bytes after the requested size are poisoned.
  */
 #ifndef STORAGE_ROWS_MEMORY_H
@@ -41,8 +38,31 @@
  * needs is the more urgent one. */
 enum memory_need {
     MEMORY_GROW,   /* new rows and index entries */
-    MEMORY_SHRINK, /* deletes, locks, write sets and new tables */
+    MEMORY_SHRINK, /* loaded rows, deletes, locks, write sets and new tables */
     MEMORY_APPLY,  /* confirmed log records and recovered prepared transactions */
+};
+
+/* Amounts of memory that are free for MEMORY_GROW, in margins. A margin is 1/64 of the limit. */
+enum memory_level {
+    MEMORY_LEVEL_SHORT = 1,  /* Below this, large transactions wait (ROWS-MEMORY-6). */
+    MEMORY_LEVEL_FULL = 4,   /* Eviction keeps this much free. */
+    MEMORY_LEVEL_WARM = 5,   /* A warm-up stops here. */
+    MEMORY_LEVEL_AMPLE = 12, /* It resumes here. */
+};
+
+/* Amounts of pinned data, in percent of the limit (ROWS-MEMORY-6). */
+enum memory_pin_level {
+    MEMORY_PINS_HIGH = 55,   /* Writes are no longer deferred, because they could be refused. */
+    MEMORY_PINS_FULL = 60,   /* Tables with STORAGE MEMORY refuse new rows. */
+    MEMORY_PINS_EXCESS = 68, /* They are evicted after all, as on a replica with less memory. */
+    MEMORY_PINS_MAX = 75,    /* The dictionary stops growing. */
+};
+
+/* What the users of memory share with the hand of eviction (storage/node/evict.c). */
+struct memory_eviction {
+    bool is_wanted;       /* An allocation has failed. */
+    uint64_t turn;        /* The number of the hand's current turn over all tables. */
+    uint64_t futile_turn; /* The last turn that tried everything and freed almost nothing, or 0. */
 };
 
 struct memory_page;
@@ -78,7 +98,7 @@ struct memory_compaction {
     uint32_t pinned_gain;  /* the pages that the last futile pass could not gain */
     uint64_t begin_used_bytes;
     uint64_t pass_count, moved_bytes;
-    uint64_t room_count; /* grows whenever compaction has made memory available */
+    uint64_t room_count; /* grows whenever requests that wait for memory should try again */
 };
 
 struct memory {
@@ -102,12 +122,11 @@ struct memory {
     uint64_t freed_bytes;      /* the bytes of all allocations that have been freed so far */
     uint64_t allocation_count; /* live allocations */
     uint64_t touch_count;      /* allocations plus frees so far, as a measure of work */
-    /* Memory of uncommitted transactions, which the other replicas do not hold yet (ROWS-MEMORY-6).
-     */
-    uint64_t undecided_bytes;
-    uint32_t peer_count; /* other nodes that replicate these shards and may be primaries */
-    /* The bytes that rows may use on the smallest peer, or 0 if none is smaller (ROWS-MEMORY-8). */
-    uint64_t peer_bytes_max;
+    uint32_t margin_page_count;
+    /* The memory of the dictionary, of table definitions, and of tables with STORAGE MEMORY. */
+    uint64_t pinned_bytes;
+    uint64_t disk_table_bytes; /* the memory of tables with STORAGE DISK */
+    struct memory_eviction eviction;
     /* No run of more than i free pages began below run_hints[i] at the last search for a run. Since
      * then, no page below page_freed_min was freed. */
     uint32_t run_hints[MEMORY_RUN_HINT_COUNT], page_freed_min;
@@ -119,6 +138,15 @@ struct memory {
  * form the reserve (ROWS-MEMORY-1). Returns INVALID if the region has fewer than 16 pages. */
 MUST_USE enum status memory_open(struct memory *memory, void *region, uint64_t region_bytes,
                                  uint32_t reserve_percent);
+/* Sets the limit and its margins, in place of that reserve. More may be in use already. */
+void memory_set_limit(struct memory *memory, uint64_t bytes);
+static inline uint64_t memory_limit_bytes(const struct memory *memory) {
+    return (uint64_t)(memory->page_count - memory->kept_page_count[MEMORY_SHRINK]) *
+           MEMORY_PAGE_BYTES;
+}
+static inline uint64_t memory_margin_bytes(const struct memory *memory) {
+    return (uint64_t)memory->margin_page_count * MEMORY_PAGE_BYTES;
+}
 /* Discards all allocations and returns the region to the caller, without AddressSanitizer
  * poisoning. */
 void memory_close(struct memory *memory);
@@ -145,13 +173,34 @@ size_t memory_class_bytes(size_t size);
 
 /* Returns whether `page_count` more pages are available at the priority `need`. Use it before an
  * operation that must not fail halfway. */
-bool memory_has_pages(const struct memory *memory, uint32_t page_count, enum memory_need need);
-/* Returns whether this node may accept more uncommitted rows. Each other node of its group may be a
- * primary with as much uncommitted data, and this node must keep room to replicate all of it
- * (ROWS-MEMORY-6). The rows must also fit into each of them (ROWS-MEMORY-8). */
-bool memory_has_share(const struct memory *memory);
-/* Returns whether more than `percent` of the memory outside the reserve is in use. */
-bool memory_is_filled(const struct memory *memory, uint32_t percent);
+static inline bool memory_has_pages(const struct memory *memory, uint32_t page_count,
+                                    enum memory_need need) {
+    return memory->page_free_count + memory->page_empty_count >=
+           (uint64_t)memory->kept_page_count[need] + page_count;
+}
+static inline bool memory_has_level(const struct memory *memory, enum memory_level level) {
+    return memory_has_pages(memory, level * memory->margin_page_count, MEMORY_GROW);
+}
+/* Returns whether eviction has fallen behind, or finds nothing. A full cache is not short. */
+static inline bool memory_is_short(const struct memory *memory) {
+    return !memory_has_level(memory, MEMORY_LEVEL_SHORT);
+}
+/* Returns whether a transaction that holds `held_bytes` may take more (ROWS-MEMORY-6). */
+static inline bool memory_admits(const struct memory *memory, uint64_t held_bytes) {
+    return held_bytes <= memory_margin_bytes(memory) / 8 || memory->margin_page_count == 0 ||
+           !memory_is_short(memory);
+}
+static inline uint64_t memory_pin_bytes(const struct memory *memory, enum memory_pin_level level) {
+    return memory_limit_bytes(memory) / 100 * level;
+}
+static inline bool memory_pins_exceed(const struct memory *memory, enum memory_pin_level level) {
+    return memory->pinned_bytes > memory_pin_bytes(memory, level);
+}
+/* Returns whether eviction has given up on an allocation that first failed during `turn`. The turn
+ * after that one asks for flushes, so only the second can judge. */
+static inline bool memory_is_exhausted(const struct memory *memory, uint64_t turn) {
+    return memory->eviction.futile_turn >= turn + 2;
+}
 /* Returns the bytes of all pages in use, including their free slots. */
 uint64_t memory_page_bytes_used(const struct memory *memory);
 

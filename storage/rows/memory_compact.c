@@ -16,7 +16,7 @@
  *       which fills it instead. After two futile passes, none begins until memory is freed or the
  *       store allows a retry.
  *   (MEMORY-COMPACT-3) New rows may take the holes on which a pass has counted. Its moves may then
- *       borrow a quarter of the reserve, which the emptied pages repay.
+ *       borrow a third of the reserve, which the emptied pages repay.
  */
 #include "storage/rows/memory_compact.h"
 
@@ -29,8 +29,9 @@ enum {
     FUTILE_PART = 8,        /* a pass is futile if it frees at most this part of its closed pages */
     FUTILE_COUNT_MAX = 2,   /* MEMORY-COMPACT-2 */
     RETRY_FREED_PART = 256, /* freeing this part of the used memory allows another pass */
-    LOAN_PART = 4,          /* MEMORY-COMPACT-3 */
+    LOAN_PART = 3,          /* MEMORY-COMPACT-3 */
     PAGES_PER_WORK_ROW = 64,
+    DISCARD_PAGES_MAX = 2048, /* in one call */
 };
 
 /* ---- when a pass begins ---- */
@@ -58,6 +59,10 @@ static uint32_t memory_gain(const struct memory *memory) {
     return gain;
 }
 
+uint32_t memory_attainable_pages(const struct memory *memory) {
+    return pages_available(memory, 0) + memory_gain(memory);
+}
+
 static bool memory_has_gain(const struct memory *memory, uint32_t page_count) {
     return hole_pages(memory) >= page_count && memory_gain(memory) >= page_count;
 }
@@ -71,6 +76,7 @@ static bool memory_lacks_run(const struct memory *memory) {
 
 bool memory_want_room(struct memory *memory) {
     struct memory_compaction *own = &memory->compaction;
+    memory->eviction.is_wanted = true;
     if (memory->used_bytes < own->begin_used_bytes - own->begin_used_bytes / RETRY_FREED_PART)
         memory_compact_retry(memory);
     own->is_wanted = memory_is_compacting(memory) ||
@@ -119,6 +125,42 @@ bool memory_compact_begin(struct memory *memory) {
 void memory_compact_exercise(struct memory *memory) {
     pass_begin(memory, COMPACTION_EXERCISE,
                pages_available(memory, memory->kept_page_count[MEMORY_GROW]) / 4);
+}
+
+/* ---- pages beyond the limit, which stay resident once they were touched ---- */
+
+static uint32_t limit_page(const struct memory *memory) {
+    return MAX(memory->page_count - memory->kept_page_count[MEMORY_SHRINK], memory->own_page_count);
+}
+
+bool memory_compact_excess(struct memory *memory) {
+    uint32_t count = 0;
+    for (uint32_t page = limit_page(memory); page < memory->page_top; page++)
+        count += !page_is_free(memory, page);
+    if (count <= memory->margin_page_count || memory_is_short(memory)) return false;
+    memory->compaction.run_need = MEMORY_SHRINK;
+    pass_begin(memory, COMPACTION_RUNS, count);
+    return true;
+}
+
+void memory_discard_excess(struct memory *memory, uint32_t *page_io,
+                           void (*discard)(uint8_t *pages, size_t size)) {
+    const uint32_t limit = limit_page(memory);
+    if (memory->page_top <= limit) return;
+    uint32_t end = *page_io > limit ? *page_io : memory->page_top;
+    *page_io = end - MIN(end - limit, (uint32_t)DISCARD_PAGES_MAX);
+    while (end > *page_io) {
+        uint32_t first = end;
+        while (first > *page_io && page_is_free(memory, first - 1)) first--;
+        uint8_t *pages = memory_at(memory, first * PAGE_UNITS);
+        const size_t size = (size_t)(end - first) * MEMORY_PAGE_BYTES;
+        if (size > 0) discard(pages, size);
+        if (end == memory->page_top) {
+            sanitize_unpoison(pages, size); /* ROWS-MEMORY-3 */
+            memory->page_top = first;
+        }
+        end = first - 1;
+    }
 }
 
 /* ---- closing and reopening pages ---- */
@@ -212,8 +254,10 @@ uint32_t memory_copy_slot(struct memory *memory, uint32_t handle, size_t size) {
     CHECK(entry->state == PAGE_CLOSED);
     const uint32_t kept =
         memory->kept_page_count[own->goal == COMPACTION_RUNS ? own->run_need : MEMORY_GROW];
+    const uint32_t loan =
+        (memory->kept_page_count[MEMORY_GROW] - memory->kept_page_count[MEMORY_SHRINK]) / LOAN_PART;
     const bool has_room =
-        memory->partial[entry->list] != 0 || pages_available(memory, kept - kept / LOAN_PART) > 0;
+        memory->partial[entry->list] != 0 || pages_available(memory, kept - MIN(kept, loan)) > 0;
     uint32_t copy;
     if (!has_room || memory_take(memory, size, MEMORY_APPLY, &copy) != STATUS_OK)
         return MEMORY_NONE;

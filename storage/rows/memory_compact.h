@@ -13,13 +13,21 @@
 static inline bool memory_is_compacting(const struct memory *memory) {
     return memory->compaction.stage != COMPACTION_IDLE;
 }
-/* Reports that an allocation has failed. Returns true if a pass is running or will begin, so that
- * the caller should try again when compaction.room_count has changed. */
+/* Returns the pages that are free, or that a pass could free. */
+uint32_t memory_attainable_pages(const struct memory *memory);
+/* Reports that an allocation has failed, which also asks for eviction. Returns true if a pass is
+ * running or will begin. The caller should try again when compaction.room_count has changed. */
 bool memory_want_room(struct memory *memory);
 /* Begins a pass if one is worth its cost now, and returns whether it did. */
 bool memory_compact_begin(struct memory *memory);
 /* Begins a pass that empties about half of the pages, if there is room for their contents. */
 void memory_compact_exercise(struct memory *memory);
+/* Begins a pass that empties the pages beyond the limit, if they are many and the rest has room. */
+bool memory_compact_excess(struct memory *memory);
+/* Passes the next few free pages beyond the limit to `discard`, if they were ever touched. The
+ * cursor *page_io descends, and wraps around. */
+void memory_discard_excess(struct memory *memory, uint32_t *page_io,
+                           void (*discard)(uint8_t *pages, size_t size));
 /* Continues the stage CLOSING or REOPENING, for the cost of about `budget` rows. */
 void memory_compact_sweep(struct memory *memory, uint32_t budget);
 /* Ends the stage MOVING. */

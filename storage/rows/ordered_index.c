@@ -25,22 +25,10 @@
  *       B* tree (Knuth, "The Art of Computer Programming", volume 3, 6.2.4). It does so by an
  *       uneven split and a merge.
  */
+#include "base/planted.h"
 #include "storage/rows/memory_compact.h"
-#include "storage/rows/ordered_node.h"
+#include "storage/rows/ordered_path.h"
 #include "storage/rows/version.h"
-
-/* The path from the root to a leaf. at[i] is the child taken in nodes[i], where 0 is first_child
- * and n is slot n - 1. */
-struct path {
-    uint32_t nodes[ORDERED_LEVEL_MAX];
-    uint32_t at[ORDERED_LEVEL_MAX];
-    uint32_t depth; /* number of inner nodes above the leaf */
-    uint32_t leaf;
-};
-
-static struct ordered_node *node_at(const struct ordered_index *index, uint32_t node) {
-    return memory_at(index->memory, node);
-}
 
 /* ---- allocating nodes and long key tails ---- */
 
@@ -93,22 +81,6 @@ void ordered_index_open(struct ordered_index *index, struct memory *memory) {
 
 /* ---- descending the tree ---- */
 
-static void path_find(const struct ordered_index *index, const struct ordered_point *point,
-                      struct path *path) {
-    CHECK(index->root != MEMORY_NONE);
-    path->depth = 0;
-    uint32_t at = index->root;
-    for (const struct ordered_node *node = node_at(index, at); node->level > 0;
-         node = node_at(index, at)) {
-        CHECK(path->depth < ORDERED_LEVEL_MAX);
-        uint32_t child = ordered_node_search_child(index->memory, node, point);
-        path->nodes[path->depth] = at;
-        path->at[path->depth++] = child;
-        at = ordered_node_child(node, child);
-    }
-    path->leaf = at;
-}
-
 enum fence { FENCE_LOWER, FENCE_UPPER };
 
 /* Finds the separator that bounds the path's leaf on one side, and returns its node. Returns NULL
@@ -148,6 +120,15 @@ uint32_t ordered_index_find(const struct ordered_index *index, struct slice key)
 void ordered_index_move(struct ordered_index *index, struct slice key, uint32_t row) {
     struct ordered_slot *slot = slot_find(index, key);
     if (slot != NULL) slot->child = row;
+}
+
+static void gap_open(struct ordered_index *index, struct ordered_node *leaf, uint32_t at) {
+    struct ordered_slot *slot = slot_from(index, leaf, at);
+    index->may_have_gaps = true;
+    if (slot != NULL)
+        slot->follows_gap = true;
+    else
+        index->ends_in_gap = true;
 }
 
 /* ---- merge and split ---- */
@@ -440,6 +421,8 @@ enum status ordered_index_insert(struct ordered_index *index, struct slice key, 
         if (is_there) CHECK(leaf->slots[at].child == row);
         if (!is_there) {
             ordered_node_insert(leaf, at, &entry);
+            if (index->may_have_gaps && !PLANTED(INSERT_CLOSES_GAP))
+                leaf->slots[at].follows_gap = gap_precedes(index, leaf, at + 1);
             index->entry_count++;
             return STATUS_OK;
         }
@@ -469,21 +452,36 @@ static void path_merge(struct ordered_index *index, const struct path *path) {
     root_shrink(index);
 }
 
-enum status ordered_index_remove(struct ordered_index *index, struct slice key) {
+enum removal { REMOVAL_FINAL, REMOVAL_LEAVES_GAP };
+
+static enum status entry_remove(struct ordered_index *index, struct slice key,
+                                enum removal removal) {
     if (index->root == MEMORY_NONE || key.size > ORDERED_KEY_BYTES_MAX) return STATUS_NOT_FOUND;
     struct ordered_point point = ordered_point_of(key, ORDERED_BEFORE);
     struct path path;
     path_find(index, &point, &path);
     struct ordered_node *leaf = node_at(index, path.leaf);
     uint32_t at = ordered_node_search(index->memory, leaf, &point);
-    if (at == leaf->slot_count || !ordered_slot_equals(index->memory, leaf, &leaf->slots[at], key))
-        return STATUS_NOT_FOUND;
+    const bool is_there =
+        at < leaf->slot_count && ordered_slot_equals(index->memory, leaf, &leaf->slots[at], key);
+    const bool passes_gap = is_there && leaf->slots[at].follows_gap && !PLANTED(REMOVAL_LOSES_GAP);
+    if (removal == REMOVAL_LEAVES_GAP || passes_gap) gap_open(index, leaf, at + is_there);
+    if (!is_there) return STATUS_NOT_FOUND;
     CHECK(index->entry_count > 0);
     long_tail_give(index, ordered_slot_long_tail(leaf, &leaf->slots[at]), leaf->slots[at].key_size);
     ordered_node_remove_slot(leaf, at);
     index->entry_count--;
     path_merge(index, &path);
     return STATUS_OK;
+}
+
+enum status ordered_index_remove(struct ordered_index *index, struct slice key) {
+    return entry_remove(index, key, REMOVAL_FINAL);
+}
+
+void ordered_index_evict(struct ordered_index *index, struct slice key) {
+    if (index->root == MEMORY_NONE) ordered_index_open_gap(index);
+    (void)entry_remove(index, key, PLANTED(EVICT_WITHOUT_GAP) ? REMOVAL_FINAL : REMOVAL_LEAVES_GAP);
 }
 
 /* Frees the leftmost leaf, and the inner nodes that have no child left afterwards. */
@@ -522,130 +520,6 @@ bool ordered_index_empty(struct ordered_index *index, uint32_t budget) {
     return true;
 }
 
-/* ---- cursors ---- */
-
-static const struct ordered_node *cursor_leaf(const struct ordered_cursor *cursor) {
-    const struct ordered_node *leaf = node_at(cursor->index, cursor->leaf);
-    CHECK(leaf->level == 0);
-    return leaf;
-}
-
-static const struct ordered_slot *cursor_slot(const struct ordered_cursor *cursor) {
-    const struct ordered_node *leaf = cursor_leaf(cursor);
-    CHECK(cursor->at < leaf->slot_count);
-    return &leaf->slots[cursor->at];
-}
-
-/* Moves a cursor that may be past the end of its leaf to the next entry, skipping empty leaves
- * (ORDERED-INDEX-3). Returns false at the end of the tree. */
-static bool cursor_settle_right(struct ordered_cursor *cursor) {
-    const struct ordered_node *leaf = cursor_leaf(cursor);
-    while (cursor->at >= leaf->slot_count) {
-        if (leaf->next == MEMORY_NONE) return false;
-        cursor->leaf = leaf->next;
-        cursor->at = 0;
-        leaf = cursor_leaf(cursor);
-    }
-    __builtin_prefetch(memory_at(cursor->index->memory, leaf->next));
-    return true;
-}
-
-/* Moves the cursor to the entry before its position, skipping empty leaves. Returns false at the
- * start of the tree. */
-static bool cursor_settle_left(struct ordered_cursor *cursor) {
-    while (cursor->at == 0) {
-        uint32_t previous = cursor_leaf(cursor)->previous;
-        if (previous == MEMORY_NONE) return false;
-        cursor->leaf = previous;
-        cursor->at = cursor_leaf(cursor)->slot_count;
-    }
-    cursor->at--;
-    return true;
-}
-
-static bool cursor_place(const struct ordered_index *index, const struct ordered_point *point,
-                         struct ordered_cursor *cursor) {
-    *cursor = (struct ordered_cursor){.index = index};
-    if (index->root == MEMORY_NONE) return false;
-    struct path path;
-    path_find(index, point, &path);
-    cursor->leaf = path.leaf;
-    cursor->at = ordered_node_search(index->memory, cursor_leaf(cursor), point);
-    return true;
-}
-
-bool ordered_seek_right(const struct ordered_index *index, const struct ordered_point *point,
-                        struct ordered_cursor *cursor_out) {
-    return cursor_place(index, point, cursor_out) && cursor_settle_right(cursor_out);
-}
-
-bool ordered_seek_left(const struct ordered_index *index, const struct ordered_point *point,
-                       struct ordered_cursor *cursor_out) {
-    return cursor_place(index, point, cursor_out) && cursor_settle_left(cursor_out);
-}
-
-bool ordered_seek_first(const struct ordered_index *index, struct ordered_cursor *cursor_out) {
-    struct ordered_point begin = ordered_point_of(SLICE_EMPTY, ORDERED_BEFORE);
-    return ordered_seek_right(index, &begin, cursor_out);
-}
-
-bool ordered_seek_last(const struct ordered_index *index, struct ordered_cursor *cursor_out) {
-    struct ordered_point end = ordered_point_of(SLICE_EMPTY, ORDERED_AFTER_PREFIX);
-    return ordered_seek_left(index, &end, cursor_out);
-}
-
-bool ordered_seek_part(const struct ordered_index *index, uint32_t part, uint32_t parts,
-                       struct ordered_cursor *cursor_out) {
-    CHECK(part < parts);
-    *cursor_out = (struct ordered_cursor){.index = index, .leaf = index->root};
-    if (index->root == MEMORY_NONE) return false;
-    double share = (double)part / parts;
-    const struct ordered_node *node = node_at(index, cursor_out->leaf);
-    for (; node->level > 0; node = node_at(index, cursor_out->leaf)) {
-        double place = share * (node->slot_count + 1);
-        uint32_t child = MIN((uint32_t)place, (uint32_t)node->slot_count);
-        share = place - child;
-        cursor_out->leaf = ordered_node_child(node, child);
-    }
-    cursor_out->at = (uint32_t)(share * node->slot_count);
-    return cursor_settle_right(cursor_out);
-}
-
-bool ordered_next(struct ordered_cursor *cursor) {
-    CHECK(cursor->at < cursor_leaf(cursor)->slot_count);
-    cursor->at++;
-    return cursor_settle_right(cursor);
-}
-
-bool ordered_previous(struct ordered_cursor *cursor) {
-    CHECK(cursor->at < cursor_leaf(cursor)->slot_count);
-    return cursor_settle_left(cursor);
-}
-
-uint32_t ordered_row(const struct ordered_cursor *cursor) { return cursor_slot(cursor)->child; }
-
-bool ordered_is_left(const struct ordered_cursor *cursor, const struct ordered_point *point) {
-    const struct ordered_point rest = ordered_node_point(cursor_leaf(cursor), point);
-    return ordered_slot_is_left(cursor->index->memory, cursor_leaf(cursor), cursor_slot(cursor),
-                                &rest);
-}
-
-static void slot_append_key(const struct memory *memory, const struct ordered_node *node,
-                            const struct ordered_slot *slot, struct buffer *out) {
-    buffer_reserve(out, ordered_slot_key_size(memory, slot));
-    out->size += ordered_slot_copy_key(memory, node, slot, out->data + out->size).size;
-}
-
-void ordered_key(const struct ordered_cursor *cursor, struct buffer *out) {
-    slot_append_key(cursor->index->memory, cursor_leaf(cursor), cursor_slot(cursor), out);
-}
-
-bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key) {
-    const struct ordered_node *leaf = cursor_leaf(cursor);
-    return slice_has_prefix(key, ordered_node_prefix(leaf)) &&
-           ordered_slot_equals(cursor->index->memory, leaf, cursor_slot(cursor), key);
-}
-
 /* ---- compaction of memory ---- */
 
 static void long_tail_move(struct ordered_index *index, struct ordered_node *node,
@@ -681,105 +555,4 @@ bool ordered_index_compact(struct ordered_index *index, struct buffer *resume) {
     resume->size = 0;
     slot_append_key(index->memory, above, fence, resume);
     return true;
-}
-
-/* ---- batched reads with prefetching ---- */
-
-enum { LINE_BYTES = 64, ROW_FETCHED_BYTES = 3 * LINE_BYTES };
-static_assert(ORDERED_ROOM_BYTES / ORDERED_SLOT_BYTES <= ORDERED_RUN_MAX, "a run holds a leaf");
-
-/* Prefetches the first `bytes` of an allocation. It must be inlined, because the compiler drops
- * calls to a function that only prefetches. */
-__attribute__((always_inline)) static inline void
-prefetch_allocation(const struct ordered_index *index, uint32_t allocation, size_t bytes) {
-    const uint8_t *memory = memory_at(index->memory, allocation);
-    for (size_t at = 0; at < bytes; at += LINE_BYTES) __builtin_prefetch(memory + at);
-}
-
-void ordered_run_read(const struct ordered_cursor *cursor, uint32_t count_max,
-                      struct ordered_run *run) {
-    const struct ordered_index *index = cursor->index;
-    const struct ordered_node *leaf = cursor_leaf(cursor);
-    const struct ordered_slot *first = cursor_slot(cursor);
-    const bool is_rising = run->step > 0;
-    const uint32_t in_leaf = is_rising ? leaf->slot_count - cursor->at : cursor->at + 1;
-    const uint32_t wanted = MIN(count_max, in_leaf);
-    const struct ordered_point *end = run->end;
-    struct ordered_point rest;
-    if (end != NULL && leaf->prefix_size > 0) {
-        rest = ordered_node_point(leaf, end);
-        end = &rest;
-        /* This saves a tie with every slot. */
-        if (is_rising && rest.key.size == 0 && rest.side == ORDERED_AFTER_PREFIX) end = NULL;
-    }
-    uint32_t count = 0;
-    for (; count < wanted; count++) {
-        const struct ordered_slot *slot = is_rising ? first + count : first - count;
-        if (end != NULL && ordered_slot_is_left(index->memory, leaf, slot, end) != is_rising) break;
-        run->rows[count] = slot->child;
-        prefetch_allocation(index, slot->child, ROW_FETCHED_BYTES);
-    }
-    run->count = count;
-    run->has_ended = count < wanted;
-    uint32_t neighbour = is_rising ? leaf->next : leaf->previous;
-    if (count == in_leaf && neighbour != MEMORY_NONE)
-        prefetch_allocation(index, neighbour, ORDERED_NODE_BYTES);
-}
-
-/* Returns the handle of the leaf for a point without reading that leaf, so that the caller can
- * prefetch it. */
-static uint32_t leaf_of(const struct ordered_index *index, const struct ordered_point *point) {
-    uint32_t at = index->root;
-    for (uint32_t level = index->level_count; level > 1; level--) {
-        const struct ordered_node *node = node_at(index, at);
-        at = ordered_node_child(node, ordered_node_search_child(index->memory, node, point));
-    }
-    return at;
-}
-
-void ordered_seek_many(const struct ordered_index *index, const struct ordered_point *points,
-                       uint32_t count, struct ordered_cursor *cursors_out) {
-    for (uint32_t i = 0, last = MEMORY_NONE; i < count; last = cursors_out[i++].leaf) {
-        cursors_out[i] =
-            (struct ordered_cursor){.index = index, .leaf = leaf_of(index, &points[i])};
-        if (cursors_out[i].leaf != last)
-            prefetch_allocation(index, cursors_out[i].leaf, ORDERED_NODE_BYTES);
-    }
-    for (uint32_t i = 0; i < count && index->root != MEMORY_NONE; i++) {
-        struct ordered_cursor *cursor = &cursors_out[i];
-        cursor->at = ordered_node_search(index->memory, cursor_leaf(cursor), &points[i]);
-        if (!cursor_settle_right(cursor)) cursor->leaf = MEMORY_NONE;
-    }
-}
-
-/* ---- verification ---- */
-
-static bool slot_is_above(const struct ordered_index *index, const struct ordered_cursor *cursor,
-                          struct slice last) {
-    struct ordered_point point = ordered_point_of(last, ORDERED_AFTER);
-    CHECK(cursor->index == index);
-    return !ordered_is_left(cursor, &point);
-}
-
-void ordered_index_verify(const struct ordered_index *index) {
-    uint8_t bytes[ORDERED_KEY_BYTES_MAX];
-    struct ordered_cursor cursor;
-    uint64_t count = 0, leaf_count = 0;
-    struct slice last = SLICE_EMPTY;
-    uint32_t leaf = MEMORY_NONE;
-    for (bool more = ordered_seek_first(index, &cursor); more; more = ordered_next(&cursor)) {
-        /* keys ascend strictly (ORDERED-INDEX-1) */
-        if (count > 0) CHECK(slot_is_above(index, &cursor, last));
-        if (cursor.leaf != leaf) leaf_count++;
-        leaf = cursor.leaf;
-        last =
-            ordered_slot_copy_key(index->memory, cursor_leaf(&cursor), cursor_slot(&cursor), bytes);
-        CHECK(ordered_index_find(index, last) == ordered_row(&cursor));
-        count++;
-    }
-    CHECK(count == index->entry_count);
-    CHECK(leaf_count <= index->node_count);
-    for (bool more = ordered_seek_last(index, &cursor); more; more = ordered_previous(&cursor))
-        count--;
-    CHECK(count == 0);
 }

@@ -7,6 +7,10 @@
  *
  * The tree reads long primary keys from the rows, so a row must stay valid as long as it has an
  * entry. Only ordered_index_empty reads no row.
+ *
+ * The tree may be a cache of a larger index. It then marks the gaps, which are the places between
+ * two entries where others may be missing (L5). An insert splits a gap, and a removal joins the
+ * places on both sides.
  */
 #ifndef STORAGE_ROWS_ORDERED_INDEX_H
 #define STORAGE_ROWS_ORDERED_INDEX_H
@@ -24,6 +28,8 @@ struct ordered_index {
     uint64_t entry_count;
     uint64_t node_count;
     uint64_t long_key_bytes; /* bytes of long keys that are allocated outside the nodes */
+    bool may_have_gaps;
+    bool ends_in_gap; /* whether a gap follows the last entry, or fills an empty tree */
 };
 
 /* Together with a key, names a position between two entries. */
@@ -97,6 +103,19 @@ bool ordered_is_left(const struct ordered_cursor *cursor, const struct ordered_p
 void ordered_key(const struct ordered_cursor *cursor, struct buffer *out);
 /* Returns whether the entry at the cursor has exactly this key. */
 bool ordered_key_equals(const struct ordered_cursor *cursor, struct slice key);
+
+/* Makes an empty tree one gap. */
+void ordered_index_open_gap(struct ordered_index *index);
+/* Removes the entry with this key if there is one, and leaves a gap at its place. */
+void ordered_index_evict(struct ordered_index *index, struct slice key);
+/* Closes the gaps whose both ends lie between the points. An empty key is an end of the tree. */
+void ordered_index_close_gaps(struct ordered_index *index, const struct ordered_point *lower,
+                              const struct ordered_point *upper);
+/* Returns whether one of `count` places is a gap: that of the point, and those that follow it
+ * forward (step 1) or backward (step -1). */
+bool ordered_index_meets_gap(const struct ordered_index *index, const struct ordered_point *point,
+                             int32_t step, uint32_t count);
+bool ordered_follows_gap(const struct ordered_cursor *cursor);
 
 /* An ordered_run holds the rows of consecutive entries in one leaf. */
 #define ORDERED_RUN_MAX 64

@@ -32,7 +32,7 @@ struct ordered_slot {
      * is stored at this offset instead. */
     uint16_t tail : 14;
     bool omits_primary : 1; /* the key continues with the primary key of the row `child` */
-    bool is_marked : 1;     /* a spare flag, which stays with the entry when it changes nodes */
+    bool follows_gap : 1;   /* the files may have cold entries right before this one (L5) */
 };
 static_assert(sizeof(struct ordered_slot) == ORDERED_SLOT_BYTES, "four slots fit in a cache line");
 

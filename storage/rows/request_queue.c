@@ -37,6 +37,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->is_last_try = request->is_counted = false;
     request->renewal_count = 0;
     request->since_us = request->held_us = 0;
+    request->pins.names = buffer_of(&request->request_arena);
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);
     return request;
@@ -47,6 +48,7 @@ void request_give(struct request_queue *queue, struct request *request) {
     if (list_holds(&request->link)) list_remove(&request->link);
     deadline_disarm(&queue->timeout, &request->timeout);
     list_remove(&request->all_link);
+    fragment_unpin_all(&request->pins);
     arena_close(&request->request_arena);
     pool_give(&queue->pool, request);
 }
@@ -59,7 +61,8 @@ void request_wait_in(struct list *list, struct request *request, enum request_wa
 }
 
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us) {
-    CHECK(request->wait == REQUEST_OUTCOME || request->wait == REQUEST_BUCKET);
+    CHECK(request->wait == REQUEST_OUTCOME || request->wait == REQUEST_BUCKET ||
+          request->wait == REQUEST_DISK);
     deadline_arm(&queue->timeout, &request->timeout, at_us);
 }
 
@@ -75,6 +78,12 @@ void request_make_ready(struct request_queue *queue, struct request *request) {
     CHECK(request->wait != REQUEST_READY);
     deadline_disarm(&queue->timeout, &request->timeout);
     request_wait_in(&queue->ready, request, REQUEST_READY);
+}
+
+void request_resume(struct request_queue *queue, struct request *request) {
+    deadline_disarm(&queue->timeout, &request->timeout);
+    list_remove(&request->link);
+    request->wait = REQUEST_RUNNING;
 }
 
 struct request *request_next_ready(struct request_queue *queue) {

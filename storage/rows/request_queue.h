@@ -15,6 +15,7 @@
 #include "base/deadline.h"
 #include "base/list.h"
 #include "base/pool.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/version.h"
 #include "storage/rows/wait_clock.h"
 #include "wire/step.h"
@@ -25,6 +26,7 @@ enum request_wait {
     REQUEST_OUTCOME,     /* waits for the outcome of a prepared transaction (T7, T8) */
     REQUEST_TRANSACTION, /* waits for an earlier request of its own transaction */
     REQUEST_MEMORY,      /* waits for memory that is being freed */
+    REQUEST_DISK,        /* waits for blocks of the sorted files (L7) */
     REQUEST_BUCKET,      /* is held while a bucket changes its owner (E3, E5) */
     REQUEST_ROLE,        /* waits for a failover to finish (X6) */
     /* The request is a read on a backup. It waits until the backup has applied the log up to the
@@ -44,13 +46,17 @@ struct request {
     /* Whether the request's short wait for a lock or for memory has timed out. It runs once more
      * and must not wait again. */
     bool is_last_try;
-    /* Whether this queued unlock may run although a rollback has skipped its sequence number
-     * (X2). */
+    /* Whether this queued unlock or deferred write may run although a rollback has skipped its
+     * sequence number (X2). */
     bool is_counted;
-    uint8_t renewal_count;   /* how often compaction has renewed its wait for memory */
+    uint8_t renewal_count;   /* how often its wait for memory was renewed */
+    uint64_t eviction_turn;  /* the turn of the hand during which that wait first began */
     uint64_t since_us;       /* when its wait for memory began or was renewed */
     uint64_t held_us;        /* when it first waited for a moving bucket, or 0 */
-    struct deadline timeout; /* limits a wait in state REQUEST_OUTCOME or REQUEST_BUCKET */
+    struct deadline timeout; /* limits a wait for an outcome, a bucket or the disk */
+    uint64_t ticket;         /* the blocks for which it waits in state REQUEST_DISK */
+    uint32_t disk_wait_count;
+    struct fragment_pins pins; /* the rows that it is about to write */
     /* The writer slot of the transaction whose earlier request this one waited for (PARTICIPANT-2),
      * or WRITER_NONE. */
     uint32_t queued_slot;
@@ -76,12 +82,15 @@ struct request *request_take(struct request_queue *queue, const struct message *
 void request_give(struct request_queue *queue, struct request *request);
 /* Moves a request to the end of `list`, and records why it waits. */
 void request_wait_in(struct list *list, struct request *request, enum request_wait wait);
-/* Sets the deadline of a request that waits for an outcome or a bucket. request_expire_next returns
- * the request at that time, unless it became ready or was freed before. */
+/* Sets the deadline of a request that waits for an outcome, a bucket or the disk.
+ * request_expire_next returns the request at that time, unless it became ready or was freed
+ * before. */
 void request_wait_until(struct request_queue *queue, struct request *request, uint64_t at_us);
 /* Returns the next request whose deadline has passed, or NULL. The request stays in its queue. */
 struct request *request_expire_next(struct request_queue *queue, uint64_t now_us);
 void request_make_ready(struct request_queue *queue, struct request *request);
+/* Ends a request's wait, so that the caller can run it at once. */
+void request_resume(struct request_queue *queue, struct request *request);
 /* Removes and returns the first ready request, or returns NULL if there is none. */
 struct request *request_next_ready(struct request_queue *queue);
 

@@ -20,7 +20,9 @@
 
 #include "base/hash.h"
 #include "base/machine.h"
+#include "row/table/expiry.h"
 #include "storage/log/checkpoint.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/memory_compact.h"
 #include "wire/meta.h"
@@ -111,12 +113,28 @@ bool schema_compact(struct shard_schema *schema, struct shard_table *table,
     return is_done;
 }
 
+bool schema_evict_rows(struct shard_schema *schema, struct shard_table *table,
+                       struct fragment_eviction *eviction) {
+    if (table->layout != NULL || !fragment_is_evictable(table->fragment))
+        return fragment_evict(table->fragment, eviction);
+    table_load(schema, table);
+    const bool is_done = fragment_evict(table->fragment, eviction);
+    table_unload(schema, table);
+    eviction->budget -= MIN(eviction->budget, LOAD_WORK_ROWS);
+    return is_done;
+}
+
 /* ---- tables ---- */
+
+static void definition_give(struct shard_schema *schema, uint32_t handle, size_t size) {
+    schema->memory->pinned_bytes -= size;
+    memory_give(schema->memory, handle, size);
+}
 
 static void table_free(struct shard_schema *schema, struct shard_table *table) {
     CHECK(table->fragment == NULL && table->layout == NULL);
     map_remove(&schema->tables, table->table_id);
-    memory_give(schema->memory, table->definition_handle, table->definition_bytes);
+    definition_give(schema, table->definition_handle, table->definition_bytes);
     arena_close(&table->backfill_arena);
     pool_give(&schema->pool, table);
 }
@@ -126,7 +144,7 @@ void schema_close(struct shard_schema *schema) {
     struct shard_table *table;
     while ((table = map_next(&schema->tables, &cursor, NULL)) != NULL) {
         table_unload(schema, table);
-        memory_give(schema->memory, table->definition_handle, table->definition_bytes);
+        definition_give(schema, table->definition_handle, table->definition_bytes);
         arena_close(&table->backfill_arena);
         arena_close(&table->reclaim_arena);
     }
@@ -250,6 +268,12 @@ static enum status schema_check_definition(const struct shard_schema *schema,
     enum memory_need need = has_to ? MEMORY_APPLY : MEMORY_SHRINK;
     enum status status = schema_decode(change->table_id, change->definition, scratch, &definition);
     if (status != STATUS_OK) return status;
+    if (change->schema_change == SCHEMA_CREATE &&
+        memory_pins_exceed(schema->memory, MEMORY_PINS_MAX))
+        return STATUS_FULL;
+    if (change->schema_change == SCHEMA_ALTER && (definition->options & TABLE_STORAGE_MEMORY) &&
+        !fragment_may_pin(schema_peek(schema, change->table_id)->fragment))
+        return STATUS_FULL;
     bool has_room = fragments_have_room(schema->fragments, need, change->definition.size);
     if (change->schema_change == SCHEMA_CREATE || change->schema_change == SCHEMA_REPLACE)
         has_room = has_room && fragments_have_slots(schema->fragments, need);
@@ -342,9 +366,10 @@ enum status schema_check(struct shard_schema *schema, const struct record_schema
 static enum status definition_keep(struct shard_schema *schema, struct slice bytes,
                                    uint32_t *allocation_out) {
     enum status status = memory_take(schema->memory, bytes.size, MEMORY_APPLY, allocation_out);
-    if (status == STATUS_OK)
-        memcpy(memory_at(schema->memory, *allocation_out), bytes.data, bytes.size);
-    return status;
+    if (status != STATUS_OK) return status;
+    memcpy(memory_at(schema->memory, *allocation_out), bytes.data, bytes.size);
+    schema->memory->pinned_bytes += bytes.size;
+    return STATUS_OK;
 }
 
 static enum status table_create(struct shard_schema *schema, uint32_t table_id, uint32_t version,
@@ -364,7 +389,7 @@ static enum status table_create(struct shard_schema *schema, uint32_t table_id, 
         if (status == STATUS_OK)
             fragment_unload_schema(fragment);
         else
-            memory_give(schema->memory, allocation, definition_bytes.size);
+            definition_give(schema, allocation, definition_bytes.size);
     }
     arena_close(&scratch);
     if (status != STATUS_OK) return status;
@@ -400,14 +425,14 @@ static void table_note_work(struct shard_schema *schema, struct shard_table *tab
 static void table_backfill_begin(struct shard_schema *schema, struct shard_table *table,
                                  uint32_t index_id) {
     table->backfill_index_id = index_id;
-    table->backfill_resume = buffer_of(&table->backfill_arena);
+    table->backfill.resume = buffer_of(&table->backfill_arena);
     table_note_work(schema, table);
 }
 
 static void table_backfill_end(struct shard_schema *schema, struct shard_table *table) {
     table->backfill_index_id = 0;
-    table->backfill_rows = table->backfill_generation = 0;
-    table->is_backfill_stuck = false;
+    table->backfill.row_count = table->backfill_generation = 0;
+    table->is_backfill_damaged = false;
     arena_close(&table->backfill_arena);
     table_note_work(schema, table);
 }
@@ -434,29 +459,27 @@ static void table_reclaim_follow(struct shard_schema *schema, struct shard_table
 }
 
 /* Continues the table's index backfill for up to `budget` rows. Returns END when the index is
- * complete, FULL or NOT_CACHED. */
+ * complete, OK if rows remain, FULL, NOT_CACHED or DAMAGED. */
 static enum status table_backfill_work(struct shard_schema *schema, struct shard_table *table,
-                                       uint32_t budget, enum memory_need need) {
+                                       uint32_t budget, enum lsm_pressure limit) {
     CHECK(table->backfill_index_id != 0 && table->fragment != NULL);
     uint32_t ordinal = table_ordinal_any(table, table->backfill_index_id);
     if (ordinal == 0) return STATUS_END; /* the index was dropped */
     fragments_tell_watchers(schema->fragments, table->table_id);
     if (table->backfill_generation == 0) {
-        /* A backfill for which the log waits goes on as long as commits do. */
-        enum status status = fragments_await_room(schema->fragments,
-                                                  need == MEMORY_APPLY ? LSM_STALLED : LSM_PRESSED);
+        enum status status = fragments_await_room(schema->fragments, limit);
         if (status != STATUS_OK) return status;
-        status = fragment_backfill(table->fragment, ordinal, budget, need, &table->backfill_resume);
-        table->is_backfill_stuck = status == STATUS_FULL;
-        if (status != STATUS_FULL) table->backfill_rows += budget;
+        /* Only resident rows get entries in memory, and eviction makes up for them. */
+        status =
+            fragment_backfill(table->fragment, ordinal, budget, MEMORY_APPLY, &table->backfill);
+        if (status == STATUS_NOT_CACHED) return fragments_await_tree(schema->fragments);
+        table->is_backfill_damaged = status == STATUS_DAMAGED;
         if (status != STATUS_END) return status;
     }
     if (fragment_space(table->fragment, ordinal) != 0 &&
         fragments_await_flush(schema->fragments, &table->backfill_generation) != STATUS_OK)
         return STATUS_NOT_CACHED;
-    struct fragment_statistics statistics;
-    fragment_statistics_of(table->fragment, &statistics);
-    table->backfilled_rows += statistics.row_count;
+    table->backfilled_rows += fragment_row_count(table->fragment);
     return STATUS_END;
 }
 
@@ -470,10 +493,24 @@ static bool table_gains_index(const struct shard_table *table,
 /* Continues a backfill for which a log record waits. Returns END while rows remain. */
 static enum status table_backfill_finish(struct shard_schema *schema, struct shard_table *table) {
     if (table->backfill_index_id == 0) return STATUS_OK;
-    enum status status = table_backfill_work(schema, table, schema->apply_rows, MEMORY_APPLY);
+    enum status status = table_backfill_work(schema, table, schema->apply_rows, LSM_STALLED);
     if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
     table_backfill_end(schema, table);
     return STATUS_OK;
+}
+
+/* Finishes or abandons a running backfill before the table gets the definition `next`. Damage holds
+ * up only a definition that publishes the index, so that a failed ALTER can be rolled back. */
+static enum status table_backfill_settle(struct shard_schema *schema, struct shard_table *table,
+                                         const struct table_definition *next) {
+    if (table->backfill_index_id == 0) return STATUS_OK;
+    const struct index_definition *index = table_secondary_index(next, table->backfill_index_id);
+    if (index == NULL || index->state == INDEX_DELETE_ONLY) {
+        table_backfill_end(schema, table);
+        return STATUS_OK;
+    }
+    const enum status status = table_backfill_finish(schema, table);
+    return status == STATUS_DAMAGED && index->state != INDEX_PUBLIC ? STATUS_OK : status;
 }
 
 /* Returns the bitmap backfills_begun, renumbered for the index positions in `next`. */
@@ -488,6 +525,20 @@ static uint64_t table_backfills_in(const struct shard_table *table,
     return begun;
 }
 
+static uint32_t expiry_slot_of(const struct fragment_schema *layout) {
+    const struct table_definition *definition = layout->definition;
+    if ((definition->options & TABLE_EXPIRES) == 0) return UINT32_MAX;
+    return layout->row->columns[definition->expiry_column].slot;
+}
+
+/* Returns whether the purge of expired rows will need figures that the sorted files lack. */
+static bool table_gains_expiry(const struct shard_table *table,
+                               const struct fragment_schema *next) {
+    return expiry_slot_of(next) != UINT32_MAX &&
+           expiry_slot_of(next) != expiry_slot_of(table->layout) &&
+           expiry_find_index(next->definition) < 0;
+}
+
 /* Switches the table to `definition`, and takes ownership of the `arena` that holds it. If this
  * returns FULL, nothing has changed. */
 static enum status table_set_definition(struct shard_schema *schema, struct shard_table *table,
@@ -499,14 +550,15 @@ static enum status table_set_definition(struct shard_schema *schema, struct shar
     const struct fragment_schema *layout = fragment_schema_make(definition, arena);
     status = fragment_set_schema(table->fragment, layout);
     if (status != STATUS_OK) {
-        memory_give(schema->memory, allocation, bytes.size);
+        definition_give(schema, allocation, bytes.size);
         return status;
     }
-    memory_give(schema->memory, table->definition_handle, table->definition_bytes);
+    definition_give(schema, table->definition_handle, table->definition_bytes);
     table->definition_handle = allocation;
     table->definition_bytes = (uint32_t)bytes.size;
     table->backfills_begun = table_backfills_in(table, definition);
     table_reclaim_follow(schema, table, layout);
+    if (table_gains_expiry(table, layout)) fragment_want_compaction(table->fragment);
     table_forget_programs(table);
     arena_close(&table->layout_arena);
     table->layout_arena = *arena;
@@ -520,12 +572,9 @@ static enum status schema_alter(struct shard_schema *schema, struct shard_table 
     struct arena arena;
     arena_open(&arena, schema->source, 0);
     enum status status = schema_decode(change->table_id, change->definition, &arena, &definition);
-    bool is_given_up = status == STATUS_OK && table->backfill_index_id != 0 &&
-                       table_secondary_index(definition, table->backfill_index_id) == NULL;
-    if (is_given_up) table_backfill_end(schema, table);
     bool moves_columns =
         status == STATUS_OK && !table_keeps_positions(definition, table->layout->definition);
-    if (status == STATUS_OK) status = table_backfill_finish(schema, table);
+    if (status == STATUS_OK) status = table_backfill_settle(schema, table, definition);
     if (status == STATUS_OK && table_gains_index(table, definition)) table->backfilled_rows = 0;
     if (status == STATUS_OK)
         status = table_set_definition(schema, table, definition, &arena, change->definition);
@@ -569,7 +618,7 @@ enum status schema_restore(struct shard_schema *schema, const struct item_table 
     table->backfills_begun = item->backfills_begun;
     if (item->backfill_index_id != 0) {
         table_backfill_begin(schema, table, item->backfill_index_id);
-        buffer_append(&table->backfill_resume, item->backfill_resume);
+        buffer_append(&table->backfill.resume, item->backfill_resume);
     }
     return fragment_restore(table->fragment, item->fragment);
 }
@@ -637,11 +686,8 @@ static bool table_work(struct shard_schema *schema, struct shard_table *table, u
         if (status == STATUS_END) table_reclaim_end(schema, table);
         return status == STATUS_OK;
     }
-    enum status status = table_backfill_work(schema, table, budget, MEMORY_GROW);
-    if (status == STATUS_FULL) {
-        table->is_backfill_stuck = !memory_want_room(schema->memory);
-        return !table->is_backfill_stuck;
-    }
+    if (table->is_backfill_damaged) return false;
+    enum status status = table_backfill_work(schema, table, budget, LSM_PRESSED);
     if (status != STATUS_END) return status == STATUS_OK;
     table_backfill_end(schema, table);
     return table->is_reclaiming;

@@ -11,9 +11,6 @@
  *   (ROWS-SCHEMA-3) A request that was planned while an index was public may still read it after
  *       DROP INDEX has begun. The index is maintained until no request uses the earlier version.
  *       A unique one refuses writes for as long, so writers may search it for expired rows (X17).
- *   (ROWS-SCHEMA-4) An index backfill that runs out of memory is stuck, unless compaction can help.
- *       It schedules no further work, and requests that wait for it get FULL. It continues when a
- *       later call of schema_work finds memory, or ends when the index is dropped.
  *   (ROWS-SCHEMA-5) An unused table is unloaded, which leaves only its encoded definition and its
  *       fragment. A lookup computes its layouts again, and only a bounded number of tables stay
  *       loaded. A table with pending versions or garbage stays loaded, because commit and garbage
@@ -65,20 +62,19 @@ struct shard_table {
      * It is NULL before the first use. */
     struct table_program *programs;
     struct list_link loaded_link;
-    struct list_link work_link;    /* in shard_schema.working while it has background work */
-    uint32_t backfill_index_id;    /* the index that is being backfilled, or 0 */
-    bool is_backfill_stuck;        /* the backfill ran out of memory (ROWS-SCHEMA-4) */
-    struct buffer backfill_resume; /* the primary key after which the backfill continues */
+    struct list_link work_link; /* in shard_schema.working while it has background work */
+    uint32_t backfill_index_id; /* the index that is being backfilled, or 0 */
+    struct fragment_backfill backfill;
     struct arena backfill_arena;
+    bool is_backfill_damaged;     /* whether it has met a block that cannot be read */
     uint64_t backfill_generation; /* the flush that follows the last row, or 0 (ROWS-SCHEMA-8) */
     /* Bit i - 1 is set once the backfill of the index at position i has begun (ROWS-SCHEMA-7). */
     uint64_t backfills_begun;
     bool is_reclaiming;           /* a pass is freeing the space of dropped columns (V8) */
     struct buffer reclaim_resume; /* the primary key after which that pass continues */
     struct arena reclaim_arena;
-    /* The rows that the running backfill has passed, and those of the finished backfills since the
-     * table last gained an index. They serve only to report progress. */
-    uint64_t backfill_rows, backfilled_rows;
+    /* The rows of the finished backfills since the table last gained an index, for its progress. */
+    uint64_t backfilled_rows;
 };
 
 #define SCHEMA_DROPPED_KEPT                                                                        \
@@ -130,7 +126,7 @@ MUST_USE enum status table_program_open(struct shard_schema *schema, struct shar
  *     END        it is in force already, although a backfill may still be running
  *     BUSY       retry: open transactions have written to the table (V3), which refuses new
  *                writers meanwhile; or a replacing table waits for dropped ones to be freed
- *     FULL       the shard has no memory or no slot for another table
+ *     FULL       the shard has no memory or no slot for another table, or cannot pin this one
  *     DUPLICATE, NOT_FOUND, INVALID, CORRUPT   the change does not fit the catalog
  */
 MUST_USE enum status schema_check(struct shard_schema *schema, const struct record_schema *change,
@@ -150,6 +146,10 @@ bool schema_make_room(struct shard_schema *schema, uint32_t budget);
 /* Applies fragment_compact to a table that need not be loaded, and moves its definition too. */
 MUST_USE bool schema_compact(struct shard_schema *schema, struct shard_table *table,
                              struct fragment_compaction *progress, uint32_t *budget_io);
+/* Applies fragment_evict to a table that need not be loaded. */
+struct fragment_eviction;
+MUST_USE bool schema_evict_rows(struct shard_schema *schema, struct shard_table *table,
+                                struct fragment_eviction *eviction);
 /* Drops all tables incrementally, about `budget` rows per call. Returns true when none is left. */
 bool schema_empty(struct shard_schema *schema, uint32_t budget);
 /* Frees the decoded definitions and layouts of tables that were not looked up recently, while too

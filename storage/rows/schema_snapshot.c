@@ -26,7 +26,7 @@ static void append_table(struct schema_snapshot *snapshot, const struct shard_ta
                                   .backfills_begun = table->backfills_begun,
                                   .backfill_index_id = table->backfill_index_id}};
     if (table->backfill_index_id != 0)
-        item.table.backfill_resume = buffer_slice(&table->backfill_resume);
+        item.table.backfill_resume = buffer_slice(&table->backfill.resume);
     item_append(items, &item);
 }
 

@@ -320,17 +320,14 @@ enum status writer_push_entry(struct writers *writers, uint32_t slot, struct wri
 
 void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes) {
     writer_at(writers, slot)->bytes += bytes;
-    writers->memory->undecided_bytes += bytes;
 }
 
 /* Accounts for one write leaving the write set. Entries do not record their size, so it subtracts
  * the average. */
-static void writer_uncharge(struct writers *writers, struct writer_slot *writer) {
+static void writer_uncharge(struct writer_slot *writer) {
     CHECK(writer->write_count > 0);
     uint64_t share = writer->bytes / writer->write_count--;
-    CHECK(writers->memory->undecided_bytes >= share);
     writer->bytes -= share;
-    writers->memory->undecided_bytes -= share;
 }
 
 const struct writer_entry *writer_newest(const struct writers *writers, uint32_t slot) {
@@ -363,7 +360,7 @@ enum status writer_pop_entry(struct writers *writers, uint32_t slot,
     CHECK(writer->state == WRITER_ACTIVE || writer->state == WRITER_ABORTED);
     struct writer_chunk *chunk = chunk_at(writers, writer->chunk_last);
     chunk->count--;
-    writer_uncharge(writers, writer);
+    writer_uncharge(writer);
     if (chunk->count == 0) writer_drop_chunk(writers, writer);
     return STATUS_OK;
 }
@@ -397,7 +394,7 @@ enum status writer_take_oldest(struct writers *writers, uint32_t slot,
     struct writer_chunk *chunk = chunk_at(writers, handle);
     CHECK(writer->taken_count < chunk->count);
     *entry_out = chunk->entries[writer->taken_count++];
-    writer_uncharge(writers, writer);
+    writer_uncharge(writer);
     if (writer->taken_count < chunk->count) return STATUS_OK;
     writer->taken_count = 0;
     writer->chunk_first = chunk->newer;
@@ -416,7 +413,6 @@ void writers_abandon(struct writers *writers) {
             chunk_at(writers, writer->chunk_last)->count = 0;
             writer_drop_chunk(writers, writer);
         }
-        writers->memory->undecided_bytes -= writer->bytes;
         writer_move(writers, writer, WRITER_FREE);
         writer->write_count = 0;
         writer->bytes = 0;

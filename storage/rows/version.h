@@ -82,7 +82,8 @@ struct writer_slot {
     uint32_t taken_count; /* if COMMITTED: entries of the oldest chunk that commit has processed */
     uint64_t bytes;       /* memory of its writes; shrinks as commit or rollback processes them */
     uint32_t next_free;
-    bool has_replicated; /* whether it has written to a fully replicated table (E9) */
+    bool has_replicated;     /* whether it has written to a fully replicated table (E9) */
+    uint64_t replaced_bytes; /* the versions beneath its writes, which cannot be evicted */
 };
 
 /* The table of a shard's transactions that may write or lock rows. The shard changes their states.
@@ -129,8 +130,7 @@ void writer_decide_abort(struct writers *writers, uint32_t slot);
 /* Appends an entry to the writer's write set. If this returns FULL, nothing has changed. */
 MUST_USE enum status writer_push_entry(struct writers *writers, uint32_t slot,
                                        struct writer_entry entry, enum memory_need need);
-/* Adds the memory of a write to the transaction's total, and to the store's total of uncommitted
- * bytes, which limits how much a primary accepts (ROWS-MEMORY-6). */
+/* Adds the memory of a write to the transaction's total. */
 void writer_charge(struct writers *writers, uint32_t slot, uint64_t bytes);
 /* Moves the newest entry of the write set into entry_out. Returns NOT_FOUND if the set is empty. */
 MUST_USE enum status writer_pop_entry(struct writers *writers, uint32_t slot,
@@ -165,7 +165,8 @@ static_assert(offsetof(struct version, size) == VERSION_TOMBSTONE_BYTES,
 struct row_anchor {
     uint32_t newest;                       /* memory handle of the row's newest version */
     uint16_t key_size : ROW_KEY_SIZE_BITS; /* length of `key`, the primary key */
-    uint16_t marks : 3;                    /* spare flags, which stay with the row when it moves */
+    uint16_t generation : 2; /* of the write buffer with its last change (FRAGMENT-EVICT-1) */
+    bool is_used : 1;        /* the reference bit of CLOCK */
     /* The space after the key that can hold one row version, in units of 16 bytes. The top bits
      * hold the ROW_ flags of fragment_private.h. */
     uint16_t inline_units;

@@ -5,12 +5,17 @@
 #include "base/backoff.h"
 #include "base/planted.h"
 #include "row/json/json_build.h"
+#include "storage/lsm/lsm.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/shard/shard.h"
+#include "storage/state/rows.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/run.h"
 
 #define CHECK_US       200000
 #define CHECK_AGAIN_US 10000
+/* How long a successor loads rows before it replies. It loads the others when it restores them. */
+#define LOAD_US (CHECK_US * 3 / 4)
 /* How long the status shows the transaction or snapshot that blocked a planned primary change. */
 #define BLOCKER_US 1000000
 /* How long requests may be paused before the controller is asked to switch. Until then, the attempt
@@ -47,6 +52,7 @@ struct hand_over_attempt *hand_over_open(struct shard *shard) {
     request_queue_open(&attempt->held, store->options.source, HELD_MAX);
     list_open(&attempt->outgoing);
     list_open(&attempt->incoming);
+    list_open(&attempt->check.waiting);
     return attempt;
 }
 
@@ -132,7 +138,8 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
         shard_message(shard, MESSAGE_CHECK_SUCCESSOR, successor->node, shard->id, out);
     check->header.to_incarnation = successor->incarnation;
     check->header.request_id = ++attempt->count;
-    check->check_successor = (struct check_successor){shard->times.history_start, load.open.bytes};
+    check->check_successor = (struct check_successor){shard->times.history_start, load.open.bytes,
+                                                      carry_written_keys(shard, out->arena)};
 }
 
 /* Returns whether this replica has the row versions of every live snapshot from `from` on (V1). */
@@ -150,29 +157,64 @@ static enum status successor_status(const struct shard *shard, const struct mess
     if (store->is_draining) return STATUS_UNAVAILABLE;
     if (store_prepares_to_stop(store) || shard->following->is_leaving) return STATUS_BUSY;
     if (shard->role.state != SHARD_BACKUP || check->header.term != shard->term ||
-        shard->log.applied < shard->log.confirmed || !participant_has_left(shard) ||
+        shard->log.applied < shard->hand_over->check.position || !participant_has_left(shard) ||
         store->disks.own.waited_beats > 1)
         return STATUS_BUSY;
-    uint64_t free_bytes =
-        store->options.memory_bytes - MIN(store->memory.used_bytes, store->options.memory_bytes);
-    if (check->check_successor.carried_bytes > free_bytes) return STATUS_FULL;
-    return serves_snapshots_from(shard, check->check_successor.history_start)
-               ? STATUS_OK
-               : STATUS_SNAPSHOT_ENDED;
+    /* Eviction makes room for the open transactions, unless it is behind already. */
+    if (!memory_admits(&store->memory, check->check_successor.carried_bytes)) return STATUS_FULL;
+    if (!serves_snapshots_from(shard, check->check_successor.history_start))
+        return STATUS_SNAPSHOT_ENDED;
+    return shard_warm_up_is_cold(shard) ? STATUS_NOT_CACHED : STATUS_OK;
 }
 
 static const char *obstacle_of(enum status status) {
     if (status == STATUS_UNAVAILABLE) return "the successor is stopping";
     if (status == STATUS_FULL) return "the successor lacks memory for the open transactions";
     if (status == STATUS_SNAPSHOT_ENDED) return "the successor is younger than an open snapshot";
+    if (status == STATUS_NOT_CACHED) return "the successor is loading rows into memory";
     return "the successor is busy";
+}
+
+/* Returns whether the successor has the rows in memory, and no earlier record waits for a block. */
+static bool check_advance(struct shard *shard, struct successor_check *check) {
+    if (shard_awaits_ticket(shard, check->ticket)) return false;
+    const enum status status = shard_load_ops(shard, check->written, &check->loaded_bytes);
+    if (status == STATUS_NOT_CACHED) check->ticket = shard_take_ticket(shard);
+    if (status == STATUS_END) store_want_turn_end(shard->store);
+    if (status != STATUS_OK) return false;
+    check->written = SLICE_EMPTY;
+    return shard->log.applied >= check->position || !shard_awaits_ticket(shard, shard->log.ticket);
+}
+
+void hand_over_load(struct shard *shard, struct effects *out) {
+    struct successor_check *check = &shard->hand_over->check;
+    if (list_is_empty(&check->waiting)) return;
+    const bool may_wait = shard->store->now_us < check->deadline_us &&
+                          shard->role.state == SHARD_BACKUP && backup_replica_is_complete(shard);
+    if (may_wait && !check_advance(shard, check)) return;
+    struct request *request = CONTAINER_OF(list_first(&check->waiting), struct request, link);
+    shard_answer(shard, request->message, MESSAGE_SUCCESSOR_CHECKED, out)->successor_checked =
+        (struct successor_checked){(uint8_t)successor_status(shard, request->message),
+                                   shard->times.history_start};
+    request_give(&shard->hand_over->held, request);
 }
 
 static void on_check_successor(struct shard *shard, const struct message *message,
                                struct effects *out) {
-    shard_answer(shard, message, MESSAGE_SUCCESSOR_CHECKED, out)->successor_checked =
-        (struct successor_checked){(uint8_t)successor_status(shard, message),
-                                   shard->times.history_start};
+    struct successor_check *check = &shard->hand_over->check;
+    check->deadline_us = 0; /* An earlier check gets its reply now. */
+    hand_over_load(shard, out);
+    struct request *request = request_take(&shard->hand_over->held, message);
+    if (request == NULL) return;
+    request_wait_in(&check->waiting, request, REQUEST_DISK);
+    struct record record;
+    const enum status status = record_decode(request->message->check_successor.written, &record);
+    check->written =
+        status == STATUS_OK && record.kind == RECORD_PART ? record.part.ops : SLICE_EMPTY;
+    check->loaded_bytes = check->ticket = 0;
+    check->deadline_us = shard->store->now_us + LOAD_US;
+    check->position = shard->log.confirmed;
+    hand_over_load(shard, out);
 }
 
 /* ---- asking the controller (HAND-OVER-5) ---- */
@@ -228,6 +270,10 @@ static void on_successor_checked(struct shard *shard, const struct message *mess
         attempt->blocker =
             (struct hand_over_blocker){.seen_us = shard->store->now_us,
                                        .snapshot_below = message->successor_checked.history_start};
+    /* A cold successor is better than a primary that stops or is damaged. */
+    if (status == STATUS_NOT_CACHED &&
+        (shard->store->is_draining || lsm_damaged_file(shard->store->lsm) != 0))
+        status = STATUS_OK;
     bool is_urgent = attempt->urgency == HAND_OVER_URGENT;
     if (status != STATUS_OK && (!is_urgent || status == STATUS_UNAVAILABLE)) {
         attempt_give_up(shard, obstacle_of(status), out);
@@ -365,13 +411,16 @@ void hand_over_on_message(struct shard *shard, const struct message *message, st
 uint64_t hand_over_deadline(const struct shard *shard) {
     const struct hand_over_attempt *attempt = shard->hand_over;
     const struct list_link *oldest = list_first(&attempt->incoming);
-    if (oldest == NULL) return attempt->deadline_us;
-    return MIN(attempt->deadline_us,
-               CONTAINER_OF(oldest, struct request, link)->since_us + HAND_OVER_HOLD_US);
+    uint64_t earliest = attempt->deadline_us;
+    if (!list_is_empty(&attempt->check.waiting))
+        earliest = MIN(earliest, attempt->check.deadline_us);
+    if (oldest == NULL) return earliest;
+    return MIN(earliest, CONTAINER_OF(oldest, struct request, link)->since_us + HAND_OVER_HOLD_US);
 }
 
 void hand_over_on_deadline(struct shard *shard, struct effects *out) {
     struct hand_over_attempt *attempt = shard->hand_over;
+    hand_over_load(shard, out);
     hand_over_release_incoming(shard, 0, out);
     if (shard->store->now_us < attempt->deadline_us) return;
     switch ((enum hand_over_state)attempt->machine.state) {

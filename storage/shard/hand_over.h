@@ -67,6 +67,15 @@ struct hand_over_blocker {
     struct writer_id largest; /* the largest transaction if the size is the obstacle, or zeros */
 };
 
+/* A CHECK_SUCCESSOR whose reply waits while this backup loads rows (L2). */
+struct successor_check {
+    struct list waiting;  /* its request in `held`, or nothing */
+    struct slice written; /* the operations that name the rows */
+    size_t loaded_bytes;
+    uint64_t ticket, deadline_us;
+    uint64_t position; /* the confirmed position when it arrived */
+};
+
 struct hand_over_attempt {
     struct machine machine; /* enum hand_over_state */
     enum hand_over_urgency urgency;
@@ -87,6 +96,7 @@ struct hand_over_attempt {
     /* Backup replicas that declined the role because they are shutting down, as a ring buffer. */
     struct configuration_replica stopping[GROUP_NODES_MAX];
     uint32_t stopping_count;
+    struct successor_check check;
     /* hand_over_hold.c owns the remaining fields. */
     struct request_queue held;
     /* On the old primary, queued requests to be sent back, in arrival order. */
@@ -112,6 +122,8 @@ void hand_over_begin(struct shard *shard, const struct configuration_replica *su
 bool hand_over_may_succeed(const struct shard *shard, const struct configuration_replica *replica);
 /* Handles the messages of wire/hand_over.h, and the controller's decision about the switch. */
 void hand_over_on_message(struct shard *shard, const struct message *message, struct effects *out);
+/* On a successor, continues to load the rows of the open transactions. */
+void hand_over_load(struct shard *shard, struct effects *out);
 /* Moves the hand-over to its next state once the awaited condition holds. */
 void hand_over_advance(struct shard *shard, struct effects *out);
 /* A primary calls this when it steps down, before it refuses its waiting requests. */

@@ -9,4 +9,5 @@ sources = files(
     'shard_log.c',
     'shard_role.c',
     'shard_service.c',
+    'warm_keys.c',
 )

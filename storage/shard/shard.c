@@ -62,17 +62,20 @@ static void shard_open_rows(struct shard *shard, uint32_t slot_count) {
     const struct lsm_owner owner = {
         .context = shard, .horizon = owner_horizon, .definition = owner_definition};
     shard->tree = lsm_tree_open(store->lsm, &owner);
-    struct fragments_options options = {.memory = &store->memory,
-                                        .arena = &shard->rows_arena,
-                                        .tree = shard->tree,
-                                        .writer_count = slot_count,
-                                        .fragment_count_max =
-                                            table_count == 0 ? FRAGMENTS_MAX : table_count};
+    struct fragments_options options = {
+        .memory = &store->memory,
+        .arena = &shard->rows_arena,
+        .tree = shard->tree,
+        .checks_loads = store->options.eviction_mode != EVICT_WHEN_SHORT,
+        .writer_count = slot_count,
+        .fragment_count_max = table_count == 0 ? FRAGMENTS_MAX : table_count};
     shard->fragments = fragments_open(&options);
     shard->writers = fragments_writers(shard->fragments);
     shard->locks = lock_table_open(&shard->rows_arena, &store->memory, options.writer_count);
     schema_open(&shard->schema, store->options.source, &store->memory, shard->fragments);
     outcomes_open(&shard->outcomes, store->options.source);
+    shard_warm_up_open(shard);
+    warm_keys_open(shard);
     CHECK(shard->writers->slot_count == options.writer_count);
 }
 
@@ -84,7 +87,7 @@ static void shard_close_rows(struct shard *shard) {
     lsm_tree_close(shard->tree);
     if (shard->restored_files != NULL) lsm_manifest_release(shard->restored_files);
     shard->restored_files = NULL;
-    shard->loader = NULL;
+    shard->eviction_generation = 0;
     shard->is_loading = false;
     arena_close(&shard->rows_arena);
 }
@@ -356,6 +359,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_COPY_PIECE: copy_fetch_on_piece(shard, message, out); return;
     case MESSAGE_COPY_READ: replica_on_copy_read(shard, message, out); return;
     case MESSAGE_COPIED: replica_on_copied(shard, message, out); return;
+    case MESSAGE_WARM_KEYS: warm_keys_on_message(shard, &message->warm_keys); return;
     case MESSAGE_COMPARE: compare_on_compare(shard, message, out); return;
     case MESSAGE_COMPARED: compare_on_compared(shard, message, out); return;
     case MESSAGE_INQUIRED:
@@ -395,6 +399,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     backup_replica_on_applied(shard);
     if (!shard_leads(shard) && shard->role.state != SHARD_IDLE) backup_replica_on_kept(shard, out);
     participant_leave(shard);
+    hand_over_load(shard, out);
     participant_renew_budget(shard);
     follower_read_work(shard, out);
     if (shard_leads(shard)) {
@@ -415,10 +420,17 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
 }
 
 void shard_on_tree(struct shard *shard, struct effects *out) {
-    /* A record is retried in this step, in which its blocks are still cached (LSM-CURSOR-2). */
+    /* Work is retried in this step, in which its blocks are still cached (LSM-CURSOR-2). */
     shard->log.is_apply_due = true;
     shard_settle(shard, out);
+    shard_role_turn_end(shard, out);
+    participant_on_tree(shard, out);
+    follower_read_work(shard, out);
+    hand_over_load(shard, out);
     if (shard->is_loading) shard_receive_copy(shard, out);
+    warm_keys_work(shard);
+    shard_warm_up_work(shard);
+    shard_work_on_tree(shard, out);
     store_want_turn_end(shard->store);
 }
 
@@ -446,7 +458,9 @@ bool shard_is_quiescent(const struct shard *shard) {
     const struct shard_log *log = &shard->log;
     if (log->synced != log->appended || log->applied != log->appended) return false;
     if (shard->participants->pool.count > 0 || !participant_has_left(shard)) return false;
+    if (!list_is_empty(&shard->participants->memory_waiting)) return false;
     if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
+    if (!list_is_empty(&shard->participants->requests.all)) return false;
     if (!hand_over_is_idle(shard) || !move_is_quiescent(shard)) return false;
     if (shard->feed != NULL && !feed_is_quiescent(shard)) return false;
     if (shard_is_primary(shard)) return replica_is_quiescent(shard);
@@ -458,9 +472,11 @@ uint64_t shard_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(backup_replica_deadline(shard), replica_deadline(shard));
     earliest = deadline_min(earliest, follower_read_deadline(shard));
     earliest = deadline_min(earliest, shard_work_deadline(shard));
+    earliest = deadline_min(earliest, shard_warm_up_deadline(shard));
     earliest = deadline_min(earliest, hand_over_deadline(shard));
     earliest = deadline_min(earliest, move_deadline(shard));
     if (shard->feed != NULL) earliest = deadline_min(earliest, feed_deadline(shard));
+    if (shard->log.retry_us != 0) earliest = deadline_min(earliest, shard->log.retry_us);
     if (!shard_leads(shard)) return earliest;
     earliest =
         deadline_min(earliest, deadline_min(participant_deadline(shard), system_deadline(shard)));
@@ -469,7 +485,12 @@ uint64_t shard_deadline(const struct shard *shard) {
 }
 
 void shard_on_deadline(struct shard *shard, struct effects *out) {
+    if (shard->log.retry_us != 0 && shard->store->now_us >= shard->log.retry_us) {
+        shard->log.retry_us = 0;
+        store_want_turn_end(shard->store);
+    }
     shard_work_on_deadline(shard);
+    shard_warm_up_work(shard);
     move_on_deadline(shard);
     hand_over_on_deadline(shard, out);
     backup_replica_on_deadline(shard, out);

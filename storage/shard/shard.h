@@ -83,6 +83,8 @@ struct fragment_horizon shard_horizon(const struct shard *shard);
 /* Does a bounded amount of background work: freeing dropped tables, filling new indexes and
  * collecting old row versions. It runs once in each iteration of the event loop. */
 void shard_work(struct shard *shard, struct effects *out);
+/* Continues the passes over tables, in the step in which their blocks arrive (LSM-CURSOR-2). */
+void shard_work_on_tree(struct shard *shard, struct effects *out);
 /* The timer that resumes throttled background work. It is UINT64_MAX if that is not paused. */
 uint64_t shard_work_deadline(const struct shard *shard);
 void shard_work_on_deadline(struct shard *shard);
@@ -96,6 +98,8 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
 /* Stores a new GC horizon from the system shard. Returns false if it is invalid or outdated. */
 bool shard_take_horizon(struct shard *shard, const struct horizon *horizon);
 void shard_want_collect(struct shard *shard);
+/* Frees the tombstones that have waited for a flush, and causes that flush in an idle store. */
+void shard_collect_on_beat(struct shard *shard);
 void shard_on_low_watermark(struct shard *shard, const struct message *message,
                             struct effects *out);
 /* Logs the end of each SQL daemon process (incarnation) that the controller has declared dead and
@@ -121,12 +125,30 @@ MUST_USE enum status shard_log_recover(struct shard *shard, const struct record 
 MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
                                         struct slice bytes);
 
-/* ---- shard_load.c: loading the rows of sorted files ---- */
+/* ---- shard_load.c: loading the rows of sorted files ahead of their use ---- */
 
+void shard_warm_up_open(struct shard *shard);
 void shard_load_begin(struct shard *shard);
-/* Loads some more rows after SHARD_END. Returns OK when all are in memory, END if it can go on at
- * once, and NOT_CACHED if it waits for the LSM tree. The errors are FULL, DAMAGED and CORRUPT. */
+/* Loads some rows of the dictionary after SHARD_END. Returns OK when all are in memory, END if it
+ * can go on at once, and NOT_CACHED if it waits for the LSM tree. The errors are FULL, DAMAGED and
+ * CORRUPT. */
 MUST_USE enum status shard_load_rows(struct shard *shard);
+/* Continues the warm-up, if its deadline has passed or its blocks have arrived. */
+void shard_warm_up_work(struct shard *shard);
+uint64_t shard_warm_up_deadline(const struct shard *shard);
+/* Begins another warm-up if there are cold rows and memory for them. */
+void shard_warm_up_on_beat(struct shard *shard);
+bool shard_warm_up_is_running(const struct shard *shard);
+/* Returns whether the replica should not yet take over from a healthy primary (SHARD-LOAD-3). */
+bool shard_warm_up_is_cold(const struct shard *shard);
+
+/* ---- warm_keys.c: keeping the primary's hot rows in the memory of its backups ---- */
+
+void warm_keys_open(struct shard *shard);
+void warm_keys_on_beat(struct shard *shard, struct effects *out);
+void warm_keys_on_message(struct shard *shard, const struct warm_keys *message);
+/* Continues to load the last sample, if its blocks have arrived. */
+void warm_keys_work(struct shard *shard);
 
 /* ---- shard_items.c: the shard's state as a stream of checkpoint items ---- */
 

@@ -95,7 +95,7 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
     switch ((enum record_kind)record->kind) {
     case RECORD_COMMIT: return apply_commit(shard, record);
     case RECORD_PREPARE: return participant_apply_prepare(shard, record, bytes);
-    case RECORD_PART: chain_apply_part(shard, record, bytes); return STATUS_OK;
+    case RECORD_PART: return chain_apply_part(shard, record, bytes);
     case RECORD_HAND_OVER: carried_apply_record(shard, &record->hand_over); return STATUS_OK;
     case RECORD_COMPLETE: return apply_complete(shard, record);
     case RECORD_ABORT_MARKER:

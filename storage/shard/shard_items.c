@@ -2,10 +2,11 @@
  * the loading of such items (D4).
  *
  *     SHARD | TERM* | LOW_WATERMARK, ENDED, OUTCOME* | COUNTER, SEQUENCE*, NAMED_LOCK* | MOVE? |
- *     INHERITED_RANGES* | BINLOG? | (PART* PREPARED?)* | TABLE* | FILE* | SHARD_END
+ *     INHERITED_RANGES* | BINLOG? | (PART* CHAIN? PREPARED?)* | TABLE* | FILE* | SHARD_END
  *
  * LOW_WATERMARK tells which transactions a SQL daemon has finished, and ENDED that the daemon is
- * dead. A PART holds some changes of a transaction that is too large for one log record.
+ * dead. A PART holds some changes of a transaction that is too large for one log record, and
+ * a CHAIN names the key space that has all such parts instead (L10).
  *
  * The stream is a fuzzy checkpoint. The first call captures the header, which is everything except
  * the undecided transactions, the tables and the sorted files. Later calls capture those, while
@@ -56,10 +57,9 @@ enum items_stage {
 /* A transaction that was undecided when the scan began. */
 struct items_open {
     struct writer_id id; /* txn_number is 0 if the transaction is only partly logged */
-    /* The log position of the transaction's first PART record, or 0 if it has none. A long
-     * transaction logs its changes in several PART records. */
-    uint64_t chain_first;
-    uint32_t part_count, part_next;
+    /* The PART records that the transaction had then. All fields are 0 if it had none. */
+    struct item_chain chain;
+    uint32_t part_next;
 };
 
 struct shard_items {
@@ -69,7 +69,8 @@ struct shard_items {
     struct slice head; /* the part of the header that is not emitted yet */
     struct items_open *open;
     uint32_t open_count, open_next;
-    uint64_t stamp_position;        /* the files must have all commits up to here */
+    bool holds_chains;       /* a CHAIN item waits for the capture of the manifest (CHAIN-5) */
+    uint64_t stamp_position; /* the files must have all commits up to here */
     struct schema_snapshot *tables; /* NULL outside of ITEMS_TABLES */
     struct lsm_manifest *manifest;
     uint32_t file_next;
@@ -115,6 +116,13 @@ static void items_append_daemon(struct buffer *items, const struct outcome_daemo
     }
 }
 
+static struct item_chain item_of_chain(const struct chain *chain) {
+    return (struct item_chain){.first = chain->first,
+                               .last = chain->last,
+                               .part_count = chain->part_count,
+                               .is_closed = chain->is_closed};
+}
+
 static void items_take_open(struct shard_items *scan) {
     uint32_t prepared_count, count = 0;
     struct writer_id *ids = participant_prepared(scan->shard, scan->arena, &prepared_count);
@@ -124,16 +132,17 @@ static void items_take_open(struct shard_items *scan) {
         const struct chain *chain = participant_find(scan->shard, ids[i])->chain;
         struct items_open *open = &scan->open[scan->open_count++];
         open->id = ids[i];
-        if (chain == NULL) continue;
-        open->chain_first = chain->first;
-        open->part_count = chain->part_count;
+        if (chain != NULL) open->chain = item_of_chain(chain);
     }
     LIST_EACH(link, &scan->shard->chains->all) {
         const struct chain *chain = CONTAINER_OF(link, struct chain, link);
-        if (chain->is_claimed) continue;
-        scan->open[scan->open_count++] =
-            (struct items_open){.chain_first = chain->first, .part_count = chain->part_count};
+        if (!chain->is_claimed) scan->open[scan->open_count++].chain = item_of_chain(chain);
     }
+}
+
+static void items_release_chains(struct shard_items *scan) {
+    if (scan->holds_chains) chains_release(scan->shard->chains);
+    scan->holds_chains = false;
 }
 
 static void items_pause_before(struct shard_items *scan, enum items_stage stage) {
@@ -145,6 +154,7 @@ static void items_pause_before(struct shard_items *scan, enum items_stage stage)
 static void items_capture(struct shard_items *scan) {
     struct shard *shard = scan->shard;
     scan->manifest = lsm_manifest_capture(shard->tree);
+    items_release_chains(scan);
     scan->tables = schema_snapshot_open(&shard->schema, scan->arena);
     scan->end = (struct item_shard_end){.shard = shard->id,
                                         .position = MAX(shard->log.applied, shard->log.reach),
@@ -197,28 +207,31 @@ static void items_append_head(struct shard_items *scan, struct buffer *items, si
     if (rest.size == 0) items_pause_before(scan, ITEMS_PREPARED);
 }
 
-/* Appends the next log record of a transaction that needs several. Returns false at the end. */
-static bool items_append_part(struct shard_items *scan, struct items_open *open,
-                              struct buffer *items) {
-    if (open->part_next == open->part_count) return false;
-    const struct chain *chain = chain_find(scan->shard->chains, open->chain_first);
-    struct item item = {.kind = ITEM_PART};
-    if (chain != NULL) {
-        item.part.record = chain->parts[open->part_next++];
-    } else {
-        /* The transaction has ended since the scan began. Emit a record that cancels those of its
-         * changes that were already emitted (SHARD-ITEMS-2). */
-        struct buffer bytes = buffer_of(items->arena);
-        struct record record = {.kind = RECORD_PART,
-                                .shard = scan->shard->id,
-                                .term = 1,
-                                .position = open->chain_first + 1,
-                                .part = {open->chain_first, PART_VOID, 0, SLICE_EMPTY}};
-        item.part.record = record_append(&bytes, &record);
-        open->part_next = open->part_count;
+/* Appends the next PART record of a chain, or the one item that names all of them. */
+static void items_append_part(struct shard_items *scan, struct items_open *open,
+                              const struct chain *chain, struct buffer *items) {
+    if (chain->space == 0) {
+        const struct slice record = chain->parts[open->part_next++].record;
+        item_append(items, &(struct item){.kind = ITEM_PART, .part = {record}});
+        return;
     }
-    item_append(items, &item);
-    return true;
+    if (!scan->holds_chains) chains_hold(scan->shard->chains);
+    scan->holds_chains = true;
+    open->chain.space = chain->space;
+    open->part_next = open->chain.part_count;
+    if (!PLANTED(OMIT_SPILLED_CHAIN))
+        item_append(items, &(struct item){.kind = ITEM_CHAIN, .chain = open->chain});
+}
+
+/* Cancels the emitted parts of a transaction that has ended during the scan (SHARD-ITEMS-2). */
+static void items_append_void(const struct shard *shard, uint64_t first, struct buffer *items) {
+    struct buffer bytes = buffer_of(items->arena);
+    struct record record = {.kind = RECORD_PART,
+                            .shard = shard->id,
+                            .term = 1,
+                            .position = first + 1,
+                            .part = {first, PART_VOID, 0, SLICE_EMPTY}};
+    item_append(items, &(struct item){.kind = ITEM_PART, .part = {record_append(&bytes, &record)}});
 }
 
 static void items_append_open(struct shard_items *scan, struct buffer *items) {
@@ -229,8 +242,15 @@ static void items_append_open(struct shard_items *scan, struct buffer *items) {
         return;
     }
     struct items_open *open = &scan->open[scan->open_next];
-    if (items_append_part(scan, open, items)) return;
-    if (open->id.txn_number != 0) participant_item(scan->shard, open->id, items);
+    const struct chain *chain = chain_find(scan->shard->chains, open->chain.first);
+    if (chain != NULL && open->part_next < open->chain.part_count) {
+        items_append_part(scan, open, chain, items);
+        return;
+    }
+    const bool is_undecided =
+        open->id.txn_number == 0 ? chain != NULL : participant_item(scan->shard, open->id, items);
+    if (!is_undecided && open->part_next > 0)
+        items_append_void(scan->shard, open->chain.first, items);
     scan->open_next++;
 }
 
@@ -284,6 +304,7 @@ struct lsm_manifest *shard_items_take_manifest(struct shard_items *scan) {
 }
 
 void shard_items_end(struct shard_items *scan) {
+    items_release_chains(scan);
     if (scan->tables != NULL) schema_snapshot_close(scan->tables);
     if (scan->manifest != NULL) lsm_manifest_release(scan->manifest);
 }
@@ -335,9 +356,9 @@ enum status shard_apply_item(struct shard *shard, const struct item *item) {
         struct record record;
         enum status status = record_decode(item->part.record, &record);
         if (status != STATUS_OK || record.kind != RECORD_PART) return STATUS_CORRUPT;
-        chain_apply_part(shard, &record, item->part.record);
-        return STATUS_OK;
+        return chain_apply_part(shard, &record, item->part.record);
     }
+    case ITEM_CHAIN: return chain_apply_item(shard, &item->chain);
     case ITEM_OUTCOME: {
         struct outcome_entry outcome = {
             .id = {item->outcome.incarnation, item->outcome.txn_number},

@@ -1,114 +1,186 @@
-/* shard_load.c: loads the rows of a restored LSM tree into memory, table by table.
+/* shard_load.c: the warm-up, which loads cold rows into free memory in the background.
  *
- * Only the newest version of a row is loaded, because the replica refuses the snapshots that could
- * see an older one (SHARD-ITEMS-5). The secondary indexes in memory are built from the rows.
+ *     DICTIONARY -> PINNED -> SMALL -> LARGE -> LOW -> DONE     each stage passes over the tables
+ *                     ^-- memory is free again, or a table was pinned --'
+ *
+ *   (SHARD-LOAD-1) A restored replica needs only the dictionary before it replays and serves.
+ *   (SHARD-LOAD-2) Only pinned tables displace other rows. The later stages end before eviction
+ *       would begin, because a row that a client has used is the better guess.
+ *   (SHARD-LOAD-3) A restored replica declines a planned hand-over during its first warm-up, but
+ *       for at most COLD_US_MAX.
  */
 #include "storage/lsm/cursor.h"
+#include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
 
-/* The costs of a row's bytes and of opening a table, in rows. */
-#define BYTES_PER_WORK_ROW 1024
-#define TABLE_WORK_ROWS    32
+#define TABLE_WORK_ROWS 32u /* the cost of opening a table */
+#define SMALL_ROWS_MAX  100000
+#define COLD_US_MAX     30000000u /* less than the commands of `tessera` wait for progress */
+#define RETRY_US        20000u
+/* While clients are active, the warm-up pauses for about twice its work (SHARD-SERVICE-2). */
+#define PAUSE_ROW_US     3u
+#define CLIENT_RECENT_US 50000u
+
+enum load_stage { LOAD_DICTIONARY, LOAD_PINNED, LOAD_SMALL, LOAD_LARGE, LOAD_LOW, LOAD_DONE };
 
 struct shard_loader {
-    uint64_t table_id;    /* All tables with lower ids are loaded. */
-    struct buffer resume; /* The last loaded key of that table. */
-    uint64_t ticket;      /* The blocks for which the loader waits, or 0. */
-    uint64_t work;        /* The work of this step, in rows. */
+    enum load_stage stage;
+    uint64_t table_id; /* The stage has passed all tables with lower ids. */
+    struct fragment_warm_up pass;
+    uint64_t ticket; /* The blocks for which the loader waits, or 0. */
+    uint64_t resume_us, cold_until_us;
+    /* The fragments' counters when the warm-up began, or UINT64_MAX if it has left rows out. */
+    uint64_t eviction_count, cold_pin_count;
 };
 
-void shard_load_begin(struct shard *shard) {
+void shard_warm_up_open(struct shard *shard) {
     shard->loader = arena_new(&shard->rows_arena, struct shard_loader);
-    shard->loader->resume = buffer_of(&shard->rows_arena);
+    shard->loader->stage = LOAD_DONE;
+    shard->loader->pass.resume = buffer_of(&shard->rows_arena);
 }
 
-/* Returns the new indexes whose backfills have not reached a row. Such an index may not fit in
- * memory, which must fail its backfill and not the restart (ROWS-SCHEMA-4). */
-static uint64_t unfilled_indexes(const struct shard_table *table, struct slice key) {
-    const struct table_definition *definition = table->layout->definition;
-    uint64_t unfilled = 0;
-    for (uint32_t i = 1; i < definition->index_count; i++) {
-        const struct index_definition *index = &definition->indexes[i];
-        if (index->state == INDEX_PUBLIC) continue;
-        bool is_ahead = index_is_uncommitted(index) && (table->backfills_begun & BIT(i - 1)) == 0;
-        if (index->id == table->backfill_index_id)
-            is_ahead = slice_compare(key, buffer_slice(&table->backfill_resume)) > 0;
-        if (is_ahead) unfilled |= BIT(i - 1);
+static void table_enter(struct shard_loader *loader, uint64_t table_id) {
+    loader->table_id = table_id;
+    loader->pass.resume.size = 0;
+}
+
+static void stage_enter(struct shard_loader *loader, enum load_stage stage) {
+    loader->stage = stage;
+    if (stage == LOAD_DONE) loader->cold_until_us = 0;
+    table_enter(loader, 0);
+}
+
+void shard_load_begin(struct shard *shard) {
+    stage_enter(shard->loader, LOAD_DICTIONARY);
+    shard->loader->cold_until_us = shard->store->now_us + COLD_US_MAX;
+}
+
+static enum load_stage stage_of(const struct fragment *fragment) {
+    if (!fragment_has_cold_rows(fragment)) return LOAD_DONE;
+    switch (fragment_priority(fragment)) {
+    case CACHE_DICTIONARY: return LOAD_DICTIONARY;
+    case CACHE_PINNED: return LOAD_PINNED;
+    case CACHE_NORMAL:
+        return fragment_row_count(fragment) <= SMALL_ROWS_MAX ? LOAD_SMALL : LOAD_LARGE;
+    case CACHE_LOW: return LOAD_LOW;
     }
-    return unfilled;
+    UNREACHABLE();
 }
 
-static enum status load_row(struct shard *shard, const struct shard_table *table,
-                            const struct lsm_history *history) {
-    const struct lsm_version *newest = &history->versions[0];
-    if (newest->is_tombstone) return STATUS_OK;
-    if (newest->timestamp > shard->times.max_commit_timestamp) return STATUS_CORRUPT;
-    const struct fragment_image image = {.key = fragment_key_of(history->key.bytes),
-                                         .row = newest->value,
-                                         .is_stored = true,
-                                         .timestamp = newest->timestamp,
-                                         .position = newest->position};
-    shard->loader->work += newest->value.size / BYTES_PER_WORK_ROW;
-    shard->store->loaded_rows++;
-    return fragment_load_image(table->fragment, &image, unfilled_indexes(table, image.key.bytes));
-}
-
-/* Returns END after the fragment's last row, and OK when the step's budget is spent. */
-static enum status load_fragment(struct shard *shard, const struct shard_table *table,
-                                 struct arena *step_arena) {
+/* Returns END after the stage's last table, OK when the budget is spent, or as fragment_load. */
+static enum status stage_continue(struct shard *shard, uint32_t budget) {
     struct shard_loader *loader = shard->loader;
-    const struct slice after = arena_copy(step_arena, buffer_slice(&loader->resume));
-    const struct lsm_range range = {.space = fragment_space(table->fragment, 0),
-                                    .lower = {after, after.size == 0 ? LSM_BEFORE : LSM_AFTER},
-                                    .upper = {SLICE_EMPTY, LSM_AFTER_PREFIX},
-                                    .is_long = true};
-    struct lsm_cursor *cursor = lsm_cursor_open(shard->tree, &range, step_arena);
-    do {
-        struct lsm_history history;
-        enum status status = lsm_cursor_next(cursor, &history);
-        if (status == STATUS_OK) status = load_row(shard, table, &history);
-        if (status != STATUS_OK) return status;
-        loader->resume.size = 0;
-        buffer_append(&loader->resume, history.key.bytes);
-    } while (++loader->work < shard->store->step_rows);
+    const enum memory_need need = loader->stage == LOAD_DICTIONARY ? MEMORY_APPLY : MEMORY_GROW;
+    if (loader->ticket != 0 && !lsm_ticket_is_served(shard->store->lsm, loader->ticket))
+        return fragments_await_tree(shard->fragments);
+    loader->ticket = 0;
+    for (; budget > 0; budget -= MIN(budget, 1u)) {
+        if (loader->table_id > UINT32_MAX) return STATUS_END;
+        const struct shard_table *table = schema_next(&shard->schema, (uint32_t)loader->table_id);
+        if (table == NULL) return STATUS_END;
+        if (table->table_id != loader->table_id) table_enter(loader, table->table_id);
+        /* A table may have shrunk since its stage, so LOAD_LARGE takes the small ones too. */
+        const enum load_stage stage = stage_of(table->fragment);
+        if (stage == loader->stage || (stage == LOAD_SMALL && loader->stage == LOAD_LARGE)) {
+            table = schema_find(&shard->schema, table->table_id);
+            const enum status status = fragment_warm(table->fragment, &loader->pass, need, &budget);
+            if (status == STATUS_NOT_CACHED) {
+                loader->ticket = lsm_ticket(shard->store->lsm);
+                return fragments_await_tree(shard->fragments);
+            }
+            if (status != STATUS_END) return status;
+            budget -= MIN(budget, TABLE_WORK_ROWS);
+        }
+        table_enter(loader, loader->table_id + 1);
+    }
     return STATUS_OK;
-}
-
-static enum status load_table(struct shard *shard, const struct shard_table *table) {
-    if (fragment_space(table->fragment, 0) == 0) return STATUS_END;
-    shard->loader->work += TABLE_WORK_ROWS;
-    struct arena step_arena;
-    arena_open(&step_arena, shard->store->options.source, 0);
-    const enum status status =
-        load_fragment(shard, schema_find(&shard->schema, table->table_id), &step_arena);
-    arena_close(&step_arena);
-    schema_evict(&shard->schema);
-    return status;
 }
 
 enum status shard_load_rows(struct shard *shard) {
     if (!shard->is_loading) return STATUS_OK;
+    if (shard->loader->stage != LOAD_DICTIONARY) return STATUS_CORRUPT; /* SHARD_END is missing. */
+    const enum status status = stage_continue(shard, shard->store->step_rows);
+    if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
+    stage_enter(shard->loader, LOAD_PINNED);
+    shard->is_loading = false;
+    return STATUS_OK;
+}
+
+/* ---- the background ---- */
+
+bool shard_warm_up_is_running(const struct shard *shard) {
+    return shard->loader->stage != LOAD_DONE && !shard->is_loading &&
+           backup_replica_follows_log(shard);
+}
+
+bool shard_warm_up_is_cold(const struct shard *shard) {
+    return shard->store->now_us < shard->loader->cold_until_us;
+}
+
+/* Skips the stages for which there is no memory (SHARD-LOAD-2). */
+static void stages_skip(struct shard *shard) {
     struct shard_loader *loader = shard->loader;
-    if (loader == NULL) return STATUS_CORRUPT; /* The items have ended without SHARD_END. */
-    if (loader->ticket != 0 && !lsm_ticket_is_served(shard->store->lsm, loader->ticket))
-        return fragments_await_tree(shard->fragments);
-    for (loader->work = 0; loader->work < shard->store->step_rows; loader->work++) {
-        const struct shard_table *table = NULL;
-        if (loader->table_id <= UINT32_MAX)
-            table = schema_next(&shard->schema, (uint32_t)loader->table_id);
-        if (table == NULL) {
-            shard->is_loading = false;
-            return STATUS_OK;
-        }
-        const enum status status = load_table(shard, table);
-        if (status == STATUS_NOT_CACHED) {
-            loader->ticket = lsm_ticket(shard->store->lsm);
-            return fragments_await_tree(shard->fragments);
-        }
-        if (status != STATUS_END) return status == STATUS_OK ? STATUS_END : status;
-        loader->table_id = (uint64_t)table->table_id + 1;
-        loader->resume.size = 0;
+    struct store_common *store = shard->store;
+    if (loader->stage == LOAD_PINNED) {
+        if (!memory_pins_exceed(&store->memory, MEMORY_PINS_FULL)) return;
+        loader->cold_pin_count = UINT64_MAX;
+        stage_enter(loader, LOAD_SMALL);
     }
-    return STATUS_END;
+    if (memory_has_level(&store->memory, MEMORY_LEVEL_WARM) &&
+        store->options.eviction_mode != EVICT_ALWAYS)
+        return;
+    store->has_filled_memory = true;
+    loader->eviction_count = UINT64_MAX;
+    loader->ticket = 0;
+    stage_enter(loader, LOAD_DONE);
+}
+
+void shard_warm_up_work(struct shard *shard) {
+    struct shard_loader *loader = shard->loader;
+    struct store_common *store = shard->store;
+    if (!shard_warm_up_is_running(shard)) return;
+    if (loader->ticket == 0 && store->now_us < loader->resume_us) return;
+    stages_skip(shard);
+    if (loader->stage == LOAD_DONE) return;
+    loader->resume_us = store->now_us + RETRY_US;
+    if (loader->ticket == 0 && (memory_is_short(&store->memory) || !lsm_may_prefetch(store->lsm)))
+        return;
+    const enum status status = stage_continue(shard, store->even_rows / 2 + 1);
+    if (status == STATUS_FULL || status == STATUS_NOT_CACHED) return;
+    if (status == STATUS_END)
+        stage_enter(loader, loader->stage + 1);
+    else if (status != STATUS_OK)
+        table_enter(loader, loader->table_id + 1); /* A damaged table stays cold. */
+    loader->resume_us = store->now_us;
+    if (store->now_us < store->client_rows_us + CLIENT_RECENT_US)
+        loader->resume_us += (uint64_t)PAUSE_ROW_US * (store->options.step_rows / 2 + 1);
+    store_want_turn_end(store); /* It unloads the definitions of the finished tables. */
+}
+
+uint64_t shard_warm_up_deadline(const struct shard *shard) {
+    if (!shard_warm_up_is_running(shard) || shard->loader->ticket != 0) return UINT64_MAX;
+    return MAX(shard->loader->resume_us, shard->store->now_us);
+}
+
+void shard_warm_up_on_beat(struct shard *shard) {
+    struct shard_loader *loader = shard->loader;
+    const struct memory *memory = &shard->store->memory;
+    if (shard->is_loading) return;
+    /* The shard's wake-up may have come while the warm-up was suspended. */
+    if (loader->ticket != 0) shard_warm_up_work(shard);
+    if (loader->stage != LOAD_DONE) return;
+    const uint64_t eviction_count = fragments_cache_totals(shard->fragments).eviction_count;
+    const uint64_t cold_pin_count = fragments_cold_pin_count(shard->fragments);
+    const enum memory_pin_level pins =
+        loader->cold_pin_count == UINT64_MAX ? MEMORY_PINS_HIGH : MEMORY_PINS_FULL;
+    if ((cold_pin_count == loader->cold_pin_count || memory_pins_exceed(memory, pins)) &&
+        (eviction_count == loader->eviction_count ||
+         !memory_has_level(memory, MEMORY_LEVEL_AMPLE) ||
+         shard->store->options.eviction_mode == EVICT_ALWAYS))
+        return;
+    loader->eviction_count = eviction_count;
+    loader->cold_pin_count = cold_pin_count;
+    stage_enter(loader, LOAD_PINNED);
 }

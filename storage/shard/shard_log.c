@@ -10,13 +10,12 @@
 #include "storage/report/compare.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
+#include "storage/state/rows.h"
 #include "storage/system/system_shard.h"
+#include "storage/txn/chain.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
 
-/* How much already applied log stays in memory, so that a replica that was briefly absent can catch
- * up from it. */
-#define TAIL_BYTES_KEPT   ((size_t)8 << 20)
 #define APPLY_RECORDS_MAX 256 /* records applied in one step */
 /* bytes applied in one step, unless a single record is longer */
 #define APPLY_BYTES_MAX ((size_t)256 << 10)
@@ -46,19 +45,40 @@ static void log_waiter_notify(struct shard *shard, struct log_waiter *waiter, st
     UNREACHABLE();
 }
 
+/* Loads the rows of an undecided transaction, so that neither its outcome nor a failover has to
+ * wait for them. A primary has them, because they are pending. */
+static enum status record_load_undecided(struct shard *shard, const struct record *record) {
+    if (record->kind != RECORD_PREPARE && record->kind != RECORD_PART) return STATUS_OK;
+    if (shard_is_primary(shard)) return STATUS_OK;
+    if (record->kind == RECORD_PART) {
+        /* The rows of a spilled chain would evict the hot ones, and then each other. */
+        const struct chain *chain = chain_find(shard->chains, record->part.first_position);
+        if (chain != NULL && chain->space != 0) return STATUS_OK;
+    }
+    const struct slice ops = record->kind == RECORD_PART ? record->part.ops : record->prepare.ops;
+    const enum status status = shard_load_ops(shard, ops, &shard->log.done_bytes);
+    if (status == STATUS_NOT_CACHED) shard_log_await_blocks(shard, shard_prefetch_budget(shard));
+    return status;
+}
+
 /* Decodes and applies a confirmed record. Returns END if the caller must try again, because the
  * record is only partly applied or memory is being freed. Applying a change twice is harmless (D4).
  */
 static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes) {
     struct record record;
+    if (shard_log_is_waiting(shard)) return STATUS_NOT_CACHED;
     if (record_decode(bytes, &record) != STATUS_OK) return STATUS_CORRUPT;
     const bool had_retired = !fragments_step_end(shard->fragments, 0);
-    enum status status = shard_apply_record(shard, &record, bytes);
+    enum status status = record_load_undecided(shard, &record);
+    if (status == STATUS_OK) status = shard_apply_record(shard, &record, bytes);
     if (status != STATUS_FULL && status != STATUS_BUSY) return status;
     /* Freeing the remains of this attempt must not count as progress, or it would repeat
      * forever. */
     fragments_free_retired(shard->fragments);
-    if (had_retired || shard->store->make_room(shard)) return STATUS_END;
+    /* BUSY means that dropped tables hold all slots, which eviction cannot change. */
+    if (had_retired || (status == STATUS_BUSY && shard_make_room(shard))) return STATUS_END;
+    if (status == STATUS_FULL) status = shard->store->make_room(shard);
+    if (status == STATUS_END || status == STATUS_NOT_CACHED) return status;
     /* A purge or a commit that would free memory may be waiting for the write buffer. */
     return fragments_await_room(shard->fragments, LSM_PRESSED) == STATUS_OK ? status
                                                                             : STATUS_NOT_CACHED;
@@ -73,6 +93,10 @@ static enum status shard_log_apply_next(struct shard *shard, struct effects *out
     struct log_waiter *waiter = shard_log_waiter_at(shard, position);
     if (waiter == NULL || !waiter_is_of_transaction(waiter)) {
         enum status status = shard_log_apply_bytes(shard, log_tail_record(&log->tail, position));
+        if (status == STATUS_DAMAGED) {
+            shard_log_note_damage(shard);
+            status = STATUS_NOT_CACHED;
+        }
         /* The record is only partly applied. Applying continues in a later step. */
         if (status == STATUS_END || status == STATUS_NOT_CACHED) {
             redo_reached(shard->store->redo, shard->id, position);
@@ -81,8 +105,8 @@ static enum status shard_log_apply_next(struct shard *shard, struct effects *out
         if (status != STATUS_OK) {
             shard->store->stop_reason =
                 status == STATUS_FULL
-                    ? "the rows need more memory than this node has. Start it with a larger "
-                      "--memory."
+                    ? "the data dictionary and the open transactions need more memory than this "
+                      "node has. Start it with a larger --memory."
                     : "a replicated log record is damaged and cannot be applied. If a restart does "
                       "not help, rebuild this node from another replica.";
             return status;
@@ -95,11 +119,6 @@ static enum status shard_log_apply_next(struct shard *shard, struct effects *out
     }
     if (position == shard->compare_position) compare_on_applied(shard, out);
     return STATUS_OK;
-}
-
-static size_t tail_bytes(const struct shard *shard) {
-    uint32_t bytes = shard->store->options.tail_bytes;
-    return bytes == 0 ? TAIL_BYTES_KEPT : bytes;
 }
 
 bool shard_log_apply(struct shard *shard, struct effects *out) {
@@ -131,7 +150,8 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
                      shard_has_binlog(shard);
     /* Drop records from memory only if they are on disk, from where a lagging replica can still be
      * served (REPLICA-GAP-1). */
-    log_tail_trim(&log->tail, MIN(log->applied, log->kept), has_peers ? tail_bytes(shard) : 0);
+    log_tail_trim(&log->tail, MIN(log->applied, log->kept),
+                  has_peers ? shard->store->tail_bytes : 0);
     /* A large transaction that waits for the replicas to catch up may now be able to log more of
      * its changes (PARTICIPANT-COMMIT-5). */
     if (log->applied > applied_before && !list_is_empty(&shard->participants->awaiting_log))
@@ -144,19 +164,10 @@ bool shard_log_apply(struct shard *shard, struct effects *out) {
 
 /* ---- recovery ---- */
 
-/* Collects garbage during replay. Replay creates old versions and dropped tables as the original
- * writers did, and a node must be able to restart in the memory in which it ran. Old versions stay
- * while half of the memory is free, because a live snapshot may still need them. Returns whether
- * more can be freed. */
-static bool shard_log_replay_collect(struct shard *shard) {
-    fragments_free_retired(shard->fragments);
-    if (schema_make_room(&shard->schema, shard->store->step_rows)) return true;
-    return memory_is_filled(&shard->store->memory, 50) && shard_make_room(shard);
-}
-
 enum status shard_log_replay(struct shard *shard) {
     struct shard_log *log = &shard->log;
-    if (shard_log_replay_collect(shard)) return STATUS_END;
+    fragments_free_retired(shard->fragments);
+    if (schema_make_room(&shard->schema, shard->store->step_rows)) return STATUS_END;
     if (log->applied == log->confirmed) return STATUS_OK;
     const struct memory *memory = &shard->store->memory;
     const uint64_t touched_max = memory->touch_count + shard->store->step_rows;
@@ -168,7 +179,7 @@ enum status shard_log_replay(struct shard *shard) {
         schema_evict(&shard->schema);
         if (memory->touch_count > touched_max) break;
     }
-    log_tail_trim(&log->tail, log->applied, tail_bytes(shard));
+    log_tail_trim(&log->tail, log->applied, shard->store->tail_bytes);
     return status == STATUS_OK ? STATUS_END : status;
 }
 

@@ -21,6 +21,7 @@
 #include "storage/replica/replica.h"
 #include "storage/shard/hand_over.h"
 #include "storage/shard/shard.h"
+#include "storage/state/rows.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/carry.h"
 #include "storage/txn/inherited_range.h"
@@ -33,10 +34,6 @@
  * of memory. It is long, because each attempt briefly takes memory from other shards. */
 #define FULL_RETRY_US 1000000
 
-/* When a new primary runs out of memory while it restores its prepared transactions, it first frees
- * all garbage over several turns of the event loop, and then tries once more. */
-enum failover_reclaim { RECLAIM_NONE, RECLAIM_RUNNING, RECLAIM_DONE };
-
 struct failover {
     struct list waiting; /* requests that wait for the end of the failover (STORAGE-STATE-1) */
     struct log_waiter term_waiter;
@@ -45,7 +42,6 @@ struct failover {
     uint64_t fence_asked_us;
     /* When restoring the prepared transactions last failed for lack of memory, or 0. */
     uint64_t full_us;
-    enum failover_reclaim room;
 };
 
 static const struct machine_state states[] = {
@@ -88,7 +84,6 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     CHECK(list_is_empty(&shard->log.waiters)); /* each module has removed its own waiters */
     shard->term_position = 0;
     shard->failover->fence_asked_us = shard->failover->full_us = 0;
-    shard->failover->room = RECLAIM_NONE;
     machine_move(&shard->role, SHARD_IDLE);
 }
 
@@ -132,27 +127,22 @@ static void shard_fence(struct shard *shard, struct effects *out) {
 static void shard_restore(struct shard *shard, struct effects *out) {
     CHECK(shard->role.state == SHARD_RESTORING);
     struct failover *failover = shard->failover;
-    if (failover->room == RECLAIM_RUNNING && !shard_make_room(shard)) failover->room = RECLAIM_DONE;
-    bool makes_room = failover->room == RECLAIM_RUNNING;
-    bool may_go_on = !makes_room && carried_restore(shard, out);
-    enum status status = may_go_on ? participant_take_over(shard) : STATUS_END;
-    if (status == STATUS_FULL && failover->room == RECLAIM_NONE) {
-        failover->room = RECLAIM_RUNNING;
-        status = STATUS_END;
-    }
     failover->full_us = 0;
+    if (shard_log_is_waiting(shard)) return;
+    enum status status = carried_restore(shard, out);
+    if (status == STATUS_OK) status = participant_take_over(shard);
     if (status == STATUS_OK) {
-        failover->room = RECLAIM_NONE;
         shard_fence(shard, out);
     } else if (status == STATUS_END) {
         store_want_turn_end(shard->store);
     } else if (status == STATUS_FULL || status == STATUS_BUSY) {
         carried_abort_all(shard, out);
         failover->full_us = MAX(shard->store->now_us, (uint64_t)1);
-        failover->room = RECLAIM_NONE;
         /* The end of the event loop's turn frees the memory of the failed attempt. */
         store_want_turn_end(shard->store);
-    } else {
+    } else if (status == STATUS_DAMAGED) {
+        shard_log_note_damage(shard);
+    } else if (status != STATUS_NOT_CACHED) {
         shard->store->stop_reason =
             "the log record of an in-doubt transaction cannot be restored. If a restart does not "
             "help, rebuild this node from another replica.";

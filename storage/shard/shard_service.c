@@ -22,14 +22,12 @@
  *       commit passes through several daemons.
  *   (SHARD-SERVICE-3) A repeated request appends no second record. If the change is still under
  *       way, the request waits for it in place of the earlier one.
- *
- * Old row versions stay while a live snapshot needs them and memory allows. When memory is short,
- * the replica gives up the oldest snapshot (V1) and frees the versions that
- * only this snapshot needed. Reads at that snapshot then fail with STATUS_SNAPSHOT_ENDED.
  */
 #include "base/backoff.h"
 #include "storage/move/move.h"
 #include "storage/replica/replica.h"
+#include "storage/report/cold_samples.h"
+#include "storage/report/compare.h"
 #include "storage/report/row_count.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/shard.h"
@@ -43,15 +41,13 @@
  * to double. */
 #define CLOSED_SHORT_COUNT   8
 #define CLOSED_US_MAX        ((uint64_t)65536 * CLOSED_US)
-#define MEMORY_SHORT_PERCENT 87
 #define GARBAGE_URGENT_SHARE 16 /* Collection speeds up when garbage exceeds 1/16 of the memory. */
-/* When memory is short, old snapshots are given up only if the row versions that they retain fill
- * at least 1/64 of the memory. */
-#define SNAPSHOT_SHARE 64
 /* Background schema work pauses this long for each row, several times the row's cost, if a client
  * request has arrived within CLIENT_RECENT_US (SHARD-SERVICE-2). */
 #define WORK_PAUSE_ROW_US 3u
 #define CLIENT_RECENT_US  50000u
+/* After this long without clients, parked tombstones are flushed. */
+#define IDLE_FLUSH_US 5000000u
 
 struct schema_wait {
     struct list_link link; /* in schema_waiting */
@@ -77,6 +73,7 @@ struct service {
     struct list schema_waiting;
     struct writer_wait writer_waits[WRITER_WAITS_MAX];
     uint32_t writer_wait_count;
+    struct cold_samples samples;
     uint64_t work_resume_us; /* when throttled background schema work resumes, or 0 */
 };
 
@@ -85,6 +82,7 @@ void shard_service_open(struct shard *shard) {
     pool_open(&service->schema_waits, shard->store->options.source, sizeof(struct schema_wait),
               SCHEMA_WAITS_MAX);
     list_open(&service->schema_waiting);
+    cold_samples_open(&service->samples, shard);
     shard->service = service;
     shard->row_counts = row_count_open(shard);
 }
@@ -100,6 +98,7 @@ static void shard_free_horizon(struct shard *shard) {
 
 void shard_service_close(struct shard *shard) {
     row_count_forget(shard);
+    cold_samples_forget(&shard->service->samples);
     shard_free_horizon(shard);
     pool_abandon(&shard->service->schema_waits);
 }
@@ -252,6 +251,7 @@ void shard_on_schema_confirmed(struct shard *shard, struct log_waiter *waiter,
 void shard_service_step_down(struct shard *shard, struct effects *out) {
     shard->service->writer_wait_count = 0;
     row_count_forget(shard);
+    cold_samples_forget(&shard->service->samples);
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
         if (list_holds(&wait->waiter.link)) list_remove(&wait->waiter.link);
@@ -259,7 +259,7 @@ void shard_service_step_down(struct shard *shard, struct effects *out) {
     }
 }
 
-/* Replies to the backfill requests that have finished or have run out of memory (ROWS-SCHEMA-4). */
+/* Replies to the backfill requests that have finished. */
 static void schema_waits_check(struct shard *shard, struct effects *out) {
     LIST_EACH(link, &shard->service->schema_waiting) {
         struct schema_wait *wait = CONTAINER_OF(link, struct schema_wait, link);
@@ -268,9 +268,9 @@ static void schema_waits_check(struct shard *shard, struct effects *out) {
         if (is_open) continue;
         if (table == NULL || table->backfill_index_id != wait->change.index_id)
             schema_wait_end(shard, wait, STATUS_OK, out);
+        else if (table->is_backfill_damaged)
+            schema_wait_end(shard, wait, STATUS_DAMAGED, out);
         else if (replica_disk_level(shard) != DISK_AMPLE)
-            schema_wait_end(shard, wait, STATUS_FULL, out);
-        else if (table->is_backfill_stuck)
             schema_wait_end(shard, wait, STATUS_FULL, out);
     }
 }
@@ -284,29 +284,16 @@ struct fragment_horizon shard_horizon(const struct shard *shard) {
     return horizon;
 }
 
-/* Gives up the oldest snapshot if memory is short and snapshots retain enough of it. Returns
- * whether it did. */
-static bool shard_end_snapshot(struct shard *shard) {
-    const struct memory *memory = &shard->store->memory;
-    uint64_t share_bytes = (uint64_t)memory->page_count * MEMORY_PAGE_BYTES / SNAPSHOT_SHARE;
-    const struct fragment_horizon horizon = shard_horizon(shard);
-    if (horizon.snapshot_count == 0 || !memory_is_filled(memory, MEMORY_SHORT_PERCENT))
-        return false;
-    if (fragments_held_bytes(shard->fragments) < share_bytes) return false;
-    times_raise_history(&shard->times, horizon.snapshots[0] + 1);
-    return true;
-}
-
 static void shard_collect(struct shard *shard) {
     if (!shard->is_collect_due || shard->horizon.complete_below == 0) return;
     const struct fragment_horizon horizon = shard_horizon(shard);
     uint32_t budget = shard->store->step_rows;
-    bool is_urgent = memory_is_filled(&shard->store->memory, MEMORY_SHORT_PERCENT) ||
+    bool is_urgent = memory_is_short(&shard->store->memory) ||
                      fragments_garbage_bytes(shard->fragments) >
                          shard->store->options.memory_bytes / GARBAGE_URGENT_SHARE;
     if (!is_urgent) budget = budget / 4 + 1;
     bool is_done = fragment_collect(shard->fragments, &horizon, budget);
-    if (is_done && !shard_end_snapshot(shard))
+    if (is_done)
         shard->is_collect_due = false;
     else
         store_want_turn_end(shard->store);
@@ -326,7 +313,7 @@ bool shard_make_room(struct shard *shard) {
     }
     has_more |= !fragment_collect(shard->fragments, &horizon, budget);
     has_more |= !fragments_step_end(shard->fragments, budget);
-    return has_more || memory->touch_count > touched || shard_end_snapshot(shard);
+    return has_more || memory->touch_count > touched;
 }
 
 /* Like schema_work, but backfills pause on a full disk, whose reserve they would use up (D6). */
@@ -347,7 +334,7 @@ static void shard_work_on_schema(struct shard *shard) {
     bool has_count_scan = row_count_work(shard, store->step_rows / 2 + 1);
     if (!shard_advance_schema(shard, store->step_rows / 2 + 1) && !has_count_scan) return;
     bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
-    if (serves_clients && !memory_is_filled(&store->memory, MEMORY_SHORT_PERCENT))
+    if (serves_clients && !memory_is_short(&store->memory))
         shard->service->work_resume_us =
             store->now_us + (uint64_t)WORK_PAUSE_ROW_US * (store->options.step_rows / 2 + 1);
     else
@@ -369,11 +356,19 @@ void shard_work(struct shard *shard, struct effects *out) {
      * eviction waits until they are gone. */
     if (participant_has_left(shard)) schema_evict(&shard->schema);
     shard_work_on_schema(shard);
+    cold_samples_work(&shard->service->samples);
     checkpoint_note_unlogged(shard->store->checkpoint,
                              fragments_take_unlogged_bytes(shard->fragments));
     if (!list_is_empty(&shard->service->schema_waiting)) schema_waits_check(shard, out);
     shard_collect(shard);
     if (shard_leads(shard)) participant_on_freed(shard);
+}
+
+void shard_work_on_tree(struct shard *shard, struct effects *out) {
+    shard_work_on_schema(shard);
+    cold_samples_work(&shard->service->samples);
+    move_on_tree(shard);
+    compare_on_tree(shard, out);
 }
 
 void shard_on_statistics(struct shard *shard, const struct message *message, struct effects *out) {
@@ -393,10 +388,13 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
     for (uint32_t i = 0; i < statistics.index_count; i++) {
         buffer_append_le64(&distinct, statistics.distinct[i]);
     }
+    bool is_sampling;
+    const struct cold_sample *cold =
+        cold_samples_get(&shard->service->samples, table->fragment, &is_sampling);
     struct buffer samples = buffer_of(out->arena);
-    fragment_sample(table->fragment, &samples);
+    fragment_sample(table->fragment, cold, &samples);
     struct buffer rows = buffer_of(out->arena);
-    fragment_sample_rows(table->fragment, shard->id, &rows);
+    fragment_sample_rows(table->fragment, cold, shard->id, &rows);
     const uint64_t row_count = row_count_estimate(shard, table->table_id, statistics.row_count);
     struct message *answer = shard_answer(shard, message, MESSAGE_STATISTICS_REPLY, out);
     answer->statistics_reply = (struct statistics_reply){.status = STATUS_OK,
@@ -406,8 +404,10 @@ void shard_on_statistics(struct shard *shard, const struct message *message, str
                                                          .distinct = buffer_slice(&distinct),
                                                          .samples = buffer_slice(&samples),
                                                          .sample_rows = buffer_slice(&rows)};
+    answer->statistics_reply.cold_rows = fragment_cold_count(table->fragment);
+    answer->statistics_reply.is_sampling = is_sampling;
     answer->statistics_reply.backfilled_rows =
-        table->backfilled_rows + MIN(table->backfill_rows, statistics.row_count);
+        table->backfilled_rows + MIN(table->backfill.row_count, statistics.row_count);
 }
 
 /* Copies the live snapshots from `news` to `kept`, and returns their number. It skips a snapshot
@@ -452,6 +452,13 @@ bool shard_take_horizon(struct shard *shard, const struct horizon *horizon) {
 void shard_want_collect(struct shard *shard) {
     shard->is_collect_due = true;
     store_want_turn_end(shard->store);
+}
+
+void shard_collect_on_beat(struct shard *shard) {
+    if (!fragments_have_parked_tombstones(shard->fragments)) return;
+    if (shard->store->now_us >= shard->store->client_rows_us + IDLE_FLUSH_US)
+        (void)lsm_want_flush(shard->tree);
+    shard_want_collect(shard);
 }
 
 void shard_on_low_watermark(struct shard *shard, const struct message *message,

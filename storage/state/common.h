@@ -7,6 +7,7 @@
 #define STORAGE_STATE_COMMON_H
 
 #include "storage/rows/memory.h"
+#include "storage/state/budget.h"
 #include "storage/state/disks.h"
 #include "storage/storage.h"
 #include "wire/leader.h"
@@ -21,13 +22,16 @@ struct store_common {
     struct store_options options;
     struct arena store_arena; /* freed when the store closes */
     struct memory memory;
-    /* Frees some memory in the shard or else in another one, because all shards share the memory.
-     * Returns false if none can free any. Only the store knows all shards, so it supplies this. */
-    bool (*make_room)(struct shard *shard);
+    struct store_budget budget;
+    size_t tail_bytes; /* the applied log that each shard keeps in memory */
+    /* Frees some memory for a decided change of the shard. Returns END if the caller should try
+     * again, NOT_CACHED if it must wait for a flush, and FULL if nothing can be freed. Only the
+     * store knows all shards, so it supplies this. */
+    enum status (*make_room)(struct shard *shard);
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct lsm *lsm;
-    uint64_t loaded_rows; /* the rows that were loaded from sorted files so far */
+    bool has_filled_memory; /* whether rows have ever been left out of memory for lack of it */
     struct group_disks disks;
     struct leader leader; /* the controller to which requests go */
     uint32_t incarnation; /* identifies this run of the node; 0 before it has registered */
@@ -46,7 +50,7 @@ struct store_common {
     /* Like client_request_us, but replicated records count only if they are commits. A bucket move
      * slows down for client traffic, and must not mistake its own records for that. */
     uint64_t client_rows_us;
-    uint64_t import_reserved_bytes; /* memory reserved for the rows of incoming buckets (E4) */
+    uint64_t chain_bytes; /* the PART records that all shards keep in memory (L10) */
     bool is_recovered;
     bool is_draining; /* whether the daemon is giving up its roles in order to exit (drain.h) */
     /* Until this time, the daemon hands its primaries over for a rolling restart (DRAIN-4). */

@@ -26,6 +26,7 @@ void shard_log_forget(struct shard *shard) {
     log_tail_reset(&log->tail, 0);
     log->appended = log->fed = log->kept = log->synced = log->confirmed = log->applied = 0;
     log->reach = log->restored = 0;
+    log->done_bytes = log->ticket = log->retry_us = 0;
     log->term_count = 0;
 }
 

@@ -64,6 +64,9 @@ struct shard_log {
      * fuzzy checkpoint was loaded, or while a long transaction is partly applied (STATE-LOG-3). */
     uint64_t reach;
     uint64_t restored; /* the position of the tables and files that were loaded, or 0 */
+    size_t done_bytes; /* how many of the next record's changes are done (STATE-ROWS-1) */
+    uint64_t ticket;   /* the blocks for which a record or a failover has last waited, or 0 */
+    uint64_t retry_us; /* when a damaged block that one of them needs is read again, or 0 */
     struct log_tail tail;
     struct shard_term *terms; /* in ascending order */
     uint32_t term_count;

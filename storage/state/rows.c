@@ -1,8 +1,108 @@
-/* rows.c: applies the row changes of a log record as committed versions. */
+/* rows.c: loads the rows of log records, and applies their changes as committed versions. */
+#include "storage/state/rows.h"
+
 #include "base/planted.h"
+#include "storage/lsm/cursor.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
-#include "storage/state/state.h"
 #include "wire/record.h"
+
+#define PREFETCH_ROWS_MIN      32u
+#define PREFETCH_LOG_BYTES_MAX MIB
+#define DAMAGE_RETRY_US        1000000
+
+uint64_t shard_take_ticket(struct shard *shard) {
+    (void)!fragments_await_tree(shard->fragments);
+    return lsm_ticket(shard->store->lsm);
+}
+
+bool shard_awaits_ticket(struct shard *shard, uint64_t ticket) {
+    if (lsm_ticket_is_served(shard->store->lsm, ticket)) return false;
+    (void)!fragments_await_tree(shard->fragments);
+    return true;
+}
+
+/* ---- looking ahead ---- */
+
+/* The locks of a PREPARE record need no rows, and before-images serve only the binlog. */
+static bool op_changes_row(const struct record_op *op) {
+    return op->kind == RECORD_OP_PUT || op->kind == RECORD_OP_DELETE;
+}
+
+static struct slice ops_after(struct slice ops, size_t done_bytes) {
+    return done_bytes == 0 ? ops : slice_part(ops, done_bytes, ops.size);
+}
+
+uint32_t shard_prefetch_budget(const struct shard *shard) {
+    return lsm_may_prefetch(shard->store->lsm) ? MAX(shard->store->step_rows, PREFETCH_ROWS_MIN)
+                                               : 0;
+}
+
+void shard_prefetch_row(struct shard *shard, uint32_t table_id, struct slice key,
+                        uint32_t *budget_io) {
+    if (!lsm_may_prefetch(shard->store->lsm)) *budget_io = 0;
+    if (*budget_io == 0) return;
+    (*budget_io)--;
+    const struct shard_table *table = schema_peek(&shard->schema, table_id);
+    if (table != NULL) fragment_prefetch(table->fragment, key);
+}
+
+void shard_prefetch_ops(struct shard *shard, struct slice ops, uint32_t *budget_io) {
+    struct reader reader = reader_of(ops);
+    for (struct record_op op; *budget_io > 0 && record_op_next(&reader, &op);)
+        if (op_changes_row(&op)) shard_prefetch_row(shard, op.table_id, op.key, budget_io);
+}
+
+static void record_prefetch(struct shard *shard, struct slice bytes, uint32_t *budget_io) {
+    struct record record;
+    if (record_decode(bytes, &record) != STATUS_OK) return;
+    if (record.kind == RECORD_COMMIT) shard_prefetch_ops(shard, record.commit.ops, budget_io);
+    if (record.kind == RECORD_PREPARE) shard_prefetch_ops(shard, record.prepare.ops, budget_io);
+    if (record.kind == RECORD_PART) shard_prefetch_ops(shard, record.part.ops, budget_io);
+    if (record.kind != RECORD_IMPORT) return;
+    struct reader rows = reader_of(record.import.rows);
+    for (struct record_row row; *budget_io > 0 && record_row_next(&rows, &row);)
+        shard_prefetch_row(shard, row.table_id, row.key, budget_io);
+}
+
+void shard_log_await_blocks(struct shard *shard, uint32_t budget) {
+    struct shard_log *log = &shard->log;
+    const uint64_t last = MIN(log->appended, log->applied + 1 + budget);
+    size_t bytes = 0;
+    for (uint64_t position = log->applied + 2; position <= last && budget > 0; position++) {
+        const struct slice record = log_tail_record(&log->tail, position);
+        bytes += record.size;
+        if (bytes > PREFETCH_LOG_BYTES_MAX) break;
+        record_prefetch(shard, record, &budget);
+    }
+    log->ticket = shard_take_ticket(shard);
+}
+
+void shard_log_note_damage(struct shard *shard) {
+    shard->log.retry_us = shard->store->now_us + DAMAGE_RETRY_US;
+}
+
+/* ---- loading and applying ---- */
+
+enum status shard_load_ops(struct shard *shard, struct slice ops, size_t *done_bytes_io) {
+    struct reader reader = reader_of(ops_after(ops, *done_bytes_io));
+    uint32_t left = MAX(shard->store->step_rows, PREFETCH_ROWS_MIN);
+    for (struct record_op op; record_op_next(&reader, &op);
+         *done_bytes_io = ops.size - reader_left(&reader)) {
+        const struct shard_table *table =
+            op_changes_row(&op) ? schema_peek(&shard->schema, op.table_id) : NULL;
+        if (table == NULL || !fragment_has_cold_rows(table->fragment)) continue;
+        if (left-- == 0) return STATUS_END;
+        const struct fragment_key key = fragment_key_of(op.key);
+        table = schema_find(&shard->schema, op.table_id);
+        if (fragment_load(table->fragment, &key, MEMORY_GROW) != STATUS_NOT_CACHED) continue;
+        uint32_t budget = shard_prefetch_budget(shard);
+        shard_prefetch_ops(shard, ops_after(ops, *done_bytes_io), &budget);
+        return STATUS_NOT_CACHED;
+    }
+    *done_bytes_io = 0;
+    return STATUS_OK;
+}
 
 enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                             uint64_t position) {
@@ -13,12 +113,11 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     times_raise_max_commit(&shard->times, timestamp);
     bool omits = PLANTED(DIVERGE) && position % 256 == 0 && shard->role.state == SHARD_BACKUP;
     shard->store->client_rows_us = shard->store->now_us;
-    struct reader reader = reader_of(omits ? SLICE_EMPTY : ops);
+    struct reader reader = reader_of(omits ? SLICE_EMPTY : ops_after(ops, shard->log.done_bytes));
     struct record_op op;
-    while (record_op_next(&reader, &op)) {
-        /* Skip the locks that a PREPARE record lists. The transaction is already decided, so they
-         * are not needed. Before-images serve only the binlog. */
-        if (op.kind != RECORD_OP_PUT && op.kind != RECORD_OP_DELETE) continue;
+    for (size_t left = reader_left(&reader); record_op_next(&reader, &op);
+         left = reader_left(&reader)) {
+        if (!op_changes_row(&op)) continue;
         struct shard_table *table = schema_find(&shard->schema, op.table_id);
         if (table == NULL) continue; /* the table was dropped later in the log */
         struct fragment_image image = {
@@ -29,7 +128,14 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
             .position = position,
         };
         enum status status = fragment_apply(table->fragment, &image);
-        if (status != STATUS_OK) return status;
+        if (status == STATUS_OK) continue;
+        shard->log.done_bytes = ops.size - left;
+        if (status != STATUS_NOT_CACHED) return status;
+        uint32_t budget = shard_prefetch_budget(shard);
+        shard_prefetch_ops(shard, ops_after(ops, shard->log.done_bytes), &budget);
+        shard_log_await_blocks(shard, budget);
+        return status;
     }
+    shard->log.done_bytes = 0;
     return STATUS_OK;
 }

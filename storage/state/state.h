@@ -52,6 +52,7 @@ struct row_counts;
 struct feed;
 struct lsm_manifest;
 struct shard_loader;
+struct warm_keys_state;
 
 /* The roles of a replica. Their order matters, because the code compares them: all roles from
  * SHARD_EQUALISING on belong to a primary. */
@@ -93,10 +94,12 @@ struct shard {
     struct shard_schema schema;
     struct fragments *fragments;
     struct lsm_tree *tree;
-    /* The shard is being restored from items, and not all of its rows are in memory yet. */
+    /* The shard is being restored from items, and its dictionary is not in memory yet. */
     bool is_loading;
     struct lsm_manifest *restored_files; /* collects the FILE items until SHARD_END, or NULL */
-    struct shard_loader *loader;         /* NULL before SHARD_END */
+    struct shard_loader *loader;
+    struct warm_keys_state *warm_keys;
+    uint64_t eviction_generation; /* the last flush of the tree that eviction has asked for */
     struct writers *writers;
     struct lock_table *locks;
     struct outcomes outcomes;
@@ -142,7 +145,8 @@ bool shard_term_is_old(const struct shard *shard, uint32_t term);
  * syncs (R7). */
 void shard_set_durability(struct shard *shard);
 /* Applies a record's row changes as committed at `timestamp`. Returns FULL if memory is lacking,
- * and NOT_CACHED if it waits for the LSM tree. */
+ * NOT_CACHED if it waits for the LSM tree, or DAMAGED. The next call must then pass the same
+ * changes, because it continues among them. */
 MUST_USE enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t timestamp,
                                      uint64_t position);
 /* Returns whether the controller has declared this incarnation of a SQL daemon dead. The shard must

@@ -25,6 +25,7 @@
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
 #include "storage/rows/lock_copy.h"
+#include "storage/state/rows.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
@@ -41,6 +42,7 @@ enum entry_kind {
 };
 
 enum { ITEM_BYTES = 24, OUTCOMES_PER_ITEM = 16 };
+enum { TRANSACTION_DETAIL_BYTES = 2 + 4 + 8 }; /* the fields of that entry after the id */
 /* A transaction is large if it takes an eighth of what a non-urgent primary change may move. */
 enum { LARGE_SHARE = 8 };
 /* The most serialized state that a new primary accepts. The margin is for ended transactions. */
@@ -78,13 +80,48 @@ struct carry_load carry_measure(const struct shard *shard) {
     return load;
 }
 
+/* A ROLL_BACK is counted when it arrives, so it cannot be returned to its daemon (CARRY-1). */
+static bool txn_has_queued_roll_back(const struct shard_txn *txn) {
+    LIST_EACH(link, &txn->queued) {
+        if (CONTAINER_OF(link, struct request, link)->message->header.kind == MESSAGE_ROLL_BACK)
+            return true;
+    }
+    return false;
+}
+
 bool carry_is_settled(const struct shard *shard) {
     if (!list_is_empty(&shard->participants->requests.ready)) return false;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
-        if (txn_awaits_append(txn)) return false;
+        if (txn_awaits_append(txn) || txn_has_queued_roll_back(txn)) return false;
     }
     return true;
+}
+
+struct slice carry_written_keys(const struct shard *shard, struct arena *arena) {
+    struct record record = {.kind = RECORD_PART,
+                            .shard = shard->id,
+                            .term = shard->term,
+                            .position = shard->log.appended};
+    struct buffer ops = buffer_of(arena), encoded = buffer_of(arena);
+    uint64_t left = 2 * CARRY_PROMPT_ITEMS_MAX;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn->machine.state != TXN_ACTIVE) continue;
+        const uint64_t write_count = writer_at(shard->writers, txn->slot)->write_count;
+        if (write_count > left) continue;
+        left -= write_count;
+        struct fragment_written_cursor cursor = {0};
+        struct fragment_written row;
+        while (ops.size < CARRY_PROMPT_BYTES_MAX &&
+               fragment_written_next(shard->fragments, txn->slot, &cursor, &row)) {
+            const struct record_op op = {row.table_id, RECORD_OP_DELETE, row.key, SLICE_EMPTY};
+            record_op_append(&ops, &op);
+            record.part.op_count++;
+        }
+    }
+    record.part.ops = buffer_slice(&ops);
+    return record_append(&encoded, &record);
 }
 
 /* ---- encoding ---- */
@@ -236,6 +273,7 @@ struct carried {
     struct arena carried_arena;
     struct buffer bytes;
     size_t restored_bytes;
+    struct fragment_pins pins; /* the row that is being loaded, with its parts */
     /* The transaction that is being restored. It is looked up in each step, because it may end. */
     struct writer_id current;
     uint32_t current_request; /* The request that has written its last restored version, or 0. */
@@ -252,6 +290,7 @@ struct carried *carried_open(struct shard *shard) {
 
 void carried_forget(struct shard *shard) {
     struct carried *carried = shard->carried;
+    fragment_unpin_all(&carried->pins);
     if (carried->stage != CARRIED_NOTHING) arena_close(&carried->carried_arena);
     carried->stage = CARRIED_NOTHING;
 }
@@ -266,7 +305,7 @@ void carried_apply_record(struct shard *shard, const struct record_hand_over *re
     if (!is_ours || record->state == PART_VOID) return;
     if (record->offset == 0) {
         arena_open(&carried->carried_arena, store->options.source, 0);
-        carried->bytes = buffer_of(&carried->carried_arena);
+        carried->bytes = carried->pins.names = buffer_of(&carried->carried_arena);
         carried->stage = CARRIED_PARTIAL;
         carried->later_count = 0;
     }
@@ -389,17 +428,40 @@ static enum status restore_lock(struct shard *shard, struct shard_txn *txn, uint
     return lock_copy_restore(shard->locks, txn->slot, &copy);
 }
 
+struct carried_version {
+    uint32_t table_id;
+    uint8_t flags;
+    struct slice key, row;
+};
+
+static struct carried_version take_version(struct reader *in) {
+    struct carried_version version = {.table_id = reader_u32(in)};
+    version.flags = reader_u8(in);
+    version.key = reader_slice32(in);
+    version.row = reader_slice32(in);
+    return version;
+}
+
 static bool version_is_valid(const struct shard_table *table, const struct fragment_write *write) {
     if (write->key.bytes.size == 0 || write->key.bytes.size > KEY_ENCODED_BYTES_MAX) return false;
     if (write->kind == WRITE_DELETE) return true;
     return row_is_part(write->row) || stub_verify(table->layout->row, write->row) == STATUS_OK;
 }
 
+/* Loads a row, and the parts that the binlog may need at the commit (S3). */
+static enum status version_load(struct shard *shard, struct fragment *fragment,
+                                const struct fragment_key *key) {
+    fragment_unpin_all(&shard->carried->pins);
+    enum status status = fragment_load(fragment, key, MEMORY_APPLY);
+    if (status == STATUS_OK) status = fragment_load_parts(fragment, key, MEMORY_APPLY);
+    if (status != STATUS_OK) fragment_pin(fragment, key->bytes, &shard->carried->pins);
+    return status;
+}
+
 static enum status restore_version(struct shard *shard, struct shard_txn *txn,
                                    uint32_t request_number, struct reader *in) {
-    uint32_t table_id = reader_u32(in);
-    const uint8_t flags = reader_u8(in);
-    const struct slice key = reader_slice32(in), row = reader_slice32(in);
+    const struct carried_version version = take_version(in);
+    const uint32_t table_id = version.table_id, flags = version.flags;
     if (txn == NULL || in->failed) return STATUS_OK;
     if (request_number < MAX(shard->carried->current_request, 1u) ||
         request_number > txn->request_count || table_id_is_dictionary(table_id))
@@ -407,10 +469,10 @@ static enum status restore_version(struct shard *shard, struct shard_txn *txn,
     shard->carried->current_request = request_number;
     struct shard_table *table = schema_find(&shard->schema, table_id);
     if (table == NULL) return STATUS_OK; /* The table has been dropped. */
-    struct fragment_write write = {.key = fragment_key_of(key),
+    struct fragment_write write = {.key = fragment_key_of(version.key),
                                    .kind = flags & VERSION_TOMBSTONE ? WRITE_DELETE : WRITE_PUT,
                                    .restates = (flags & VERSION_RESTATES) != 0,
-                                   .row = row,
+                                   .row = version.row,
                                    .writer = txn->slot,
                                    .statement = request_number,
                                    .need = MEMORY_APPLY};
@@ -418,7 +480,9 @@ static enum status restore_version(struct shard *shard, struct shard_txn *txn,
     write.lacks_lock = lock_held(shard->locks, (struct lock_name){table_id, write.key.hash},
                                  txn->slot) != LOCK_EXCLUSIVE;
     txn_note_table(txn, table);
-    enum status status = fragment_write(table->fragment, &write);
+    enum status status = version_load(shard, table->fragment, &write.key);
+    if (status == STATUS_OK) status = fragment_write(table->fragment, &write);
+    if (status == STATUS_FULL) status = txn_make_room(shard);
     /* A request that has inserted a row and deleted it again needs no version. */
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -443,37 +507,73 @@ static enum status restore_detail(struct shard *shard, struct shard_txn *txn, ui
     }
 }
 
-/* Restores one entry. Returns the transaction to which the next entry belongs, or NULL. */
-static struct shard_txn *restore_entry(struct shard *shard, struct shard_txn *txn,
-                                       struct reader *in, struct effects *out) {
+/* Waits for a row, and requests those of the entries in `rest` (STATE-ROWS-2). */
+static void entries_await_blocks(struct shard *shard, struct reader rest) {
+    uint32_t budget = shard_prefetch_budget(shard);
+    for (uint32_t left = 8 * budget;
+         left > 0 && budget > 0 && reader_left(&rest) > 0 && !rest.failed; left--) {
+        const uint8_t kind = reader_u8(&rest);
+        if (kind == ENTRY_TRANSACTION || kind == ENTRY_ENDED) {
+            (void)take_id(&rest);
+            if (kind == ENTRY_TRANSACTION) (void)reader_take(&rest, TRANSACTION_DETAIL_BYTES);
+        } else if (kind == ENTRY_VERSION) {
+            (void)reader_u32(&rest);
+            const struct carried_version version = take_version(&rest);
+            if (!rest.failed) shard_prefetch_row(shard, version.table_id, version.key, &budget);
+        } else if (restore_detail(shard, NULL, kind, &rest) != STATUS_OK) {
+            break;
+        }
+    }
+    shard_log_await_blocks(shard, 0);
+}
+
+/* Restores one entry. *txn_io is the transaction to which the next entry belongs, or NULL. Returns
+ * END or NOT_CACHED, and leaves the entry unread, if a later step has to repeat it. */
+static enum status restore_entry(struct shard *shard, struct shard_txn **txn_io, struct reader *in,
+                                 struct effects *out) {
+    const struct reader before = *in;
     uint8_t kind = reader_u8(in);
-    if (kind == ENTRY_TRANSACTION) return restore_transaction(shard, in);
+    if (kind == ENTRY_TRANSACTION) {
+        *txn_io = restore_transaction(shard, in);
+        return STATUS_OK;
+    }
     if (kind == ENTRY_ENDED) {
         const struct writer_id id = take_id(in);
         if (!in->failed) restore_ended(shard, id);
-        return NULL;
+        *txn_io = NULL;
+        return STATUS_OK;
     }
     if (kind == 0 || kind > ENTRY_ENDED) reader_fail(in);
-    if (restore_detail(shard, txn, kind, in) == STATUS_OK || txn == NULL) return txn;
-    participant_end(shard, txn, STATUS_ABORTED, out); /* only this transaction (CARRY-4) */
-    return NULL;
+    const enum status status = restore_detail(shard, *txn_io, kind, in);
+    if (status == STATUS_OK || *txn_io == NULL) return STATUS_OK;
+    if (status == STATUS_NOT_CACHED) entries_await_blocks(shard, *in);
+    if (status == STATUS_NOT_CACHED || status == STATUS_END) {
+        *in = before;
+        return status;
+    }
+    participant_end(shard, *txn_io, STATUS_ABORTED, out); /* only this transaction (CARRY-4) */
+    *txn_io = NULL;
+    return STATUS_OK;
 }
 
-bool carried_restore(struct shard *shard, struct effects *out) {
+enum status carried_restore(struct shard *shard, struct effects *out) {
     struct carried *carried = shard->carried;
-    if (carried->stage != CARRIED_RESTORING) return true;
+    if (carried->stage != CARRIED_RESTORING) return STATUS_OK;
     participant_leave(shard);
-    if (!participant_has_left(shard)) return false;
+    if (!participant_has_left(shard)) return STATUS_END;
     struct reader in = reader_of(buffer_slice(&carried->bytes));
     if (carried->restored_bytes > 0) (void)reader_take(&in, carried->restored_bytes);
     struct shard_txn *txn =
         carried->current.txn_number == 0 ? NULL : participant_find(shard, carried->current);
     if (txn != NULL && txn->machine.state != TXN_ACTIVE) txn = NULL;
-    for (uint32_t i = 0; i < shard->store->step_rows && reader_left(&in) > 0 && !in.failed; i++)
-        txn = restore_entry(shard, txn, &in, out);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0;
+         i < shard->store->step_rows && status == STATUS_OK && reader_left(&in) > 0 && !in.failed;
+         i++)
+        status = restore_entry(shard, &txn, &in, out);
     carried->current = txn == NULL ? (struct writer_id){0} : txn->id;
     carried->restored_bytes = carried->bytes.size - reader_left(&in);
-    if (reader_left(&in) > 0 && !in.failed) return false;
+    if (reader_left(&in) > 0 && !in.failed) return status == STATUS_OK ? STATUS_END : status;
     if (in.failed) {
         carried_abort_all(shard, out);
     } else {
@@ -481,7 +581,7 @@ bool carried_restore(struct shard *shard, struct effects *out) {
         carried->restored_us = MAX(shard->store->now_us, (uint64_t)1);
     }
     carried_forget(shard);
-    return true;
+    return STATUS_OK;
 }
 
 void carried_abort_all(struct shard *shard, struct effects *out) {

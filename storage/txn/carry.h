@@ -10,7 +10,8 @@
  *       begins or the primary cancels it. It restores the transactions if it is that term's
  *       primary.
  *   (CARRY-4) A transaction that cannot be restored, for lack of memory or of slots, aborts alone.
- *       So does one whose entries contradict each other. All abort if the string is malformed.
+ *       So does one whose entries contradict each other, or whose rows are damaged. All abort if
+ *       the string is malformed. None aborts because its rows have to be read from disk.
  */
 #ifndef STORAGE_TXN_CARRY_H
 #define STORAGE_TXN_CARRY_H
@@ -53,6 +54,9 @@ static inline bool carry_is_prompt(const struct carry_load *load) {
 /* Returns whether every transaction is in a state that carry_encode can describe. If no new request
  * is admitted, the shard reaches such a state by its own work. */
 bool carry_is_settled(const struct shard *shard);
+/* Lists the keys that the open transactions have written, for CHECK_SUCCESSOR. The result is an
+ * encoded PART record, so that the receiver can validate it. A long list is cut off. */
+struct slice carry_written_keys(const struct shard *shard, struct arena *arena);
 
 struct carry_encoded {
     struct slice bytes;
@@ -78,8 +82,9 @@ bool carried_was_outdated(const struct shard *shard);
 /* Applies the start of a term. If this replica is its primary, the old primary's open transactions
  * will be restored. Otherwise they are discarded (CARRY-3). */
 void carried_apply_term(struct shard *shard, uint64_t position);
-/* Restores some of the old primary's open transactions. Returns false if more are left. */
-bool carried_restore(struct shard *shard, struct effects *out);
+/* Restores some of the old primary's open transactions. Returns OK after the last, END if more are
+ * left, and NOT_CACHED if it waits for the LSM tree. */
+MUST_USE enum status carried_restore(struct shard *shard, struct effects *out);
 /* Aborts all restored transactions, to make room for the prepared ones. */
 void carried_abort_all(struct shard *shard, struct effects *out);
 /* Returns when this primary restored the transactions of its predecessor, or 0 if its term did not

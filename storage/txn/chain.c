@@ -1,27 +1,73 @@
 /* chain.c: keeps the log records of multi-record transactions until their outcome is applied. */
 #include "storage/txn/chain.h"
 
+#include "base/grow.h"
+#include "storage/log/checkpoint.h"
+#include "storage/lsm/cursor.h"
+#include "storage/lsm/manifest.h"
+#include "storage/replica/backup_replica.h"
+#include "storage/rows/fragment_persist.h"
+#include "storage/state/rows.h"
+
+/* A chain is spilled if all chains in memory exceed this fraction of the daemon's budget. */
+#define MEMORY_SHARE 64
+/* It is also spilled at this size, because one step copies it and each checkpoint repeats it. */
+#define MEMORY_BYTES_MAX (8 * MIB)
+/* A spilled chain leaves a pressed write buffer to small commits for this long after each part. */
+#define YIELD_US 50000
+
 struct chains *chains_open(struct shard *shard) {
     struct chains *chains = arena_new(&shard->store->store_arena, struct chains);
-    chains->source = shard->store->options.source;
     list_open(&chains->all);
+    list_open(&chains->ended);
     return chains;
 }
 
-void chain_free(struct chain *chain) {
-    if (chain == NULL) return;
+static void chain_free_records(struct chain *chain) {
+    chain->shard->store->chain_bytes -= chain->memory_bytes;
+    chain->memory_bytes = 0;
+    arena_close(&chain->records_arena);
+}
+
+static void chain_drop(struct chain *chain) {
     list_remove(&chain->link);
+    if (chain->space != 0) lsm_space_drop(chain->shard->tree, chain->space);
+    chain_free_records(chain);
     struct arena arena = chain->chain_arena;
     arena_close(&arena);
 }
 
+static void chains_drop(struct list *list) {
+    LIST_EACH(link, list) chain_drop(CONTAINER_OF(link, struct chain, link));
+}
+
+void chain_free(struct chain *chain) {
+    if (chain == NULL) return;
+    struct chains *chains = chain->shard->chains;
+    if (chain->space == 0 || chains->hold_count == 0) {
+        chain_drop(chain);
+        return;
+    }
+    list_remove(&chain->link);
+    list_push_last(&chains->ended, &chain->link); /* CHAIN-5 */
+}
+
+void chains_hold(struct chains *chains) { chains->hold_count++; }
+
+void chains_release(struct chains *chains) {
+    CHECK(chains->hold_count > 0);
+    if (--chains->hold_count == 0) chains_drop(&chains->ended);
+}
+
 void chains_forget(struct chains *chains) {
-    LIST_EACH(link, &chains->all) chain_free(CONTAINER_OF(link, struct chain, link));
+    chains_drop(&chains->all);
+    chains_drop(&chains->ended);
 }
 
 void chains_close(struct chains *chains) { chains_forget(chains); }
 
 void chains_begin_term(struct chains *chains) {
+    chains->ahead_bytes = 0;
     LIST_EACH(link, &chains->all) {
         struct chain *chain = CONTAINER_OF(link, struct chain, link);
         if (!chain->is_claimed) chain_free(chain);
@@ -52,59 +98,155 @@ struct chain *chain_claim(const struct chains *chains, uint64_t position) {
     return chain;
 }
 
-static struct chain *chain_begin(struct chains *chains, uint64_t first) {
+/* ---- storing parts ---- */
+
+static struct chain *chain_begin(struct shard *shard, uint64_t first) {
     struct arena arena;
-    arena_open(&arena, chains->source, 0);
+    arena_open(&arena, shard->store->options.source, 0);
     struct chain *chain = arena_new(&arena, struct chain);
+    chain->shard = shard;
     chain->first = first;
     chain->chain_arena = arena;
-    list_push_last(&chains->all, &chain->link);
+    arena_open(&chain->records_arena, arena.source, 0);
+    list_push_last(&shard->chains->all, &chain->link);
     return chain;
 }
 
-static void chain_add(struct chain *chain, struct slice part) {
-    if (chain->part_count == chain->part_capacity) {
-        uint32_t capacity = MAX(2 * chain->part_capacity, 16u);
-        struct slice *parts = arena_array(&chain->chain_arena, struct slice, capacity);
-        if (chain->part_count > 0) memcpy(parts, chain->parts, chain->part_count * sizeof *parts);
-        chain->parts = parts;
-        chain->part_capacity = capacity;
-    }
-    chain->parts[chain->part_count++] = arena_copy(&chain->chain_arena, part);
+/* Appends a part to the write buffer. Its key is its index in the chain. */
+static struct chain_part part_spill(const struct chain *chain, uint32_t part, struct slice record) {
+    struct lsm_tree *tree = chain->shard->tree;
+    uint8_t key[sizeof(uint64_t)];
+    store_be64(key, part);
+    const struct lsm_entry entry = {{chain->space, slice_of(key, sizeof key), sizeof key},
+                                    {.timestamp = 1, .position = chain->first, .value = record}};
+    return (struct chain_part){lsm_append_borrow(tree, &entry), lsm_generation(tree)};
 }
 
-void chain_apply_part(struct shard *shard, const struct record *record, struct slice bytes) {
+static bool chain_must_spill(const struct chain *chain) {
+    const struct store_common *store = chain->shard->store;
+    /* While items are loaded, the tree does not know yet which ids of key spaces are free. */
+    if (chain->shard->restored_files != NULL) return false;
+    /* With the tiny parts of tests, chains spill after a varying number of them. */
+    const size_t test_bytes = store->options.part_bytes * (chain->first % 4);
+    return chain->memory_bytes > (store->options.part_bytes != 0 ? test_bytes : MEMORY_BYTES_MAX) ||
+           store->chain_bytes > store->options.memory_bytes / MEMORY_SHARE;
+}
+
+static void chain_add(struct chain *chain, struct slice record) {
+    const uint32_t part = chain->part_count++, index = part - chain->loaded_count;
+    chain->parts = array_grow(&chain->chain_arena, chain->parts, index, &chain->part_capacity,
+                              sizeof *chain->parts);
+    if (chain->space != 0) {
+        chain->parts[index] = part_spill(chain, part, record);
+        return;
+    }
+    chain->parts[index].record = arena_copy(&chain->records_arena, record);
+    chain->memory_bytes += record.size;
+    chain->shard->store->chain_bytes += record.size;
+    if (!chain_must_spill(chain)) return;
+    chain->space = lsm_space_create(chain->shard->tree);
+    for (uint32_t i = 0; i < chain->part_count; i++)
+        chain->parts[i] = part_spill(chain, i, chain->parts[i].record);
+    chain_free_records(chain);
+    /* The chains of tests end so soon that hardly any checkpoint would name one. */
+    if (chain->shard->store->options.part_bytes != 0 && part == 0)
+        store_want_checkpoint(chain->shard->store);
+}
+
+enum status chain_apply_part(struct shard *shard, const struct record *record, struct slice bytes) {
     CHECK(record->kind == RECORD_PART);
     const struct record_part *part = &record->part;
     struct chain *chain = chain_find(shard->chains, part->first_position);
     if (part->state == PART_VOID) {
         chain_free(chain);
-        return;
+        return STATUS_OK;
     }
-    if (part->first_position == 0) chain = chain_begin(shard->chains, record->position);
+    if (part->first_position == 0) chain = chain_begin(shard, record->position);
     /* The transaction's first part is unknown, which means that a loaded checkpoint or copy already
      * contains its changes (CHAIN-3). */
-    if (chain == NULL) return;
+    if (chain == NULL) return STATUS_OK;
+    if (chain->space != 0 && shard->restored_files != NULL) return STATUS_CORRUPT;
+    /* A primary has waited before it appended the record, which delays no other commit. */
+    if (chain->space != 0 && !shard_is_primary(shard) &&
+        fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK)
+        return STATUS_NOT_CACHED;
     chain_add(chain, bytes);
     chain->last = record->position;
     chain->is_closed = part->state == PART_LAST;
+    shard->chains->ahead_bytes -= MIN(shard->chains->ahead_bytes, part->ops.size);
+    return STATUS_OK;
 }
 
-struct slice chain_part_ops(const struct chain *chain, uint32_t part) {
+enum status chain_apply_item(struct shard *shard, const struct item_chain *item) {
+    struct chain *chain = chain_find(shard->chains, item->first);
+    if (item->first == 0 || item->space == 0 || (chain != NULL && chain->is_claimed))
+        return STATUS_CORRUPT;
+    chain_free(chain);
+    chain = chain_begin(shard, item->first);
+    chain->last = item->last;
+    chain->is_closed = item->is_closed != 0;
+    chain->space = item->space;
+    chain->part_count = chain->loaded_count = item->part_count;
+    lsm_space_restore(shard->tree, item->space);
+    return STATUS_OK;
+}
+
+/* ---- reading parts ---- */
+
+static enum status part_read(struct chain *chain, uint32_t part, struct slice *record_out) {
+    struct shard *shard = chain->shard;
+    if (part >= chain->loaded_count) {
+        const struct chain_part *kept = &chain->parts[part - chain->loaded_count];
+        *record_out = kept->record;
+        /* Waiting for the flush instead would stop the log on a full disk. */
+        if (chain->space == 0 || kept->generation > lsm_flushed(shard->tree).generation)
+            return STATUS_OK;
+    }
+    uint8_t key[sizeof(uint64_t)];
+    store_be64(key, part);
+    /* The range includes the later parts, so that the cursor reads them ahead. */
+    const struct lsm_range range = {.space = chain->space,
+                                    .lower = {slice_of(key, sizeof key), LSM_BEFORE},
+                                    .upper = {SLICE_EMPTY, LSM_AFTER_PREFIX},
+                                    .is_long = true};
+    arena_reset(&chain->records_arena);
+    struct lsm_history found;
+    const enum status status =
+        lsm_cursor_next(lsm_cursor_open(shard->tree, &range, &chain->records_arena), &found);
+    if (status == STATUS_NOT_CACHED) shard_log_await_blocks(shard, 0);
+    if (status == STATUS_NOT_CACHED || status == STATUS_DAMAGED) return status;
+    if (status != STATUS_OK || !slice_equal(found.key.bytes, range.lower.key))
+        return STATUS_CORRUPT;
+    *record_out = found.versions[0].value;
+    return STATUS_OK;
+}
+
+enum status chain_part_ops(struct chain *chain, uint32_t part, struct slice *ops_out) {
     CHECK(part < chain->part_count);
+    struct slice bytes = SLICE_EMPTY;
+    const enum status status = part_read(chain, part, &bytes);
+    if (status != STATUS_OK) return status;
     struct record record;
-    enum status status = record_decode(chain->parts[part], &record);
-    /* the record was already decoded once */
-    CHECK(status == STATUS_OK && record.kind == RECORD_PART);
-    return record.part.ops;
+    if (record_decode(bytes, &record) != STATUS_OK || record.kind != RECORD_PART)
+        return STATUS_CORRUPT;
+    *ops_out = record.part.ops;
+    return STATUS_OK;
 }
 
 enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                         uint64_t position) {
     if (chain == NULL || chain->applied_count == chain->part_count) return STATUS_OK;
-    enum status status =
-        shard_apply_ops(shard, chain_part_ops(chain, chain->applied_count), timestamp, position);
+    if (chain->space != 0) {
+        backup_replica_on_long_commit(shard, chain->applied_count, chain->part_count);
+        if (shard->store->now_us < chain->applied_us + YIELD_US &&
+            fragments_await_room(shard->fragments, LSM_PRESSED) != STATUS_OK)
+            return STATUS_NOT_CACHED;
+    }
+    struct slice ops;
+    enum status status = chain_part_ops(chain, chain->applied_count, &ops);
+    if (status == STATUS_OK) status = shard_apply_ops(shard, ops, timestamp, position);
     if (status != STATUS_OK) return status;
     chain->applied_count++;
+    chain->applied_us = shard->store->now_us;
     return STATUS_END;
 }

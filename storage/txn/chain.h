@@ -5,7 +5,8 @@
  *
  *     PART | .. | PART | .. | last PART | COMMIT or PREPARE (adjacent, and without row changes)
  *
- * A replica keeps the parts in memory until the transaction's changes are applied or it aborts.
+ * A replica keeps the parts until the transaction's changes are applied or it aborts. A short chain
+ * stays in memory, and a longer one is spilled to a key space of the shard's LSM tree (L10).
  * README.md describes the design under "Long transactions".
  *
  *   (CHAIN-1) A chain is identified by the position of its first part. It belongs to the record
@@ -14,6 +15,10 @@
  *       ended with their primary.
  *   (CHAIN-3) Parts of an unknown chain are ignored, because a checkpoint or a copy already
  *       contains their changes.
+ *   (CHAIN-4) A chain holds only confirmed records, so no truncation of the log affects it. A
+ *       replay may append a part that the files have already, but only with the same bytes.
+ *   (CHAIN-5) A key space that an item has named is dropped only after the capture of the manifest.
+ *       If the transaction commits in between, the replay needs its parts.
  */
 #ifndef STORAGE_TXN_CHAIN_H
 #define STORAGE_TXN_CHAIN_H
@@ -25,22 +30,40 @@
 #define CHAIN_PART_BYTES ((size_t)256 << 10) /* exceeded only by a part with one longer row */
 #define CHAIN_PART_OPS   (STEP_ROWS_MAX / 4)
 
+struct item_chain;
+struct record;
+
+struct chain_part {
+    struct slice record; /* It lies in records_arena, or in a write buffer until that is flushed. */
+    uint64_t generation; /* That write buffer. */
+};
+
 struct chain {
-    struct list_link link; /* in chains->all */
+    struct list_link link; /* in chains->all or chains->ended */
+    struct shard *shard;
     /* The log positions of the long transaction's first and latest PART record. `first` identifies
      * the chain (CHAIN-1). */
     uint64_t first, last;
-    bool is_closed;      /* whether the final part has arrived */
-    bool is_claimed;     /* whether the parts belong to a transaction that is now prepared */
-    struct slice *parts; /* the encoded PART records */
-    uint32_t part_count, part_capacity;
-    uint32_t applied_count;   /* parts already applied to the rows */
-    struct arena chain_arena; /* holds the parts and this struct itself */
+    bool is_closed;  /* whether the final part has arrived */
+    bool is_claimed; /* whether the parts belong to a transaction that is now prepared */
+    uint64_t space;  /* the key space of a spilled chain, or 0 */
+    uint32_t part_count;
+    uint32_t loaded_count;    /* the first parts, which came with the files of a checkpoint */
+    struct chain_part *parts; /* the parts after those */
+    uint32_t part_capacity;
+    uint32_t applied_count; /* parts already applied to the rows */
+    uint64_t applied_us;    /* when the last of them was applied */
+    size_t memory_bytes;    /* the chain's share of the store's chain_bytes */
+    /* It holds all records, and in a spilled chain only the cursor that has last read one. */
+    struct arena records_arena;
+    struct arena chain_arena; /* holds `parts` and this struct itself */
 };
 
 struct chains {
-    struct list all; /* struct chain, in order of first position */
-    struct chunk_source *source;
+    struct list all;   /* struct chain */
+    struct list ended; /* spilled chains whose key spaces wait for a manifest (CHAIN-5) */
+    uint32_t hold_count;
+    size_t ahead_bytes; /* the changes in parts that this primary has appended, but not applied */
 };
 
 struct chains *chains_open(struct shard *shard);
@@ -53,8 +76,10 @@ void chains_forget(struct chains *chains);
 void chains_begin_term(struct chains *chains);
 
 /* Stores one log record of a transaction that needs several. A record that marks an abort frees the
- * stored ones instead. Records must come in log order. */
-void chain_apply_part(struct shard *shard, const struct record *record, struct slice bytes);
+ * stored ones instead. Records must come in log order. Returns NOT_CACHED if it waits for room
+ * in the write buffer. */
+MUST_USE enum status chain_apply_part(struct shard *shard, const struct record *record,
+                                      struct slice bytes);
 /* Returns the chain of PART records that holds the changes of the COMMIT or PREPARE record at
  * `position`, or NULL if that transaction was not logged in parts. */
 struct chain *chain_of(const struct chains *chains, uint64_t position);
@@ -66,10 +91,21 @@ struct chain *chain_claim(const struct chains *chains, uint64_t position);
 struct chain *chain_find(const struct chains *chains, uint64_t first);
 /* Frees the chain, which may be NULL. */
 void chain_free(struct chain *chain);
-struct slice chain_part_ops(const struct chain *chain, uint32_t part);
+/* Finds the changes of a part, which are valid until the step ends or this is called again. Returns
+ * NOT_CACHED if it waits for the LSM tree, and DAMAGED or CORRUPT if the part is unreadable. */
+MUST_USE enum status chain_part_ops(struct chain *chain, uint32_t part, struct slice *ops_out);
 /* Applies the next part of a transaction that is logged in several parts to the rows. Returns OK if
- * no part was left, END if the caller must call again, and FULL if it must free memory first. */
+ * no part was left, END if the caller must call again, or a failure of chain_part_ops or
+ * shard_apply_ops. */
 MUST_USE enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t timestamp,
                                  uint64_t position);
+
+/* ---- checkpoints and copies ---- */
+
+/* Between these two calls, no key space of a chain is dropped (CHAIN-5). They may be nested. */
+void chains_hold(struct chains *chains);
+void chains_release(struct chains *chains);
+/* Restores a spilled chain. It replaces the PART items that were emitted before the spill. */
+MUST_USE enum status chain_apply_item(struct shard *shard, const struct item_chain *item);
 
 #endif

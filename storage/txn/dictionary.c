@@ -17,8 +17,9 @@
  *       higher pair can never commit.
  *   (TXN-DICTIONARY-2) At most one such transaction is open, and a new one aborts an unfinished
  *       one. It takes no row locks, so a locking read by a session cannot delay a schema change.
- *   (TXN-DICTIONARY-3) A write may use the memory reserve, because DROP TABLE has to work in a full
- *       store. A write that enlarges the dictionary leaves most of the reserve to deletes.
+ *   (TXN-DICTIONARY-3) A write may use the memory reserve, because DROP TABLE has to work at all
+ *       times. The dictionary is never evicted, so it may grow only to a fixed share
+ *       (ROWS-MEMORY-6).
  */
 #include "storage/txn/dictionary.h"
 
@@ -270,13 +271,6 @@ static bool part_is_repeated(struct shard *shard, const struct dictionary_write 
            write->part < own->next_part;
 }
 
-/* Returns whether two thirds of the memory reserved for deletes are free (TXN-DICTIONARY-3). */
-static bool may_grow(const struct memory *memory) {
-    const uint32_t *kept = memory->kept_page_count;
-    return memory_has_pages(memory, (kept[MEMORY_GROW] - kept[MEMORY_SHRINK]) * 2 / 3,
-                            MEMORY_SHRINK);
-}
-
 static enum status write_part(struct run *run) {
     struct shard *shard = run->shard;
     const struct dictionary_write *write = &run->message->dictionary_write;
@@ -288,7 +282,8 @@ static enum status write_part(struct run *run) {
     for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);)
         status = piece_write(&pairs, &piece);
     if (pieces.failed) return STATUS_CORRUPT;
-    if (write->is_growth && !may_grow(&shard->store->memory)) return STATUS_FULL;
+    if (write->is_growth && memory_pins_exceed(&shard->store->memory, MEMORY_PINS_MAX))
+        return STATUS_FULL;
     if (status != STATUS_OK || write->has_more) return status;
     const struct access history = access_of(shard, DICTIONARY_HISTORY_TABLE_ID, run->txn, run->out);
     uint64_t share_bytes = shard->store->options.memory_bytes / HISTORY_MEMORY_SHARE;

@@ -19,6 +19,8 @@
  *   (FOLLOWER-READ-6) A primary covers a snapshot with the end of its own log as the read index.
  *       The backups have not confirmed its role, so it must not rely on that result once it has
  *       become a backup.
+ *   (FOLLOWER-READ-7) A read waits for blocks as on a primary (L7). If the disk is slow or memory
+ *       is lacking, it is refused, because the primary can serve it too.
  */
 #include "storage/txn/follower_read.h"
 
@@ -29,6 +31,7 @@
 
 #define PATIENCE_US       100000 /* the longest that a read waits for the backup to catch up */
 #define COVER_PATIENCE_US 400000 /* the same for a query whether a snapshot is readable here */
+#define DISK_PATIENCE_US  400000 /* the same for a read that waits for blocks */
 #define READS_MAX         4096   /* limit of waiting reads */
 #define STEP_READS        64
 
@@ -42,7 +45,7 @@ static const struct machine_state states[] = {
 
 struct follower_reads {
     struct request_queue queue;
-    struct list arrived, batch;
+    struct list arrived, batch, disk_waiting;
     struct list covers;     /* requests to be told when a snapshot is readable here */
     struct machine machine; /* the state of the current batch */
     uint32_t term;          /* the term in which the read index was requested */
@@ -59,6 +62,7 @@ struct follower_reads *follower_reads_open(struct shard *shard) {
     request_queue_open(&reads->queue, shard->store->options.source, READS_MAX);
     list_open(&reads->arrived);
     list_open(&reads->batch);
+    list_open(&reads->disk_waiting);
     list_open(&reads->covers);
     machine_open(&reads->machine, states, NONE);
     return reads;
@@ -107,17 +111,36 @@ static bool rows_are_consistent(const struct shard *shard, const struct read *re
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
 
-static void read_run(struct shard *shard, const struct message *message, struct effects *out) {
-    struct run run = {.shard = shard, .message = message, .out = out};
+/* Returns false if too many reads wait. */
+static bool read_await_blocks(const struct run *run) {
+    struct follower_reads *reads = run->shard->follower_reads;
+    const uint64_t now_us = run->shard->store->now_us;
+    struct request *request = run->request;
+    if (request == NULL) request = request_take(&reads->queue, run->message);
+    if (request == NULL) return false;
+    wait_clock_switch(&request->waits, LISTED_WAIT_DISK, now_us);
+    request_await_blocks(run->shard, &reads->disk_waiting, request);
+    request_wait_until(&reads->queue, request, now_us + DISK_PATIENCE_US);
+    return true;
+}
+
+/* Runs a read. If it has waited, `request` is its copy, which is freed unless it waits again. */
+static void read_run(struct shard *shard, const struct message *message, struct request *request,
+                     struct effects *out) {
+    struct run run = {.shard = shard, .message = message, .request = request, .out = out};
     if (!backup_serves(shard, message->header.term)) {
         shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
     } else if (message->read.snapshot == 0 && !rows_are_consistent(shard, &message->read)) {
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
-        struct run_end end = participant_read(&run);
-        CHECK(end.result == RUN_DONE); /* a backup replica has no uncommitted rows to wait for */
-        shard->follower_reads->count++;
+        const enum run_result result = participant_read(&run).result;
+        if (result == RUN_WAIT_DISK && read_await_blocks(&run)) return;
+        if (result == RUN_DONE)
+            shard->follower_reads->count++;
+        else
+            shard_refuse(shard, message, STATUS_BUSY, out); /* FOLLOWER-READ-7 */
     }
+    if (request != NULL) request_give(&shard->follower_reads->queue, request);
 }
 
 /* Returns whether the backup may serve the read at once, without asking the primary for a read
@@ -153,7 +176,7 @@ void follower_read_on_request(struct shard *shard, const struct message *message
         shard_refuse(shard, message, STATUS_INVALID, out);
     } else if (read_is_covered(shard, message)) {
         shard->participants->work_left = shard->store->options.step_rows;
-        read_run(shard, message, out);
+        read_run(shard, message, NULL, out);
     } else if (!read_wait(shard, message)) {
         shard_refuse(shard, message, STATUS_BUSY, out);
     }
@@ -321,10 +344,25 @@ static void reads_run_ready(struct shard *shard, struct effects *out) {
     for (uint32_t i = 0; i < STEP_READS && shard->participants->work_left > half; i++) {
         struct request *request = request_next_ready(queue);
         if (request == NULL) break;
-        read_run(shard, request->message, out);
-        request_give(queue, request);
+        read_run(shard, request->message, request, out);
     }
     if (!list_is_empty(&queue->ready)) store_want_turn_end(shard->store);
+}
+
+/* Ends the waits for the disk that are over. The oldest read runs at once (LSM-CURSOR-2). */
+static void reads_wake(struct shard *shard, struct effects *out) {
+    struct follower_reads *reads = shard->follower_reads;
+    struct request *request = request_first_served(shard, &reads->disk_waiting);
+    if (request != NULL) {
+        request_resume(&reads->queue, request);
+        read_run(shard, request->message, request, out);
+    }
+    while ((request = request_first_served(shard, &reads->disk_waiting)) != NULL)
+        request_make_ready(&reads->queue, request);
+    while ((request = request_expire_next(&reads->queue, shard->store->now_us)) != NULL) {
+        wait_list_refuse(shard, request, STATUS_BUSY, out);
+        request_give(&reads->queue, request);
+    }
 }
 
 bool follower_read_is_quiescent(const struct shard *shard) {
@@ -339,12 +377,16 @@ void follower_read_work(struct shard *shard, struct effects *out) {
     if (!replica_covers(shard, shard->term)) reads_refuse(shard, &reads->covers, out);
     bool has_waiting = !list_is_empty(&reads->arrived) || !list_is_empty(&reads->covers);
     if (reads->machine.state == NONE && has_waiting) batch_ask(shard, out);
+    reads_wake(shard, out);
     reads_run_ready(shard, out);
 }
 
 uint64_t follower_read_deadline(const struct shard *shard) {
     const struct follower_reads *reads = shard->follower_reads;
-    if (reads->machine.state == NONE) return UINT64_MAX;
+    const uint64_t disk_us = list_is_empty(&reads->disk_waiting)
+                                 ? UINT64_MAX
+                                 : deadline_earliest_us(&reads->queue.timeout);
+    if (reads->machine.state == NONE) return disk_us;
     bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
-    return reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US);
+    return MIN(disk_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
 }

@@ -7,7 +7,9 @@
  *
  * A gate is the lock on which writers wait for the owner of a range. A lock has only the hash of
  * its key, which keeps it at 32 bytes. The key is recovered from the row with that hash. If there
- * is no such row, only a waiting request knows the key.
+ * is no such row, only a waiting request knows the key. A locked row may also be evicted. Its lock
+ * then has no data, as in InnoDB when the page is not in the buffer pool. In a table with cold
+ * rows, a lock without a row therefore counts as a record lock.
  *
  * Gaps conflict in the same way in both modes, so a shard does not store their mode. They are
  * described with the strongest mode that their transaction has requested in the table.
@@ -149,7 +151,7 @@ bool describe_row_lock(const struct lock_describer *describer, const struct shar
     if (has_row && !found.is_vacant) {
         if (lock_out->index_id == 0 && has_gap_before(shard, txn, table->table_id, found.key))
             lock_out->extent = LOCK_EXTENT_NEXT_KEY;
-    } else if (held->mode == LOCK_SHARED) {
+    } else if (held->mode == LOCK_SHARED && (has_row || !fragment_has_cold_rows(table->fragment))) {
         lock_out->mode = (uint8_t)txn_intention_in(txn, table->table_id);
         lock_out->extent = LOCK_EXTENT_GAP;
     }
@@ -251,6 +253,7 @@ bool describe_wanted_lock(const struct lock_describer *describer, const struct s
     const struct shard_table *table = schema_find(&shard->schema, lock_out->table_id);
     const struct fragment_key key = fragment_key_of(waiter->awaited_key.key);
     if (wanted.mode == LOCK_EXCLUSIVE && key.hash == wanted.name.key_hash &&
+        fragment_load(table->fragment, &key, MEMORY_GROW) == STATUS_OK &&
         fragment_key_is_vacant(table->fragment, &key))
         lock_out->extent = LOCK_EXTENT_INSERT;
     add_awaited_key(describer, waiter, lock_out);

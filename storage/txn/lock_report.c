@@ -14,6 +14,7 @@
 
 #include "base/hash.h"
 #include "base/planted.h"
+#include "storage/rows/fragment_cache.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/hot_keys.h"
 #include "storage/txn/lock_description.h"
@@ -121,6 +122,13 @@ static bool add_ranges(struct page *page, const struct shard_txn *txn) {
     return true;
 }
 
+/* A row that has yet to be inserted has no known key. As in InnoDB, its lock is listed only as a
+ * part of a wait. It cannot be told from the lock of an evicted row, though. */
+static bool lock_is_listed(const struct shard *shard, const struct reported_lock *lock) {
+    return lock->extent != LOCK_EXTENT_RECORD || lock->data.size > 0 ||
+           fragment_has_cold_rows(fragments_find(shard->fragments, lock->table_id));
+}
+
 static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
     struct shard *shard = page->describer.shard;
     struct report_item item = {.kind = REPORT_ITEM_HELD_LOCK};
@@ -141,10 +149,7 @@ static bool add_row_locks(struct page *page, const struct shard_txn *txn) {
         page->cursor.last = held.name;
         page->items_left--; /* charged even if the lock cannot be described */
         if (!describe_row_lock(&page->describer, txn, &held, &item.lock)) continue;
-        /* A row that has yet to be inserted has no known key. As in InnoDB, its lock is listed
-         * only as a part of a wait. */
-        if (item.lock.extent != LOCK_EXTENT_RECORD || item.lock.data.size > 0)
-            report_item_append(&page->items, &item);
+        if (lock_is_listed(shard, &item.lock)) report_item_append(&page->items, &item);
     }
     return true;
 }

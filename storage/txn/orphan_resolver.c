@@ -490,7 +490,11 @@ void orphan_resolver_on_inquire(struct shard *shard, const struct message *messa
      * that the inquiring shard has served, so that the readers there may skip its rows (BRANCH-3).
      */
     if (is_held) branch_promise(shard, txn, inquire->snapshot);
-    orphan_resolver_answer(shard, message, id, marker_policy_of(inquire->place_abort_marker), out);
+    /* A PREPARE that is queued after a deferred write is late, but its daemon is alive (X19). */
+    const bool is_delayed = txn != NULL && txn_awaits_deferred(txn, UINT32_MAX);
+    orphan_resolver_answer(
+        shard, message, id,
+        is_delayed ? MARKER_NEVER : marker_policy_of(inquire->place_abort_marker), out);
 }
 
 void orphan_resolver_on_query_outcome(struct shard *shard, const struct message *message,

@@ -3,7 +3,7 @@
  *
  *     message -> run -> done: answered, or the reply waits for the log
  *                 ^ '-> suspended: a copy of the message waits in a queue
- *                 '------- ready <- lock granted, outcome known, memory freed, or timeout
+ *                 '------- ready <- lock granted, outcome known, blocks read, memory freed, timeout
  *
  * A resumed request runs again from its start. participant_commit.c and participant_end.c end
  * transactions.
@@ -23,6 +23,7 @@
 
 #define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
 #define VICTIMS_AT_ONCE 4
+#define RUNS_AT_ONCE    64
 
 /* ---- requests of a transaction ---- */
 
@@ -101,13 +102,30 @@ enum status txn_enter(struct run *run, const struct txn_request *request) {
     }
     if (run->txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     if (run->txn->suspended != NULL) return STATUS_END; /* one request at a time (PARTICIPANT-2) */
-    if (request->request_number != run->txn->request_count + 1) return STATUS_WRONG_ORDER;
-    run->txn->request_count++;
+    if (request->request_number == run->txn->request_count + 1)
+        run->txn->request_count++;
+    else if (run->request == NULL || !run->request->is_counted)
+        return STATUS_WRONG_ORDER;
     run->txn->gate_since_us = 0;
     run->txn->met_range = MET_RANGE_NONE;
     txn_note_statement(run->txn, request);
     lock_enter_round(shard->locks, run->txn->slot, request->lock_round);
     return STATUS_OK;
+}
+
+static bool request_is_deferred_up_to(const struct request *request, uint32_t request_number) {
+    return message_is_deferred(request->message) &&
+           request->message->write.request_number <= request_number;
+}
+
+bool txn_awaits_deferred(const struct shard_txn *txn, uint32_t request_number) {
+    if (txn->suspended == NULL) return false;
+    if (request_is_deferred_up_to(txn->suspended, request_number)) return true;
+    LIST_EACH(link, &txn->queued) {
+        if (request_is_deferred_up_to(CONTAINER_OF(link, struct request, link), request_number))
+            return true;
+    }
+    return false;
 }
 
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number) {
@@ -117,9 +135,18 @@ void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t reque
 
 bool txn_may_wait_for_memory(const struct run *run) {
     const struct shard *shard = run->shard;
-    if (run->txn == NULL || (run->request != NULL && run->request->is_last_try)) return false;
-    return memory_want_room(&shard->store->memory) ||
-           !list_is_empty(&shard->participants->stamping) || shard->schema.work_count > 0 ||
+    const struct request *request = run->request;
+    struct memory *memory = &shard->store->memory;
+    if (request != NULL && request->is_last_try) return false;
+    const bool has_waited = request != NULL && request->since_us != 0;
+    if (!run->exceeds_pins && (memory_want_room(memory) || !has_waited ||
+                               !memory_is_exhausted(memory, request->eviction_turn)))
+        return true;
+    if (!list_is_empty(&shard->participants->stamping)) return true;
+    /* A busy shard always has garbage, so the wait for its collection is not renewed. */
+    if (has_waited && request->renewal_count > 0) return false;
+    /* A pinned table that the client has just truncated may not be dropped here yet. */
+    return run->exceeds_pins || shard->schema.work_count > 0 ||
            fragments_is_freeing(shard->fragments);
 }
 
@@ -319,18 +346,22 @@ static uint32_t txn_arrived_count(const struct shard_txn *txn) {
 
 /* Returns whether a waiting request stays when a ROLL_BACK arrives. An earlier ROLL_BACK still
  * needs its reply, and a non-locking read may belong to an outer statement that continues. An
- * UNLOCK must still release its locks, because the SQL daemon does not send it again (X15). */
-static bool request_survives_roll_back(const struct request *request) {
+ * UNLOCK must still release its locks, because the SQL daemon does not send it again (X15). A
+ * deferred write of an earlier statement has succeeded for its client (X19). */
+static bool request_survives_roll_back(const struct request *request, uint32_t statement_number) {
     const struct message *message = request->message;
+    if (message_is_deferred(message)) return message->write.statement_number < statement_number;
     if (message->header.kind == MESSAGE_UNLOCK) return message->header.request_id == 0;
     if (message->header.kind == MESSAGE_READ) return message->read.lock_mode == LOCK_NONE;
     return message->header.kind == MESSAGE_ROLL_BACK;
 }
 
 /* Marks a waiting request whose sequence number a ROLL_BACK is about to skip, so that it can still
- * run. An old duplicate stays unmarked, and is refused (X2). */
-static void request_count_waiting(const struct shard_txn *txn, struct request *request) {
-    request->is_counted |= message_request_number(request->message) > txn->request_count;
+ * run. A duplicate stays unmarked, and is refused (X2). */
+static void request_count_waiting(struct shard_txn *txn, struct request *request) {
+    if (message_request_number(request->message) != txn->request_count + 1) return;
+    request->is_counted = true;
+    txn->request_count++;
 }
 
 /* Cancels the transaction's waiting requests that lock or write. A ROLL_BACK is sent when its
@@ -338,37 +369,18 @@ static void request_count_waiting(const struct shard_txn *txn, struct request *r
 static void roll_back_end_waits(struct run *run) {
     struct shard_txn *txn = run->txn;
     struct request_queue *requests = &run->shard->participants->requests;
+    const uint32_t statement_number = run->message->roll_back.statement_number;
     request_count_waiting(txn, txn->suspended);
-    if (!request_survives_roll_back(txn->suspended))
+    if (!request_survives_roll_back(txn->suspended, statement_number))
         txn_refuse_suspended(run->shard, txn, STATUS_CANCELLED, run->out);
     LIST_EACH(link, &txn->queued) {
         struct request *request = CONTAINER_OF(link, struct request, link);
         request_count_waiting(txn, request);
-        if (request_survives_roll_back(request)) continue;
+        if (request_survives_roll_back(request, statement_number)) continue;
         shard_refuse(run->shard, request->message, STATUS_CANCELLED, run->out);
         request_give(requests, request);
     }
     txn_run_queued(run->shard, txn);
-}
-
-/* Returns whether the request is a write that was acknowledged to the client but has not run, and
- * that belongs to a statement before `statement_number`. */
-static bool request_is_kept_write(const struct shard_txn *txn, const struct request *request,
-                                  uint32_t statement_number) {
-    const struct message *message = request->message;
-    return message->header.kind == MESSAGE_WRITE && message->write.is_deferred &&
-           message->write.request_number > txn->request_count &&
-           message->write.statement_number < statement_number;
-}
-
-/* Returns whether a ROLL_BACK would cancel a write whose statement has succeeded (X19). */
-static bool roll_back_loses_write(const struct shard_txn *txn, uint32_t statement_number) {
-    if (txn->suspended == NULL) return false;
-    LIST_EACH(link, &txn->queued) {
-        if (request_is_kept_write(txn, CONTAINER_OF(link, struct request, link), statement_number))
-            return true;
-    }
-    return request_is_kept_write(txn, txn->suspended, statement_number);
 }
 
 /* Accepts a ROLL_BACK if its request number is the next one (X2). It marks the writes of the named
@@ -377,11 +389,6 @@ static enum status roll_back_enter(struct run *run) {
     const struct roll_back *roll_back = &run->message->roll_back;
     struct shard_txn *txn = run->txn;
     if (roll_back->request_number != txn_arrived_count(txn) + 1) return STATUS_WRONG_ORDER;
-    if (roll_back_loses_write(txn, roll_back->statement_number)) {
-        participant_end(run->shard, txn, STATUS_ABORTED, run->out);
-        run->txn = NULL;
-        return STATUS_ABORTED;
-    }
     if (txn->suspended != NULL) roll_back_end_waits(run);
     txn->request_count = roll_back->request_number;
     uint32_t kept = txn_statement_search(txn, roll_back->statement_number);
@@ -475,10 +482,22 @@ static void run_hold(const struct run *run, struct request *request) {
         request_wait_until(&participants->requests, request, run->held_until_us);
 }
 
+static void run_wait_for_disk(const struct run *run, struct request *request) {
+    struct participants *participants = run->shard->participants;
+    run_pin_rows(run, request);
+    request_await_blocks(run->shard, &participants->disk_waiting, request);
+    request_wait_until(&participants->requests, request,
+                       run->shard->store->now_us + TXN_DISK_WAIT_US);
+}
+
 static const enum listed_wait_kind wait_kinds[] = {
-    [RUN_WAIT_LOCK] = LISTED_WAIT_HOLDER,      [RUN_WAIT_OUTCOME] = LISTED_WAIT_OUTCOME,
-    [RUN_WAIT_TRANSACTION] = LISTED_WAIT_NONE, [RUN_WAIT_MEMORY] = LISTED_WAIT_MEMORY,
-    [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,    [RUN_AGAIN] = LISTED_WAIT_NONE,
+    [RUN_WAIT_LOCK] = LISTED_WAIT_HOLDER,
+    [RUN_WAIT_OUTCOME] = LISTED_WAIT_OUTCOME,
+    [RUN_WAIT_TRANSACTION] = LISTED_WAIT_NONE,
+    [RUN_WAIT_MEMORY] = LISTED_WAIT_MEMORY,
+    [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,
+    [RUN_WAIT_DISK] = LISTED_WAIT_DISK,
+    [RUN_AGAIN] = LISTED_WAIT_NONE,
 };
 
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
@@ -495,7 +514,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     }
     if (run->request == NULL && earlier != NULL) request->waits = *earlier;
     wait_clock_switch(&request->waits, wait_kinds[end->result], run->shard->store->now_us);
-    participants->wait_count += end->result != RUN_AGAIN;
+    participants->wait_count += end->result != RUN_AGAIN && end->result != RUN_WAIT_DISK;
     if (run->txn != NULL && end->result != RUN_WAIT_TRANSACTION) {
         run->txn->suspended = request;
         request->writer_slot = run->txn->slot;
@@ -519,7 +538,10 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         request_wait_in(&other->queued, request, REQUEST_TRANSACTION);
         return;
     case RUN_WAIT_MEMORY:
-        if (request->since_us == 0) request->since_us = run->shard->store->now_us;
+        if (request->since_us == 0) {
+            request->since_us = run->shard->store->now_us;
+            request->eviction_turn = run->shard->store->memory.eviction.turn;
+        }
         request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
         /* Free the memory of the request's own undone writes before the used memory is noted.
          * Otherwise freeing it later would wake the request for nothing. */
@@ -527,6 +549,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         participants->memory_used_bytes = run->shard->store->memory.used_bytes;
         participants->memory_room_count = run->shard->store->memory.compaction.room_count;
         return;
+    case RUN_WAIT_DISK: run_wait_for_disk(run, request); return;
     case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;
     case RUN_DONE: break;
@@ -597,6 +620,25 @@ static void participant_take_grants(struct shard *shard) {
     }
 }
 
+/* The oldest request runs even without a budget, because only this step is sure to have its blocks
+ * (LSM-CURSOR-2). Those that the budget does not cover take their chance in a later step. */
+void participant_on_tree(struct shard *shard, struct effects *out) {
+    struct participants *participants = shard->participants;
+    struct request *request;
+    for (uint32_t runs = 0;
+         (request = request_first_served(shard, &participants->disk_waiting)) != NULL; runs++) {
+        const bool has_budget =
+            runs < RUNS_AT_ONCE && participants->work_left > shard->store->step_rows / 2;
+        if (participants->is_frozen || (runs > 0 && !has_budget)) {
+            request_make_ready(&participants->requests, request);
+            continue;
+        }
+        request_resume(&participants->requests, request);
+        run_request(shard, request->message, request, out);
+        participant_take_grants(shard);
+    }
+}
+
 /* Continues the cleanup of committed and aborted transactions that were too large to finish at
  * once, in round-robin order (PARTICIPANT-END-3). */
 static void run_stamping(struct shard *shard) {
@@ -633,7 +675,7 @@ void participant_run(struct shard *shard, struct effects *out) {
     participant_take_grants(shard);
     /* One request may use a whole step's budget, so none starts once half of it is spent. */
     uint32_t half = shard->store->step_rows / 2;
-    for (uint32_t runs = 0; runs < 64 && participants->work_left > half; runs++) {
+    for (uint32_t runs = 0; runs < RUNS_AT_ONCE && participants->work_left > half; runs++) {
         struct request *request = request_next_ready(&participants->requests);
         if (request == NULL) break;
         run_request(shard, request->message, request, out);

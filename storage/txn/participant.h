@@ -15,9 +15,9 @@
  *       expects.
  *   (PARTICIPANT-2) A transaction runs one request at a time. While one is in `suspended`, whether
  *       waiting or ready to run, later ones wait in `queued`. Otherwise `queued` is empty.
- *   (PARTICIPANT-3) A request that meets a lock or a prepared row after it has made progress
- *       returns a partial result with `more`. Only a request without progress waits, so no partial
- *       work is ever suspended. A read that must be one step (T8) discards its progress and
+ *   (PARTICIPANT-3) A request that meets a lock, a prepared row or a cold row after it has made
+ *       progress returns a partial result with `more`. Only a request without progress waits, so no
+ *       partial work is ever suspended. A read that must be one step (T8) discards its progress and
  *       restarts.
  *   (PARTICIPANT-4) The statement number of a pending version is the number of the request that
  *       wrote it, so that a failed request can undo only itself. txn->statements maps each SQL
@@ -119,6 +119,7 @@ struct shard_txn {
     uint32_t ranges_logged;
     /* How many of its log records a new primary has turned back into row versions and locks. */
     uint32_t restored_count;
+    uint32_t restored_bytes; /* the progress within the next one (STATE-ROWS-1) */
     /* The log position of its first PART record, or 0. Only a transaction that is too long for one
      * record has such records. */
     uint64_t chain_first;
@@ -214,7 +215,8 @@ struct participants {
     /* The requests in memory_waiting are retried when the used memory falls below
      * memory_used_bytes, or when compaction has made room. */
     uint64_t memory_used_bytes, memory_room_count;
-    struct list held;              /* requests that wait for the transfer of a bucket to finish */
+    struct list disk_waiting; /* requests that wait for blocks, in the order of their tickets */
+    struct list held;         /* requests that wait for the transfer of a bucket to finish */
     struct bucket_use *bucket_use; /* which buckets are in use; NULL except during a move (E5) */
     struct request_queue requests;
     /* The wait statistics of a request that waited for a failover, while it is dispatched. */
@@ -263,6 +265,8 @@ void participant_renew_budget(struct shard *shard);
 void participant_run(struct shard *shard, struct effects *out);
 /* Wakes the requests that wait for memory, if some has been freed. */
 void participant_on_freed(struct shard *shard);
+/* Resumes the requests whose blocks have arrived (L7). */
+void participant_on_tree(struct shard *shard, struct effects *out);
 /* Continues the transaction whose COMMIT, PREPARE or COMPLETE record has been confirmed. */
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
 /* Handles the system shard's reply to FETCH, which carries the snapshot counter. The commits that
@@ -292,8 +296,9 @@ MUST_USE enum status participant_apply_complete(struct shard *shard, struct shar
 /* Returns the ids of all undecided prepared transactions, allocated in `arena` (D4). */
 struct writer_id *participant_prepared(const struct shard *shard, struct arena *arena,
                                        uint32_t *count_out);
-/* Appends the PREPARED checkpoint item of a transaction, unless it has been decided meanwhile. */
-void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items);
+/* Appends the PREPARED checkpoint item of a transaction, unless it has been decided meanwhile.
+ * Returns whether it did. */
+bool participant_item(const struct shard *shard, struct writer_id id, struct buffer *items);
 /* Aborts the active transactions that their SQL daemon reports as finished. Only a delayed request
  * can have started them here (X5). */
 void participant_on_low_watermark(struct shard *shard, const struct low_watermark *low_watermark,
@@ -322,7 +327,8 @@ bool participant_has_left(const struct shard *shard);
 /* Returns whether the LSM tree has all rows of the commits up to an applied position. */
 bool participant_has_stamped(const struct shard *shard, uint64_t position);
 /* Restores the pending versions and locks of prepared transactions on a new primary (X6). Returns
- * END if the caller must call again, and FULL or BUSY if it must first free memory or slots. */
+ * END if the caller must call again, and FULL or BUSY if it must first free memory or slots.
+ * Cold rows may cause NOT_CACHED or DAMAGED. */
 MUST_USE enum status participant_take_over(struct shard *shard);
 uint64_t participant_deadline(const struct shard *shard);
 void participant_on_deadline(struct shard *shard, struct effects *out);

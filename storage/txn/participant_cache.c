@@ -5,7 +5,6 @@
 #include "row/format/stub.h"
 #include "wire/pack.h"
 
-#define DEFERRING_FILLED_PERCENT_MAX 80
 /* A SQL daemon may buffer a transaction's writes up to this fraction of the store's memory. */
 #define MEMORY_BYTES_PER_DEFERRED_BYTE 256
 
@@ -42,8 +41,7 @@ uint32_t participant_deferred_bytes_max(const struct shard *shard) {
     const struct memory *memory = &shard->store->memory;
     const struct group_disks *disks = &shard->store->disks;
     if (disks->is_any_full || disks->is_own_low) return 0;
-    if (memory_is_filled(memory, DEFERRING_FILLED_PERCENT_MAX) || !memory_has_share(memory))
-        return 0;
+    if (memory_is_short(memory) || memory_pins_exceed(memory, MEMORY_PINS_HIGH)) return 0;
     return (uint32_t)MIN(shard->store->options.memory_bytes / MEMORY_BYTES_PER_DEFERRED_BYTE,
                          (uint64_t)LOCKED_ROWS_BYTES_MAX);
 }

@@ -24,12 +24,14 @@
  *   (PARTICIPANT-COMMIT-5) A long transaction waits in TXN_AWAIT_BACKUPS when its parts are far
  *       ahead of the confirmed position. Otherwise a slow backup could have a gigabyte of parts
  *       queued in front of the commits of other transactions. When disk space is low, it waits
- *       for each part, because the parts in flight could otherwise use up the reserve (D6).
+ *       for each part, because the parts in flight could otherwise use up the reserve (D6). It
+ *       does so too while the write buffers are pressed, and stops while they are full (L9).
  */
 #include "base/hash.h"
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "storage/replica/durable.h"
+#include "storage/rows/fragment_persist.h"
 #include "storage/rows/range_lock.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
@@ -41,9 +43,11 @@
 
 /* the most locks that are examined while one log record is built */
 #define LOCKS_LOOKED_MAX (16 * STEP_ROWS_MAX)
-/* A transaction that needs several log records pauses when the shard's log in memory exceeds this
- * size. Normally 8 MiB of that are records that are already applied. */
-#define AHEAD_BYTES_MAX (16 * MIB)
+/* A long transaction pauses when the shard's unapplied parts exceed a fraction of the daemon's
+ * memory, within these bounds. */
+#define AHEAD_BYTES_MIN    MIB
+#define AHEAD_BYTES_MAX    (8 * MIB)
+#define AHEAD_MEMORY_SHARE 256
 /* A transaction within this fraction of the binlog's budget commits whatever the others use. */
 #define BUDGET_FREE_DIVISOR 64
 
@@ -219,6 +223,7 @@ static enum status txn_ops(struct shard *shard, struct shard_txn *txn, struct pa
 static void txn_append_part(struct shard *shard, struct shard_txn *txn, struct record_part part,
                             struct effects *out) {
     part.first_position = txn->chain_first;
+    shard->chains->ahead_bytes += part.ops.size;
     struct record record = {.kind = RECORD_PART, .part = part};
     txn->position = replica_append(shard, &record, out);
     if (txn->chain_first == 0) txn->chain_first = txn->position;
@@ -298,8 +303,18 @@ static void txn_wait_for_log(struct shard *shard, struct shard_txn *txn,
  * (PARTICIPANT-COMMIT-5). It pauses only while its own last record is unconfirmed, so other
  * transactions cannot starve it. */
 static bool txn_is_ahead(const struct shard *shard, const struct shard_txn *txn) {
-    return txn->chain_first != 0 && txn->position > shard->log.confirmed &&
-           (shard->log.tail.bytes > AHEAD_BYTES_MAX || shard->store->disks.is_own_low);
+    if (txn->chain_first == 0 || txn->position <= shard->log.confirmed) return false;
+    const struct store_common *store = shard->store;
+    const size_t bytes_max = MIN(store->options.memory_bytes / AHEAD_MEMORY_SHARE, AHEAD_BYTES_MAX);
+    return shard->chains->ahead_bytes > MAX(bytes_max, AHEAD_BYTES_MIN) ||
+           store->disks.is_own_low || lsm_pressure(store->lsm) != LSM_RELAXED;
+}
+
+/* Returns whether a long transaction must wait, because its parts may go to a full write buffer. If
+ * the disk has no room for the flush, txn_check_disks refuses the transaction instead. */
+static bool txn_awaits_flush(struct shard *shard, const struct shard_txn *txn) {
+    return txn->chain_first != 0 && !lsm_disk_usage(shard->store->lsm).is_flush_failing &&
+           fragments_await_room(shard->fragments, LSM_STALLED) != STATUS_OK;
 }
 
 /* Adds DDL history rows to a change of the dictionary whose other writes are collected. They hold
@@ -350,7 +365,7 @@ static bool txn_exceeds_budget(const struct shard *shard, struct shard_txn *txn,
  * queues the commit if it must wait. With the final record, it also chooses the timestamp. */
 static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->slot != WRITER_NONE && txn->suspended == NULL);
-    if (shard->log.fed < shard->log.appended) {
+    if (shard->log.fed < shard->log.appended || txn_awaits_flush(shard, txn)) {
         txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
         return;
     }
@@ -377,6 +392,7 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     struct record_part part = {.op_count = ops.count, .ops = buffer_slice(&ops.ops)};
     if (status == STATUS_END) { /* more parts follow (PARTICIPANT-COMMIT-2) */
         txn_append_part(shard, txn, part, out);
+        if (txn_is_ahead(shard, txn)) durable_confirm_early(shard);
         txn_wait_for_log(shard, txn, TXN_AWAIT_NEXT_TURN);
         store_want_turn_end(shard->store);
         return;

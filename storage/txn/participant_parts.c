@@ -28,6 +28,7 @@ static struct slice own_stub(const struct shard_table *table, struct slice part_
     const struct fragment_key key = fragment_key_of(stub_row_key(part_key));
     struct version_read read;
     if (key.bytes.size == 0 || key.bytes.size > KEY_ENCODED_BYTES_MAX) return SLICE_EMPTY;
+    if (!fragment_is_resident(table->fragment, &key)) return SLICE_EMPTY; /* It is not pending. */
     if (fragment_read(table->fragment, &key, view, &read) != VERSION_VISIBLE) return SLICE_EMPTY;
     bool is_own = version_is_pending(read.version) && version_writer(read.version) == view->writer;
     const struct slice row = version_row(read.version);
@@ -58,6 +59,8 @@ enum status parts_follow(struct run *run, struct shard_table *table,
                                             .kind = WRITE_DELETE,
                                             .writer = write->writer,
                                             .statement = write->statement};
+        /* The request has loaded the stub's parts, unless it has only just written the stub. */
+        if (!fragment_is_resident(table->fragment, &gone.key)) continue;
         enum status status = fragment_write(table->fragment, &gone);
         if (status != STATUS_OK && status != STATUS_NOT_FOUND) return status;
         *left -= MIN(*left, 1u);

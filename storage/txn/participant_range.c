@@ -43,7 +43,8 @@ enum status position_scan_lock_range(struct position_scan *scan, const struct pa
     CHECK(scan->lock_mode != LOCK_NONE && scan->run->txn != NULL);
     /* Lock no range if the scan must wait or has failed, because the request will run again from
      * its start, or be refused. */
-    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_FAILED)
+    if (stop == SCAN_STOP_LOCK || stop == SCAN_STOP_BUCKET || stop == SCAN_STOP_LOAD ||
+        stop == SCAN_STOP_FAILED)
         return STATUS_OK;
     bool is_done = stop == SCAN_STOP_NONE;
     if (!is_done && scan->entry.size == 0) return STATUS_OK;

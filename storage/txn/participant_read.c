@@ -22,6 +22,7 @@
  */
 #include "base/hash.h"
 #include "row/format/entry_row.h"
+#include "row/format/key_row.h"
 #include "row/format/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/participant_parts.h"
@@ -74,6 +75,7 @@ static enum status read_view_own(const struct run *run, struct version_view *vie
     if (txn->machine.state != TXN_ACTIVE) return STATUS_WRONG_ORDER;
     view_out->writer = txn->slot;
     if (txn->undo_from != 0) return STATUS_END;
+    if (txn->suspended != NULL && txn_awaits_deferred(txn, read->request_number)) return STATUS_END;
     /* READ_PART fetches pieces of a long row that a scan has returned. It skips the check of the
      * request order below, because other requests of that scan may still be waiting. */
     bool is_part = (read->flags & READ_PART) != 0;
@@ -307,7 +309,7 @@ static enum answer_check read_leader_check(const struct run *run) {
 
 static enum rows_more read_more(struct position_scan *scan, enum scan_stop stop) {
     if (stop == SCAN_STOP_OUTCOME) return ROWS_MORE_OUTCOME;
-    if (stop == SCAN_STOP_FULL) return ROWS_MORE_FULL;
+    if (stop == SCAN_STOP_FULL) return scan->has_missed ? ROWS_MORE_DISK : ROWS_MORE_FULL;
     if (!scan->reports_locks) return ROWS_MORE_NONE;
     if (stop != SCAN_STOP_LOCKED) return stop == SCAN_STOP_LIMIT ? ROWS_MORE_FULL : ROWS_MORE_NONE;
     /* A semi-consistent read also returns the last committed version of the locked row. Such a read
@@ -349,13 +351,21 @@ static struct run_end read_failed(struct run *run, enum status status, uint32_t 
     return run_done();
 }
 
+static struct run_end read_wait_or_fail(struct run *run, const struct position_scan *scan) {
+    /* A scan without locks needs row memory only for loading. */
+    const bool is_of_program = scan->status == STATUS_FULL && run->txn == NULL && !scan->has_missed;
+    const struct run_end end = is_of_program ? run_done() : run_wait_after(run, scan->status);
+    return end.result != RUN_DONE ? end : read_failed(run, scan->status, scan->error_detail);
+}
+
 static struct run_end read_stopped(struct run *run, struct position_scan *scan,
                                    struct read_answer *rows, enum scan_stop stop) {
     const struct read *read = &run->message->read;
     bool is_newest = read->lock_mode == LOCK_NONE && read->snapshot == 0;
     bool may_cut = scan->has_progress && !is_newest;
     switch (stop) {
-    case SCAN_STOP_FAILED: return read_failed(run, scan->status, scan->error_detail);
+    case SCAN_STOP_LOAD:
+    case SCAN_STOP_FAILED: return read_wait_or_fail(run, scan);
     case SCAN_STOP_LOCK: return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     case SCAN_STOP_BUCKET: return run_held();
     case SCAN_STOP_OUTCOME:
@@ -388,6 +398,29 @@ static bool read_only_counts(const struct position_scan *scan) {
     return scan->lock_mode == LOCK_NONE && !scan->is_inverted &&
            scan->expiry.kind == EXPIRY_ALL_ROWS && (scan->flags & READ_ONE_OF_EACH) == 0 &&
            program_only_counts(scan->program);
+}
+
+/* Returns whether a read of a secondary index can make its cold rows up from their entries. */
+static bool read_is_index_only(const struct position_scan *scan) {
+    if (scan->lock_mode != LOCK_NONE || scan->is_inverted || scan->only_counts ||
+        scan->program == NULL || fragment_cold_count(scan->table->fragment) == 0)
+        return false;
+    const struct key_layout *entry = scan->table->layout->entries[scan->ordinal];
+    struct arena *arena = scan->run->out->arena;
+    uint16_t *columns = arena_array(arena, uint16_t, entry->part_count);
+    uint32_t count = 0;
+    bool lacks_expiry = scan->expiry.kind != EXPIRY_ALL_ROWS;
+    for (uint32_t i = 0; i < entry->part_count; i++) {
+        const uint16_t column = entry->parts[i].column;
+        if (key_row_restores(entry->row, column)) columns[count++] = column;
+        lacks_expiry &= column != scan->expiry.column;
+    }
+    /* The keys of a reply are computed from its rows. */
+    const bool lacks_key = (scan->flags & READ_WITH_KEYS) != 0 && count < entry->part_count;
+    if (lacks_expiry || lacks_key || !program_reads_only(scan->program, columns, count))
+        return false;
+    /* Such a row may have to go to the SQL daemon, which verifies it (PARTICIPANT-READ-7). */
+    return row_verify(entry->row, key_row_make(entry, SLICE_EMPTY, arena)) == STATUS_OK;
 }
 
 /* Sets the options of a locking read, once its index and its program are known. */
@@ -451,6 +484,7 @@ struct run_end participant_read(struct run *run) {
      * none. */
     if (rows.is_collected) scan.row_limit = 0;
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
+    scan.is_index_only = scan.ordinal > 0 && read_is_index_only(&scan);
     if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
     if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);

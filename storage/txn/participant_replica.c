@@ -20,6 +20,7 @@
 #include "storage/log/checkpoint.h"
 #include "storage/rows/memory_compact.h"
 #include "storage/rows/range_lock.h"
+#include "storage/state/rows.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
@@ -28,7 +29,7 @@
 #include "storage/txn/run.h"
 
 #define FLOOR_RETRY_US      20000
-#define MEMORY_RENEWALS_MAX 50 /* of the wait for memory, while compaction goes on */
+#define MEMORY_RENEWALS_MAX 50 /* of the wait for memory, while some is being freed */
 #define MEMORY_WAIT_US      1000000
 #define TIME_OUTS_AT_ONCE   128
 
@@ -102,12 +103,13 @@ struct writer_id *participant_prepared(const struct shard *shard, struct arena *
     return ids;
 }
 
-void participant_item(const struct shard *shard, struct writer_id id, struct buffer *items) {
+bool participant_item(const struct shard *shard, struct writer_id id, struct buffer *items) {
     const struct shard_txn *txn = participant_find(shard, id);
-    if (txn == NULL || !txn_is_undecided(txn)) return;
+    if (txn == NULL || !txn_is_undecided(txn)) return false;
     CHECK(txn->prepare_record.size > 0);
     struct item item = {.kind = ITEM_PREPARED, .prepared = {txn->prepare_record}};
     item_append(items, &item);
+    return true;
 }
 
 /* ---- roles ---- */
@@ -161,7 +163,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
     participants->leaving_first = txn->slot;
     participants->by_slot[txn->slot] = NULL;
     txn->slot = WRITER_NONE;
-    txn->restored_count = 0;
+    txn->restored_count = txn->restored_bytes = 0;
 }
 
 static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
@@ -261,7 +263,8 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     txn_note_table(txn, table);
     struct fragment_key key = fragment_key_of(op->key);
     struct lock_name name = {op->table_id, key.hash};
-    enum status status = restore_lock(shard, txn, name, LOCK_EXCLUSIVE);
+    enum status status = fragment_load(table->fragment, &key, MEMORY_APPLY);
+    if (status == STATUS_OK) status = restore_lock(shard, txn, name, LOCK_EXCLUSIVE);
     if (status != STATUS_OK) return status;
     struct fragment_write write = {.key = key,
                                    .kind = op->kind == RECORD_OP_DELETE ? WRITE_DELETE : WRITE_PUT,
@@ -274,14 +277,38 @@ static enum status restore_op(struct shard *shard, struct shard_txn *txn,
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-/* Restores the operations of one record. It may fail midway, and repeating an operation is
- * harmless. */
+/* Waits for a row, and requests those in `rest` and those of the next prepared transactions. */
+static void restore_await_blocks(struct shard *shard, const struct shard_txn *txn,
+                                 struct slice rest) {
+    const struct list *all = &shard->participants->transactions;
+    uint32_t budget = shard_prefetch_budget(shard);
+    shard_prefetch_ops(shard, rest, &budget);
+    for (struct list_link *link = list_next(all, &txn->link); link != NULL;
+         link = list_next(all, link)) {
+        const struct shard_txn *next = CONTAINER_OF(link, struct shard_txn, link);
+        const size_t work = 1 + next->prepare_record.size / KIB;
+        if (next->machine.state != TXN_PREPARED || work >= budget) break;
+        budget -= (uint32_t)work;
+        struct record record;
+        prepare_record_of(next, &record);
+        shard_prefetch_ops(shard, record.prepare.ops, &budget);
+    }
+    shard_log_await_blocks(shard, 0);
+}
+
+/* Restores the operations of one record. After a failure, it continues with the one that failed. */
 static enum status restore_ops(struct shard *shard, struct shard_txn *txn, struct slice packed) {
-    enum status status = STATUS_OK;
     struct reader ops = reader_of(packed);
-    struct record_op op;
-    while (status == STATUS_OK && record_op_next(&ops, &op)) status = restore_op(shard, txn, &op);
-    return status;
+    if (txn->restored_bytes > 0) (void)reader_take(&ops, txn->restored_bytes);
+    for (struct record_op op; record_op_next(&ops, &op);) {
+        const enum status status = restore_op(shard, txn, &op);
+        if (status == STATUS_NOT_CACHED)
+            restore_await_blocks(shard, txn, slice_part(packed, txn->restored_bytes, packed.size));
+        if (status != STATUS_OK) return status;
+        txn->restored_bytes = (uint32_t)(packed.size - reader_left(&ops));
+    }
+    txn->restored_bytes = 0;
+    return STATUS_OK;
 }
 
 static bool txn_is_restored(const struct shard *shard, const struct shard_txn *txn) {
@@ -295,7 +322,9 @@ static enum status txn_restore_part(struct shard *shard, struct shard_txn *txn) 
     enum status status = txn->slot == WRITER_NONE ? txn_give_slot(shard, txn) : STATUS_OK;
     if (status != STATUS_OK) return status;
     if (txn->chain != NULL && txn->restored_count < txn->chain->part_count) {
-        status = restore_ops(shard, txn, chain_part_ops(txn->chain, txn->restored_count));
+        struct slice ops;
+        status = chain_part_ops(txn->chain, txn->restored_count, &ops);
+        if (status == STATUS_OK) status = restore_ops(shard, txn, ops);
         if (status == STATUS_OK) txn->restored_count++;
         return status;
     }
@@ -304,6 +333,11 @@ static enum status txn_restore_part(struct shard *shard, struct shard_txn *txn) 
     status = restore_ops(shard, txn, record.prepare.ops);
     if (status == STATUS_OK) writer_prepare(shard->writers, txn->slot, txn->timestamp);
     return status;
+}
+
+enum status txn_make_room(struct shard *shard) {
+    fragments_free_retired(shard->fragments); /* The remains of the attempt are no progress. */
+    return shard->store->make_room(shard);
 }
 
 enum status participant_take_over(struct shard *shard) {
@@ -318,6 +352,7 @@ enum status participant_take_over(struct shard *shard) {
         while (!txn_is_restored(shard, txn)) {
             if (memory->touch_count > touched_max) return STATUS_END;
             enum status status = txn_restore_part(shard, txn);
+            if (status == STATUS_FULL) status = txn_make_room(shard);
             /* If memory ran out, give up the partly restored row versions and locks, so that the
              * other shards can use that memory until the next attempt. */
             if (status == STATUS_FULL) txn_drop_slot(shard, txn);
@@ -430,13 +465,19 @@ static bool request_is_nowait(const struct message *message) {
     }
 }
 
-/* Fails a waiting request with LOCK_TIMEOUT, and lets the transaction's next request run. */
+/* Fails a request that has waited too long, and lets the transaction's next request run. */
 static void participant_time_out(struct shard *shard, struct request *request,
                                  struct effects *out) {
     struct participants *participants = shard->participants;
     uint32_t slot = request->writer_slot;
     struct shard_txn *txn = slot == WRITER_NONE ? NULL : participants->by_slot[slot];
-    wait_list_refuse(shard, request, STATUS_LOCK_TIMEOUT, out);
+    if (message_is_deferred(request->message)) { /* PARTICIPANT-WRITE-6 */
+        participant_end(shard, txn, STATUS_ABORTED, out);
+        return;
+    }
+    const bool is_stalled = request->wait == REQUEST_DISK;
+    if (is_stalled) request_explain_stall(shard, request, out);
+    wait_list_refuse(shard, request, is_stalled ? STATUS_DAMAGED : STATUS_LOCK_TIMEOUT, out);
     request_give(&participants->requests, request);
     if (txn == NULL) return;
     txn->suspended = NULL;
@@ -495,8 +536,7 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     while (memory_deadline(participants) <= now_us) {
         struct request *request =
             CONTAINER_OF(list_first(&participants->memory_waiting), struct request, link);
-        request->is_last_try = request->renewal_count++ == MEMORY_RENEWALS_MAX ||
-                               !memory_want_room(&shard->store->memory);
+        request->is_last_try = request->renewal_count++ == MEMORY_RENEWALS_MAX;
         request->since_us = now_us;
         request_make_ready(&participants->requests, request);
         store_want_turn_end(shard->store);

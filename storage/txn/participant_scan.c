@@ -26,9 +26,12 @@
 #include "base/work_budget.h"
 #include "row/format/stub.h"
 #include "storage/rows/range_lock.h"
+#include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
 
 #define SCAN_BATCH_ROWS 64
+/* After this many entries of a range, a scan reads ahead and leaves cold rows in their blocks. */
+#define LONG_RANGE_ENTRIES 256
 /* A shared scan switches from row locks to range locks (lock escalation) when its transaction holds
  * this many locks for each row of a step's work budget (RANGE-LOCK-6). */
 #define ESCALATION_STEPS 4
@@ -73,6 +76,7 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     scan->entry = buffer_of(scan->run->out->arena);
     scan->reader = reader_of(scan->positions);
     scan->position = 0;
+    scan->has_cold_rows = fragment_has_cold_rows(scan->table->fragment);
     if (scan->position_kind > POSITION_RANGES) return STATUS_INVALID;
     if (!expiry_filter_fits(&scan->expiry, scan->table->layout->row)) return STATUS_INVALID;
     scan->is_inverted =
@@ -89,6 +93,9 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     if (resume.size < 4) return STATUS_CORRUPT;
     scan->position = load_le32(resume.data);
     if (resume.size > 4) buffer_append(&scan->entry, slice_part(resume, 4, resume.size));
+    scan->is_resumed = scan->position > 0 || scan->entry.size > 0;
+    if (scan->entry.size > 0 && (scan->row_limit == 0 || scan->row_limit >= LONG_RANGE_ENTRIES))
+        scan->range_length = LONG_RANGE_ENTRIES;
     return positions_skip(scan, scan->position) ? STATUS_OK : STATUS_CORRUPT;
 }
 
@@ -412,6 +419,10 @@ static enum scan_stop scan_point(struct position_scan *scan, struct slice key_by
     const struct bucket_set *scope = scan->run->scope;
     if (scope != NULL && !bucket_set_has(scope, fragment_bucket_of(scan->table->layout, key_bytes)))
         return SCAN_STOP_NONE;
+    if (scan->has_cold_rows) {
+        const enum scan_stop stop = position_scan_load(scan, key_bytes);
+        if (stop != SCAN_STOP_NONE) return stop;
+    }
     if (scan_passes_live(scan, key_bytes, SLICE_EMPTY)) return SCAN_STOP_NONE;
     if (scan->lock_mode != LOCK_NONE) return scan_locked_key(scan, key_bytes, SLICE_EMPTY);
     struct fragment_key key = fragment_key_of(key_bytes);
@@ -491,6 +502,19 @@ static enum scan_stop scan_count_rows(struct position_scan *scan,
     return SCAN_STOP_NONE;
 }
 
+/* Locks and filters row `at` of a batch, which may have come from the files. */
+static enum scan_stop scan_candidate(struct position_scan *scan, const struct fragment_batch *batch,
+                                     uint32_t at) {
+    const struct fragment_row *row = &batch->rows[at];
+    const enum scan_stop stop =
+        batch->cold_count > 0 ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
+    if (stop == SCAN_STOP_NONE) return scan_locked_key(scan, row->key, row->entry);
+    uint32_t budget = scan->status == STATUS_NOT_CACHED ? batch->row_count : 0;
+    while (++at < batch->row_count)
+        shard_prefetch_row(scan->run->shard, scan->table->table_id, batch->rows[at].key, &budget);
+    return stop;
+}
+
 static enum scan_stop scan_batch_rows(struct position_scan *scan,
                                       const struct fragment_batch *batch) {
     for (uint32_t i = 0; i < batch->row_count; i++) {
@@ -500,7 +524,7 @@ static enum scan_stop scan_batch_rows(struct position_scan *scan,
         if (scan_is_over_work_budget(scan))
             stop = SCAN_STOP_FULL;
         else if (is_locking && !scan_passes_live(scan, row->key, row->row))
-            stop = scan_locked_key(scan, row->key, row->entry);
+            stop = scan_candidate(scan, batch, i);
         else if (!is_locking && (!scan->is_inverted || !scan_leaves_for_later(scan, row)))
             stop = scan_filter_row(scan, row->key, row->row, &kept);
         if (stop == SCAN_STOP_NONE && scan->has_enough) return SCAN_STOP_NONE;
@@ -525,12 +549,9 @@ static uint32_t scan_batch_size(const struct position_scan *scan) {
     return MIN((uint32_t)SCAN_BATCH_ROWS, scan->row_limit - scan->accepted);
 }
 
-/* Scans one batch of the range. Sets *done_out if the range has no more rows. */
-static enum scan_stop scan_range_some(struct position_scan *scan, const struct pack_range *range,
-                                      const struct ordered_cursor *begin, bool *done_out) {
-    struct fragment_row rows[SCAN_BATCH_ROWS];
-    uint32_t *left = &scan->run->shard->participants->work_left;
-    struct fragment_scan fragment_scan = {
+static inline struct fragment_scan fragment_scan_of(const struct position_scan *scan,
+                                                    const struct pack_range *range) {
+    return (struct fragment_scan){
         .fragment = scan->table->fragment,
         .index = scan->ordinal,
         .direction = scan->flags & READ_DESCENDING ? SCAN_BACKWARD : SCAN_FORWARD,
@@ -539,9 +560,21 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
         .lower = range->lower,
         .upper = range->upper,
         .view = scan->view,
-        .resume = buffer_slice(&scan->entry),
-        .begin = begin,
+        .omits_rows = scan->only_counts || scan->is_index_only,
+        .decodes_entries = scan->is_index_only,
+        .expired = scan->expiry.kind == EXPIRY_EXPIRED_ROWS ? &scan->expiry : NULL,
     };
+}
+
+/* Scans one batch of the range. Sets *done_out if the range has no more rows. */
+static enum scan_stop scan_range_some(struct position_scan *scan, const struct pack_range *range,
+                                      const struct ordered_cursor *begin, bool *done_out) {
+    struct fragment_row rows[SCAN_BATCH_ROWS];
+    uint32_t *left = &scan->run->shard->participants->work_left;
+    struct fragment_scan fragment_scan = fragment_scan_of(scan, range);
+    fragment_scan.is_long = scan->range_length >= LONG_RANGE_ENTRIES;
+    fragment_scan.resume = buffer_slice(&scan->entry);
+    fragment_scan.begin = begin;
     struct fragment_batch batch = {.rows = rows,
                                    .row_capacity = MAX(1u, scan_batch_size(scan)),
                                    .examine_max = MAX(*left, 1u),
@@ -549,6 +582,11 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     enum scan_result result = fragment_scan_next(&fragment_scan, &batch);
     CHECK(batch.row_count <= batch.row_capacity);
     *left -= MIN(*left, batch.examined + batch.chain_work);
+    scan->range_length += batch.examined;
+    /* Wait for the whole first batch, because a scan that has locked rows needs another request. */
+    if (result == SCAN_MUST_READ && scan->lock_mode != LOCK_NONE && !scan->has_progress &&
+        position_scan_may_repeat(scan))
+        return position_scan_miss(scan, STATUS_NOT_CACHED);
     if (scan->run->scope != NULL) scope_filter_batch(scan->run, scan->table, &batch);
     enum scan_stop stop =
         scan->only_counts ? scan_count_rows(scan, &batch) : scan_batch_rows(scan, &batch);
@@ -556,9 +594,13 @@ static enum scan_stop scan_range_some(struct position_scan *scan, const struct p
     *done_out = result == SCAN_END || scan->has_enough;
     scan->entry.size = 0;
     if (!*done_out) buffer_append(&scan->entry, batch.resume);
-    if (result != SCAN_MUST_WAIT) scan->has_progress = true;
-    return result == SCAN_MUST_WAIT && !*done_out ? scan_wait_outcome(scan, batch.writer)
-                                                  : SCAN_STOP_NONE;
+    if (*done_out || result == SCAN_MORE) {
+        scan->has_progress = true;
+        return SCAN_STOP_NONE;
+    }
+    if (result == SCAN_MUST_WAIT) return scan_wait_outcome(scan, batch.writer);
+    scan->has_progress |= batch.examined > 0;
+    return position_scan_miss(scan, result == SCAN_DAMAGED ? STATUS_DAMAGED : STATUS_NOT_CACHED);
 }
 
 /* Reads the request's next position as a range. A key becomes the range of entries that begin with
@@ -664,7 +706,7 @@ static enum scan_stop scan_ranges(struct position_scan *scan) {
         }
         if (stop != SCAN_STOP_NONE) return stop;
         scan->position++;
-        scan->entry.size = 0;
+        scan->entry.size = scan->range_length = 0;
         scan->has_progress = true;
     }
     if (scan->reader.failed) return scan_fail(scan, STATUS_CORRUPT);
@@ -733,11 +775,48 @@ static enum scan_stop scan_resume_positions(struct position_scan *scan, struct l
     const bool is_for_ending = scan->run->txn->awaited.is_for_ending;
     if (is_for_ending) lock_forget_wait(locks, awaited, owner);
     enum scan_stop stop = scan_positions(scan);
-    if (is_for_ending)
+    if (stop == SCAN_STOP_LOAD) /* The next attempt decides, so the lock is not lost meanwhile. */
+        scan->run->txn->awaited.request_number = scan->run->txn->request_count;
+    else if (is_for_ending)
         lock_release_unclaimed(locks, awaited, owner);
     else
         lock_release_unneeded(locks, awaited, owner);
     return stop;
+}
+
+/* Requests the blocks of the first batch of a range, and returns the work. */
+static uint32_t range_prefetch(const struct position_scan *scan, const struct pack_range *range) {
+    struct fragment_row rows[SCAN_BATCH_ROWS];
+    struct arena scratch;
+    arena_open(&scratch, scan->run->shard->store->options.source, 0);
+    const struct fragment_scan fragment_scan = fragment_scan_of(scan, range);
+    struct fragment_batch batch = {.rows = rows,
+                                   .row_capacity = MAX(1u, scan_batch_size(scan)),
+                                   .examine_max = SCAN_BATCH_ROWS,
+                                   .arena = &scratch};
+    fragment_scan_prefetch(&fragment_scan, &batch);
+    arena_close(&scratch);
+    return 1 + batch.examined + batch.chain_work;
+}
+
+/* Requests the blocks of the keys or ranges after a miss, so that their reads overlap (L7). */
+__attribute__((noinline)) static void scan_prefetch(struct position_scan *scan) {
+    struct shard *shard = scan->run->shard;
+    if (scan->status != STATUS_NOT_CACHED || scan->range_length >= LONG_RANGE_ENTRIES) return;
+    uint32_t count_max = scan->until.position - scan->position, work = 0;
+    if (scan->row_limit != 0)
+        count_max = MIN(count_max, MAX(scan->row_limit, scan_batch_size(scan)));
+    struct pack_range range;
+    for (uint32_t i = 0; i < count_max && work < shard_prefetch_budget(shard); i++) {
+        if (!scan_next_range(scan, &range)) break;
+        if (scan->position_kind == POSITION_POINTS && scan->ordinal == 0) {
+            fragment_prefetch(scan->table->fragment, range.lower);
+            work++;
+        } else {
+            work += range_prefetch(scan, &range);
+        }
+    }
+    shard->participants->work_left -= MIN(shard->participants->work_left, work);
 }
 
 enum scan_stop position_scan_run(struct position_scan *scan) {
@@ -746,6 +825,7 @@ enum scan_stop position_scan_run(struct position_scan *scan) {
     struct lock_name awaited;
     bool has_awaited = scan_take_awaited(scan, &awaited) && !scan->covers_rows;
     enum scan_stop stop = has_awaited ? scan_resume_positions(scan, awaited) : scan_positions(scan);
+    if (scan->has_missed) scan_prefetch(scan);
     uint32_t *left = &scan->run->shard->participants->work_left;
     if (scan->work_budget != NULL) /* Count the pushed-down program's work as rows. */
         *left -= (uint32_t)MIN((uint64_t)*left,

@@ -24,6 +24,7 @@ enum scan_stop {
     SCAN_STOP_LOCKED,  /* the last visited row is locked, and the scan only reports that */
     SCAN_STOP_OUTCOME, /* the next row is prepared by the transaction in `waits_for` */
     SCAN_STOP_BUCKET,  /* the first row's bucket is blocked for a transfer (E5) */
+    SCAN_STOP_LOAD,    /* the next row needs blocks or memory, as `status` tells */
     SCAN_STOP_FAILED,  /* the error is in `status` */
 };
 
@@ -53,6 +54,7 @@ struct position_scan {
     int64_t expiry_min; /* the earliest TTL expiry among the locked rows (wire/request.h) */
     /* The query only counts rows, so the rows of ranges go to program_count and not to `accept`. */
     bool only_counts;
+    bool is_index_only; /* whether the entries of cold rows have all that the read needs */
 
     /* Called for each row that passes the filter: a read returns it, and an UPDATE or DELETE writes
      * it. It is also called, with `is_unfiltered` set, for a row that the filter cannot
@@ -66,7 +68,11 @@ struct position_scan {
     struct position_cursor until; /* where the scan ends */
     struct reader reader;         /* reads the request's keys or ranges after the current one */
     struct pack_range range;      /* the current range */
-    bool is_inverted; /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
+    bool is_inverted;   /* whether the index has several entries for a row (FRAGMENT-INVERTED-2) */
+    bool has_cold_rows; /* whether keys must be loaded (L2) */
+    bool is_resumed;    /* whether an earlier request has begun the scan */
+    bool has_missed;    /* whether the scan has stopped at a row that it could not load yet */
+    uint32_t range_length; /* about how many entries of the current range have been passed */
     uint32_t accepted;
     uint32_t examined;  /* the visible rows that have reached the filter */
     bool is_unfiltered; /* the filter needs a long value of this row, or exceeded its work budget */
@@ -107,6 +113,11 @@ enum scan_stop position_scan_locked(struct position_scan *scan, enum lock_outcom
  * SCAN_STOP_NONE. Returns FULL if memory is lacking. It is defined in participant_range.c. */
 MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
                                               const struct pack_range *range, enum scan_stop stop);
+/* These three are defined in participant_load.c. The first loads a row, and the second handles the
+ * failure of a load. The third returns whether the scan may still discard work in order to wait. */
+enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_bytes);
+enum scan_stop position_scan_miss(struct position_scan *scan, enum status status);
+bool position_scan_may_repeat(const struct position_scan *scan);
 /* Returns the number of examined rows for a reply. */
 uint32_t position_scan_examined(const struct position_scan *scan);
 /* Returns the cursor at which the scan stopped, allocated in the effects' arena

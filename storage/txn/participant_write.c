@@ -1,8 +1,8 @@
 /* participant_write.c: the WRITE and CHANGE requests, which lock rows, write pending versions, and
  * may also commit.
  *
- * A WRITE carries complete rows. It takes all locks first and then writes, so a WRITE that waits
- * has nothing to undo. A CHANGE is a pushed-down UPDATE or DELETE that scans its own rows
+ * A WRITE carries complete rows. It loads and locks all keys first and then writes, so a WRITE that
+ * waits has nothing to undo. A CHANGE is a pushed-down UPDATE or DELETE that scans its own rows
  * (participant_scan.c). It returns a partial result instead of waiting in the middle
  * (PARTICIPANT-3).
  *
@@ -20,7 +20,7 @@
  *       in parts, or if one row exceeds the step's work budget. The SQL daemon then reads and
  *       writes the rows itself.
  *   (PARTICIPANT-WRITE-6) A deferred WRITE has no reply, and its client has had OK (X19). It
- *       takes no lock, never waits once it has begun, and may use the reserves of memory and disk.
+ *       takes no lock, waits only to load its rows, and may use the reserves of memory and disk.
  *       If it fails nevertheless, the shard aborts the transaction.
  */
 #include "row/format/entry_row.h"
@@ -40,13 +40,13 @@ static void answer_written(struct run *run, const struct written *written) {
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
-/* Handles a request that cannot proceed. It waits if the cause is an earlier request or memory that
- * is being freed. Otherwise the statement fails (X9). */
+/* Handles a request that cannot proceed. It waits if the cause is an earlier request, the disk, or
+ * memory that is being freed. Otherwise the statement fails (X9). */
 static struct run_end write_failed(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
-    if (status == STATUS_FULL && txn_may_wait_for_memory(run))
-        return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
+    const struct run_end end = run_wait_after(run, status);
+    if (end.result != RUN_DONE) return end;
     struct written written = {.status = (uint8_t)status,
                               .error_detail = detail,
                               .met_range = run->txn != NULL ? run->txn->met_range : MET_RANGE_NONE};
@@ -202,8 +202,15 @@ static bool write_lock_ops(struct run *run, struct shard_table *table, enum stat
     return true;
 }
 
-static bool run_is_deferred(const struct run *run) {
-    return run->message->header.kind == MESSAGE_WRITE && run->message->write.is_deferred;
+/* Returns whether a write stays within the limits of ROWS-MEMORY-6. */
+static bool write_is_admitted(struct run *run, const struct shard_table *table,
+                              const struct fragment_write *write) {
+    const struct memory *memory = &run->shard->store->memory;
+    const struct writer_slot *writer = writer_at(run->shard->writers, write->writer);
+    run->exceeds_pins = (table->layout->definition->options & TABLE_STORAGE_MEMORY) &&
+                        write->kind != WRITE_DELETE && !write->restates &&
+                        memory_pins_exceed(memory, MEMORY_PINS_FULL);
+    return !run->exceeds_pins && memory_admits(memory, writer->bytes + writer->replaced_bytes);
 }
 
 /* Writes one pending version. If it replaces a long row, the separately stored parts of that row
@@ -215,17 +222,20 @@ static enum status write_row(struct run *run, struct shard_table *table,
     struct record_op op = {.key = write.key.bytes, .row = write.row};
     if (record_op_size(&op) > txn_op_bytes_max(run->shard)) return STATUS_TOO_LARGE;
     /* A restated row may precede a delete, which has to work when the store is full. */
-    const bool uses_reserve = write.kind == WRITE_DELETE || write.restates || run_is_deferred(run);
+    const bool uses_reserve =
+        write.kind == WRITE_DELETE || write.restates || message_is_deferred(run->message);
     if (run->shard->store->disks.is_any_full) {
         enum disk_level refusing = uses_reserve ? DISK_EXHAUSTED : DISK_SHORT;
         enum status room =
             replica_check_disks(run->shard, refusing, &run->message->header, run->out);
         if (room != STATUS_OK) return room;
     }
+    if (!message_is_deferred(run->message) && !write_is_admitted(run, table, &write))
+        return STATUS_FULL;
     write.replaced_out = &replaced;
     enum status status = fragment_write(table->fragment, &write);
     if (status == STATUS_FULL && uses_reserve) {
-        write.need = MEMORY_SHRINK;
+        write.need = message_is_deferred(run->message) ? MEMORY_APPLY : MEMORY_SHRINK;
         status = fragment_write(table->fragment, &write);
     }
     bool was_stub = replaced.size > STUB_KEPT_BYTES && row_is_stub(replaced);
@@ -304,11 +314,8 @@ static enum status write_use_table(struct run *run, uint32_t table_id,
 /* Applies a write that the SQL daemon has buffered and already acknowledged. The transaction's
  * locks prove that the shard owns the rows (E5). Its schema version is still valid, because the
  * transaction has held back schema changes since it locked the rows (PARTICIPANT-CACHE-2). */
-static enum status deferred_apply(struct run *run) {
+static enum status deferred_apply(struct run *run, struct shard_table *table) {
     const struct write *write = &run->message->write;
-    struct shard_table *table;
-    enum status status = write_use_table(run, write->table_id, &table);
-    if (status != STATUS_OK) return status;
     struct op_walk walk;
     op_walk_open(&walk, write);
     uint32_t count = 0, *left = &run->shard->participants->work_left;
@@ -317,7 +324,7 @@ static enum status deferred_apply(struct run *run) {
         if (next->op.kind != WRITE_UPDATE && next->op.kind != WRITE_DELETE) return STATUS_INVALID;
         if (lock_held(run->shard->locks, name, run->txn->slot) != LOCK_EXCLUSIVE)
             return STATUS_INVALID;
-        status = write_op(run, table, next);
+        const enum status status = write_op(run, table, next);
         if (status != STATUS_OK) return status;
     }
     *left -= MIN(*left, count);
@@ -329,7 +336,14 @@ static enum status deferred_apply(struct run *run) {
  * (X2). */
 static struct run_end write_deferred(struct run *run, enum status entered) {
     if (entered == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
-    if (entered == STATUS_OK && deferred_apply(run) != STATUS_OK)
+    if (entered != STATUS_OK) return run_done();
+    struct shard_table *table = NULL;
+    uint32_t at;
+    enum status status = write_use_table(run, run->message->write.table_id, &table);
+    if (status == STATUS_OK) status = run_load_ops(run, table, &at);
+    const struct run_end end = status == STATUS_OK ? run_done() : run_wait_after(run, status);
+    if (end.result != RUN_DONE) return end;
+    if (status != STATUS_OK || deferred_apply(run, table) != STATUS_OK)
         participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
     return run_done();
 }
@@ -352,6 +366,8 @@ struct run_end participant_write(struct run *run) {
     if (scope_is_in_doubt(run) && !scope_admit_write(run, table, &end)) return end;
     uint32_t *left = &run->shard->participants->work_left;
     *left -= MIN(*left, write->op_count);
+    status = run_load_ops(run, table, &at);
+    if (status != STATUS_OK) return write_failed(run, status, at);
     if (!write_lock_ops(run, table, &status, &at))
         return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     if (status != STATUS_OK) return write_failed(run, status, at);
@@ -422,12 +438,17 @@ static enum scan_stop change_assign(struct position_scan *scan, struct slice row
 
 /* Checks whether an UPDATE or DELETE can process this long row now. Deleting its separately stored
  * parts may take a whole step, so the scan stops first if the budget is spent. */
-static enum scan_stop change_meet_stub(struct position_scan *scan, struct slice stub) {
+static enum scan_stop change_meet_stub(struct position_scan *scan, const struct fragment_key *key,
+                                       struct slice stub) {
     const struct program *program = scan->program;
     if (program != NULL && stub_lacks_used_value(stub, program, SECTION_ASSIGN))
         return change_refuse(scan);
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
-    return is_spent ? SCAN_STOP_FULL : SCAN_STOP_NONE;
+    if (is_spent) return SCAN_STOP_FULL;
+    const enum status status = fragment_load_parts(scan->table->fragment, key, MEMORY_SHRINK);
+    if (status == STATUS_OK) return SCAN_STOP_NONE;
+    scan->run->stub_key = key->bytes;
+    return position_scan_miss(scan, status);
 }
 
 /* Waits for the locks on the index entries that the write removes (PARTICIPANT-ENTRY-2). */
@@ -451,7 +472,8 @@ static enum scan_stop change_accept(struct position_scan *scan, struct slice key
         .statement = change->request_number,
     };
     if (scan->is_unfiltered) return change_refuse(scan);
-    enum scan_stop stop = row_is_stub(row) ? change_meet_stub(scan, row) : SCAN_STOP_NONE;
+    enum scan_stop stop =
+        row_is_stub(row) ? change_meet_stub(scan, &write.key, row) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE && write.kind == WRITE_UPDATE)
         stop = change_assign(scan, row, &write);
     bool skip = write.kind == WRITE_UPDATE && write.row.size == 0;
@@ -472,6 +494,7 @@ static struct run_end change_stopped(struct run *run, struct position_scan *scan
     uint32_t number = change->request_number;
     bool has_more = false;
     switch (stop) {
+    case SCAN_STOP_LOAD:
     case SCAN_STOP_FAILED:
         /* A failed request leaves no writes (PARTICIPANT-WRITE-1). */
         txn_undo_request(run->shard, run->txn, number);

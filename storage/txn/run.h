@@ -15,7 +15,8 @@
 #define TXN_SLOT_DOUBLINGS 7
 static_assert(TXN_COUNT_MAX > CONNECTIONS_MAX, "a queue on one row leaves slots for other rows");
 
-#define TXN_LOCK_WAIT_MS 50000 /* the default lock wait timeout, as in MySQL */
+#define TXN_LOCK_WAIT_MS 50000    /* the default lock wait timeout, as in MySQL */
+#define TXN_DISK_WAIT_US 60000000 /* the longest wait for one ticket */
 
 /* One execution of a request. `request` is NULL the first time, and is the queued copy when the
  * request runs again. */
@@ -31,6 +32,8 @@ struct run {
     /* The buckets whose rows a scan may see. It is NULL if the scan need not look at buckets. */
     const struct bucket_set *scope;
     uint64_t held_until_us; /* for RUN_WAIT_BUCKET, when the request runs again at the latest */
+    bool exceeds_pins;      /* A pinned table has refused a write, so eviction cannot help. */
+    struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
 };
 
 /* The result of a request handler: either the handler is done with the request, or the request must
@@ -41,6 +44,7 @@ enum run_result {
     RUN_WAIT_OUTCOME,     /* a row is prepared by the transaction in `waits_for` */
     RUN_WAIT_TRANSACTION, /* an earlier request of the transaction must finish (PARTICIPANT-2) */
     RUN_WAIT_MEMORY,      /* memory is lacking, but some is being freed */
+    RUN_WAIT_DISK,        /* blocks of the sorted files were requested (L7) */
     RUN_WAIT_BUCKET,      /* a bucket is about to change its owner (E3, E5) */
     RUN_AGAIN,            /* the work budget is spent, and the request continues in a later step */
 };
@@ -130,6 +134,8 @@ void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t reque
 void participant_commit(struct run *run);
 /* Returns whether a request that ran out of memory should wait, because memory is being freed. */
 bool txn_may_wait_for_memory(const struct run *run);
+/* Frees memory after a restore has found none. Returns as store_common.make_room. */
+MUST_USE enum status txn_make_room(struct shard *shard);
 /* Creates a transaction that cannot write or lock rows yet, because it has no slot (txn_give_slot).
  * Returns NULL if there are too many transactions. */
 struct shard_txn *txn_new(struct shard *shard, struct writer_id id);
@@ -166,6 +172,11 @@ static inline uint32_t txn_stamp_share(const struct shard *shard) {
 /* Makes the transaction's next queued request ready, unless an earlier one is still suspended
  * (PARTICIPANT-2). */
 void txn_run_queued(struct shard *shard, struct shard_txn *txn);
+static inline bool message_is_deferred(const struct message *message) {
+    return message->header.kind == MESSAGE_WRITE && message->write.is_deferred;
+}
+/* Returns whether a deferred write with this request number or a lower one waits (X19). */
+bool txn_awaits_deferred(const struct shard_txn *txn, uint32_t request_number);
 /* Refuses txn->suspended, which must be there, and cancels its wait for a lock. */
 void txn_refuse_suspended(struct shard *shard, struct shard_txn *txn, enum status status,
                           struct effects *out);
@@ -182,6 +193,23 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock);
  * WRITER_NONE. */
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock);
+
+/* ---- participant_load.c: cold rows (L2, L7) ---- */
+
+/* Loads all rows of a WRITE, or fails as fragment_load. *at_out is then the failed operation. */
+MUST_USE enum status run_load_ops(struct run *run, const struct shard_table *table,
+                                  uint32_t *at_out);
+/* Returns the wait that can cure a failure, or RUN_DONE. In that case, it has sent the explanation
+ * that precedes a refusal with DAMAGED. */
+struct run_end run_wait_after(const struct run *run, enum status status);
+/* Pins the rows that a request will write when its wait is over. */
+void run_pin_rows(const struct run *run, struct request *request);
+/* Takes a ticket for the request, and appends it to `list`. */
+void request_await_blocks(struct shard *shard, struct list *list, struct request *request);
+/* Returns the first request of such a list if its ticket is served, and otherwise NULL. */
+struct request *request_first_served(struct shard *shard, const struct list *list);
+/* Sends the explanation for a request that has waited for TXN_DISK_WAIT_US. */
+void request_explain_stall(struct shard *shard, const struct request *request, struct effects *out);
 
 /* ---- participant_scope.c: checks of bucket ownership (E3) ---- */
 

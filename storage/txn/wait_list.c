@@ -65,6 +65,7 @@ static enum listed_wait_kind request_wait_kind(const struct shard *shard,
                    : LISTED_WAIT_HOLDER;
     case REQUEST_OUTCOME: return LISTED_WAIT_OUTCOME;
     case REQUEST_MEMORY: return LISTED_WAIT_MEMORY;
+    case REQUEST_DISK: return LISTED_WAIT_DISK;
     case REQUEST_BUCKET: return LISTED_WAIT_BUCKET;
     case REQUEST_ROLE: return LISTED_WAIT_FAILOVER;
     case REQUEST_READY:

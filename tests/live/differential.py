@@ -31,7 +31,7 @@ import variants  # noqa: E402
 from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
-from live import EMBEDDED, Cluster, tmp_table_size  # noqa: E402
+from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
                                            windows.Windows, arrays.Arrays, features.Features)}
@@ -124,7 +124,7 @@ def main():
     parser.add_argument("--embedded", action="store_true", help="use one process with one shard")
     options = parser.parse_args()
     names = [options.generator] if options.generator else GENERATORS
-    with Cluster(*(EMBEDDED if options.embedded else SHARDED)) as cluster:
+    with Cluster(*(EMBEDDED if options.embedded else SHARDED), eviction=eviction_of(options.seed)) as cluster:
         failed = [run_generator(name, options, cluster, options.seconds / len(names)) > 0 for name in names]
         gone = KNOWN.gone(Client(cluster)) if options.generator is None else []
     for kind in gone:

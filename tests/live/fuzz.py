@@ -25,7 +25,7 @@ from generators import concurrency, functions, intruders, long_rows, places  # n
 from generators.case_runner import CaseRunner, Fault, Step  # noqa: E402
 from generators.known import Known  # noqa: E402
 from generators.watched_cluster import SANITIZED, WatchedCluster  # noqa: E402
-from live import BUILD, EMBEDDED, REPLICATED  # noqa: E402
+from live import BUILD, EMBEDDED, REPLICATED, eviction_of  # noqa: E402
 
 KNOWN = Known("fuzz.known")
 SLOW_MS = 50
@@ -61,7 +61,7 @@ def report(options, name, runner, number, fault):
 def run_generator(name, options, seconds):
     """Returns the kinds of fault that are not known. It prints each of them once, with the fewest steps that show it."""
     make, build, layout, schema, _ = GENERATORS[name]
-    with WatchedCluster(*layout, build=build) as watched:
+    with WatchedCluster(*layout, build=build, eviction=eviction_of(options.seed)) as watched:
         runner, generator = getattr(make, "runner_type", CaseRunner)(watched, schema), make(options, KNOWN)
         generator.begin(runner)
         until, number, new = time.monotonic() + seconds, options.case or 0, set()

@@ -134,6 +134,8 @@ live_tests = {
     'sql/conversions': [],
     'sql/differential': ['extended'],
     'sql/events': ['extended'],
+    'sql/cold_plans': [],
+    'sql/eviction': [],
     'sql/expiry': [],
     'sql/expiry_time': [],
     'sql/full_text': ['extended'],
@@ -162,9 +164,11 @@ live_tests = {
 
 pytest = ['-m', 'pytest', '-q']
 foreach name, flags : live_tests
+    # `./runtests --full` repeats the tests about data with cold rows.
+    repeats_cold = fs.parent(name) in ['binlog', 'clients', 'schema', 'sql', 'transactions'] and 'alone' not in flags
     test(name, python, args: [pytest, files(fs.parent(name) / 'test_' + fs.name(name) + '.py')],
         depends: [installed_executables, client_shared, newer_executables, sim_executable, bench_canned, bench_replay], env: live_env, workdir: source_root,
-        suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : []],
+        suite: ['live', 'extended' in flags ? ['extended'] : [], 'full' in flags ? ['full'] : [], repeats_cold ? ['cold'] : []],
         is_parallel: 'alone' not in flags, priority: 'alone' in flags ? -10 : 20, timeout: 600)
 endforeach
 

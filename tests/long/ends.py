@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""ends.py SECONDS [ROUNDS]: tests that acknowledged updates survive a crash of all daemons with nearly full memory.
+"""ends.py SECONDS [ROUNDS]: tests that acknowledged updates survive a crash of all daemons with full memory.
 
-Rows fill 80% of the 256 MB of two storage daemons, and clients update them. Then every daemon gets SIGKILL, and the
+Rows overflow the 256 MB of two storage daemons, and clients update them. Then every daemon gets SIGKILL, and the
 cluster must restart within the same memory. Each row must have at least the acknowledged updates and at most the
 attempted ones. The test repeats this ROUNDS times (default 10), or until SECONDS have passed. The last line is "N
 passed, M failed".
@@ -18,18 +18,18 @@ import pymysql
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from stalls import BATCH, Cases, Cluster, connect, expect, fills, is_in_sync, stores, together, value  # noqa: E402
 
-SHARE, WRITERS, BUSY_SECONDS, AGAIN_SECONDS = 0.8, 4, 8, 120
+WRITERS, BUSY_SECONDS, AGAIN_SECONDS = 4, 8, 120
 LOST = (1205, 1213, 2006, 2013)
 
 
-def share_used(cluster):
-    return max(store["store"]["memory_used"] / store["store"]["memory_bytes"] for store in stores(cluster))
+def has_evicted(cluster):
+    return any(store["store"]["row_cache"]["evictions"] for store in stores(cluster))
 
 
 def fill_up(cluster):
-    """Inserts rows until they fill the fraction SHARE of the memory, and returns their number."""
+    """Inserts rows until the first are evicted, and returns their number."""
     cursor, rows = connect(cluster.port).cursor(), 0
-    while share_used(cluster) < SHARE:
+    while not has_evicted(cluster):
         for _ in range(5):
             cursor.execute("INSERT INTO t VALUES " + ",".join(f"({i},'{value()}')" for i in range(rows, rows + BATCH)))
             rows += BATCH
@@ -61,7 +61,6 @@ def ends(cluster, rows, asked_before, known_before):
     told = multiprocessing.Queue()
     clients = together(update, [(cluster.port, number, rows, told) for number in range(WRITERS)])
     time.sleep(BUSY_SECONDS)
-    used = share_used(cluster)
     cluster.restart()
     answers = [told.get(timeout=AGAIN_SECONDS) for _ in clients]
     started = time.monotonic()
@@ -76,7 +75,7 @@ def ends(cluster, rows, asked_before, known_before):
     cursor.execute("SELECT id, n FROM n")
     odd = [(row, n, known_before[row], asked_before[row]) for row, n in cursor.fetchall()
            if not known_before[row] <= n <= asked_before[row]]
-    print(f"     {used:.0%} of memory, {sum(sum(a[0].values()) for a in answers)} updates, {sum(a[2] for a in answers)} refused",
+    print(f"     {sum(sum(a[0].values()) for a in answers)} updates, {sum(a[2] for a in answers)} refused",
           flush=True)
     expect(not odd, f"(row, updates, acknowledged, asked for): {odd[:5]}")
     expect(is_in_sync(cluster), "not in sync again")
@@ -87,7 +86,7 @@ def main():
     cases, end = Cases(), time.monotonic() + seconds
     asked, known, rows = collections.Counter(), collections.Counter(), []
     with Cluster("--storage", "2", "--replicas", "2", "--memory", "256M") as cluster:
-        cases.run("four fifths of the memory are filled", lambda: (fills(cluster, 0), rows.append(fill_up(cluster))))
+        cases.run("the memory is filled", lambda: (fills(cluster, 0), rows.append(fill_up(cluster))))
         for number in range(1, rounds + 1):
             if cases.failed > 0 or (number > 1 and time.monotonic() > end):
                 break

@@ -81,12 +81,14 @@ def restarts(c):
 
 
 def too_much(c):
-    """Copies the value until the memory is full, which must give ER_RECORD_FILE_FULL (1114)."""
+    """Copies the value in one transaction until the memory is full, which must give ER_RECORD_FILE_FULL (1114)."""
     connection, errors = longs.connect(c.port), []
+    run(connection, "BEGIN")
     while len(errors) < 8 and not any(errors):
         errors.append(error_of(connection, f"INSERT INTO t SELECT {len(errors) + 2}, n, bytes FROM t WHERE id = 1"))
     expect(errors[-1] == 1114, f"{errors}")
     answers(connection, "SELECT COUNT(*) FROM t", (len(errors),))
+    run(connection, "ROLLBACK")
 
 
 def given_back(c):

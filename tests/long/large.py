@@ -124,7 +124,7 @@ def full_memory(_, sql):
         expect(error == FULL, f"error {error}")
         return first
 
-    sql(f"CREATE TABLE t {TABLE}")
+    sql(f"CREATE TABLE t {TABLE} STORAGE MEMORY")
     end = fill(0)
     while sql("DELETE FROM t WHERE id % 2 = 0 LIMIT 100000", "SELECT ROW_COUNT()") != ((0,),):
         pass

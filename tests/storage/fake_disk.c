@@ -232,6 +232,14 @@ static void op_carry_out(struct fake_disk *disk, const struct fake_op *op, struc
 bool fake_disk_next(struct fake_disk *disk, struct arena *arena, struct event *event_out) {
     if (disk->op_count == 0) return false;
     uint32_t at = disk->in_order ? 0 : (uint32_t)random_below(&disk->random, disk->op_count);
+    while (disk->holds_reads && disk->ops[at].op.kind == DISK_TASK &&
+           disk->ops[at].op.task->queue == TASK_READ) {
+        if (disk->passed_read_count > 0) {
+            disk->passed_read_count--;
+            break;
+        }
+        if (++at == disk->op_count) return false;
+    }
     struct fake_op *op = &disk->ops[at];
     event_out->kind = EVENT_DISK_DONE;
     event_out->disk_done = (struct disk_done){.tag = op->op.tag, .kind = op->op.kind};

@@ -47,8 +47,10 @@ struct fake_disk {
     uint64_t write_count, sync_count, lost_count, kept_count, torn_count;
     struct task_disk task_disk;
     uint64_t task_read_count, task_written_bytes;
-    bool is_full;  /* makes the writes of sorted files fail */
-    bool in_order; /* makes operations complete in the order of submission */
+    bool is_full;               /* makes the writes of sorted files fail */
+    bool holds_reads;           /* keeps the reads of blocks queued; it needs in_order */
+    uint32_t passed_read_count; /* lets that many of them complete all the same */
+    bool in_order;              /* makes operations complete in the order of submission */
 };
 
 struct fake_disk *fake_disk_open(uint64_t seed);

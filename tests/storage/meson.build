@@ -34,15 +34,21 @@ endforeach
 test('lsm/tree',
     executable('test_lsm_tree', 'lsm/test_tree.c', 'lsm/tree_world.c', dependencies: [storage_dep, criterion_dep]),
     suite: ['unit', 'storage'], timeout: 300)
+test('rows/fragment_cache',
+    executable('test_rows_fragment_cache', 'rows/test_fragment_cache.c', 'lsm/tree_world.c',
+        dependencies: [storage_dep, criterion_dep]),
+    suite: ['unit', 'storage'], timeout: 300)
 
 # The tests of shards drive whole storage nodes by sending them events.
 shard_world_lib = static_library('shard_world', 'shard_world.c', dependencies: storage_dep)
 shard_tests = {
     'feed/feed': 'feed/test_feed.c',
     'shard/hand_over': 'shard/test_hand_over.c',
+    'node/evict': 'node/test_evict.c',
     'node/restart': 'node/test_restart.c',
     'move/retirement': 'move/test_retirement.c',
     'shard/shard': 'shard/test_shard.c',
+    'shard/cold_passes': 'shard/test_cold_passes.c',
     'move/cut_over': 'move/test_cut_over.c',
     'move/export': 'move/test_export.c',
     'replica/copy': 'replica/test_copy.c',
@@ -57,6 +63,7 @@ shard_tests = {
     'txn/inherited_range': 'txn/test_inherited_range.c',
     'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
     'txn/participant': 'txn/test_participant.c',
+    'txn/participant_load': 'txn/test_participant_load.c',
     'txn/participant_range': 'txn/test_participant_range.c',
     'txn/participant_scope': 'txn/test_participant_scope.c',
 }

@@ -101,6 +101,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
                                     .table_count = world->table_count};
     node->stopped = NULL;
     node->is_registered = false;
+    if (world->adjust != NULL) world->adjust(&options);
     node->store = store_open(&options, world->now_us, &effects);
     world_take_effects(world, node, &effects);
     arena_close(&arena);

@@ -66,8 +66,9 @@ struct shard_world {
     bool (*drops)(struct shard_world *world, const struct message *message);
     void *drops_argument;
     uint32_t log_segment_bytes;
-    size_t memory_bytes, memory_spare_bytes; /* take effect at a node's next start */
-    uint32_t table_count, transaction_count; /* take effect at a node's next start */
+    size_t memory_bytes, memory_spare_bytes;       /* take effect at a node's next start */
+    uint32_t table_count, transaction_count;       /* take effect at a node's next start */
+    void (*adjust)(struct store_options *options); /* optional; runs at each start of a node */
     struct row_layout *row;
     struct key_layout *primary;
     uint64_t nonce;

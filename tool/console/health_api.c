@@ -73,11 +73,9 @@ static void node_add_usage(const struct view *view, const struct node_state *nod
                  &(struct json){.kind = JSON_DOUBLE, .d = round(cpu_percent * 10) / 10});
     if (store == NULL) return;
     copy_member(json, store, "memory_used");
-    copy_member(json, store, "memory_bytes");
-    json_add_number(json, "disk_used_bytes",
-                    node_store_number(node, "redo_bytes") +
-                        node_store_number(node, "checkpoint_bytes") +
-                        node_store_number(node, "sorted_bytes"));
+    copy_member(json, store, "row_cache");
+    copy_member(json, store, "compaction_backlog_bytes");
+    json_add_number(json, "disk_used_bytes", node_disk_bytes(node));
     json_add_number(json, "rows", node_row_count(node));
     if (node_lag(view->report, node, &lag)) json_add_number(json, "lag", lag);
 }

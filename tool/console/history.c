@@ -16,6 +16,10 @@ static const char *const series_names[HISTORY_SERIES_COUNT] = {
     [HISTORY_CONNECTIONS] = "connections",
     [HISTORY_MEMORY_USED] = "memory_used",
     [HISTORY_MEMORY_BYTES] = "memory_bytes",
+    [HISTORY_CACHE_HITS] = "cache_hits",
+    [HISTORY_CACHE_MISSES] = "cache_misses",
+    [HISTORY_DISK_USED] = "disk_used",
+    [HISTORY_COMPACTION_BACKLOG] = "compaction_backlog",
     [HISTORY_CPU_PERCENT] = "cpu_percent",
 };
 
@@ -41,10 +45,17 @@ static void point_add_node(struct history_point *point, const struct node_state 
     if (now.memory_limit_bytes != 0) {
         point_add(point, HISTORY_MEMORY_USED, (double)now.memory_used_bytes);
         point_add(point, HISTORY_MEMORY_BYTES, (double)now.memory_limit_bytes);
+        point_add(point, HISTORY_DISK_USED, (double)now.disk_used_bytes);
+        point_add(point, HISTORY_COMPACTION_BACKLOG, (double)now.backlog_bytes);
     }
     if (!has_interval) return;
     last->cpu_percent = rate_of(now.cpu_us, before.cpu_us, interval_us) / 1e4;
     point_add(point, HISTORY_CPU_PERCENT, last->cpu_percent);
+    if (now.memory_limit_bytes != 0) {
+        point_add(point, HISTORY_CACHE_HITS, rate_of(now.hit_count, before.hit_count, interval_us));
+        point_add(point, HISTORY_CACHE_MISSES,
+                  rate_of(now.miss_count, before.miss_count, interval_us));
+    }
     if (!is_sql) return;
     point_add(point, HISTORY_STATEMENTS,
               rate_of(now.statement_count, before.statement_count, interval_us));

@@ -128,7 +128,7 @@ static void print_layout(const struct topology *topology, const struct layout_op
     print_bytes("rows", MIN(layout->row_bytes, LAYOUT_ROW_BYTES_MAX),
                 layout->row_bytes > LAYOUT_ROW_BYTES_MAX
                     ? "in each storage daemon: all that one can use, so some memory stays unused"
-                    : "in each storage daemon: an equal share of at least 70% of that memory");
+                    : "in each storage daemon: an equal share of at least 80% of that memory");
     print_bytes("statements", layout->statement_bytes,
                 "in each SQL daemon: an equal share of the rest, from 256 MiB to 2 GiB");
     print_placement(layout);

@@ -9,9 +9,8 @@
  *       command can be interrupted anywhere and run again, with the same numbers or with others.
  *   (SCALE-2) cluster.conf marks a daemon as surplus before it is asked to leave. Its removal would
  *       otherwise be taken for that of the whole host.
- *   (SCALE-3) The daemons share the host's memory, so each gets less when there are more. The old
- *       storage daemons keep their larger share until their rows fit into the new one, because they
- *       could not restart otherwise.
+ *   (SCALE-3) The daemons share the host's memory, so each gets less when there are more. A running
+ *       storage daemon shrinks its cache at once, but needs a restart to exceed its first share.
  *   (SCALE-4) Rebalancing pauses while the new daemons start. They would otherwise form node groups
  *       one by one, and rows would move several times. An interruption ends that pause.
  */
@@ -21,8 +20,10 @@
 #include <unistd.h>
 
 #include "io/topology.h"
+#include "server/process/process.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
+#include "tool/link/status_request.h"
 #include "tool/members/move_watch.h"
 #include "tool/members/stop_wait.h"
 #include "tool/status/status_report.h"
@@ -137,17 +138,6 @@ static bool scale_await(struct scale *scale, bool (*is_done)(struct scale *scale
 
 /* ---- the result ---- */
 
-/* Returns the memory for rows that a storage daemon gets at its next start. */
-static uint64_t row_bytes_of(const struct deployment *deployment) {
-    const struct topology topology = {.memory_bytes = topology_memory_bytes()};
-    const struct layout_options options = {.storage = deployment->storage,
-                                           .sql = deployment->sql,
-                                           .memory_bytes = deployment->memory_bytes};
-    struct layout layout;
-    layout_make(&topology, &options, &layout);
-    return layout.row_bytes;
-}
-
 static void notes_print(struct scale *scale, const struct deployment *before) {
     const struct deployment *now = &scale->call.deployment;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
@@ -162,9 +152,9 @@ static void notes_print(struct scale *scale, const struct deployment *before) {
     if (now->sql > before->sql && now->port == 0)
         printf("note: to share one port, run `tessera down` and `tessera up --port %lu`\n",
                (unsigned long)now->ports[0]);
-    if (row_bytes_of(now) != row_bytes_of(before))
+    if (process_row_bytes(now) != process_row_bytes(before))
         printf("note: each storage daemon gets %s for rows when it starts\n",
-               size_text(&scale->arena, row_bytes_of(now)));
+               size_text(&scale->arena, process_row_bytes(now)));
     if (now->is_bound && (now->storage != before->storage || now->sql != before->sql))
         printf("note: `tessera restart --rolling` pins the running daemons to their new cores\n");
 }
@@ -213,8 +203,27 @@ static bool earlier_shrink_settle(struct scale *scale) {
     return is_settled;
 }
 
+static bool memory_store(struct scale *scale) {
+    struct deployment sized = scale->call.deployment;
+    sized.memory_bytes = scale->memory_bytes;
+    return scale->memory_bytes == 0 || scale_store(scale, &sized);
+}
+
+/* Tells the running storage daemons their share of the memory (SCALE-3). */
+static void memory_announce(struct scale *scale) {
+    const struct deployment *deployment = &scale->call.deployment;
+    const struct admin request = {.command = ADMIN_LIMIT_MEMORY,
+                                  .number = process_row_bytes(deployment)};
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (nodes[i].role == ROLE_STORAGE && !deployment_node_is_removed(deployment, &nodes[i]))
+            (void)!request_command(deployment, &nodes[i], &request, &scale->arena);
+}
+
 static bool change_send(struct scale *scale) {
-    return scale_set_memory(scale) && scale_record_added(scale) && scale_start_nodes(scale) &&
+    if (!memory_store(scale) || !scale_record_added(scale)) return false;
+    memory_announce(scale);
+    return scale_start_nodes(scale) &&
            (scale->replicas == 0 || scale_command(scale, ADMIN_REPLICAS, scale->replicas)) &&
            scale_dismiss_surplus(scale);
 }
@@ -279,9 +288,8 @@ static bool scale_change(struct scale *scale) {
         return true;
     }
     fflush(stdout);
-    if (!scale_await(scale, is_finished) || !scale_forget_surplus(scale) ||
-        !scale_settle_memory(scale))
-        return false;
+    if (!scale_await(scale, is_finished) || !scale_forget_surplus(scale)) return false;
+    memory_announce(scale);
     deployment_print_sizes(deployment);
     notes_print(scale, &before);
     return true;

@@ -49,18 +49,6 @@ bool scale_surplus_is_gone(struct scale *scale);
  */
 bool scale_forget_surplus(struct scale *scale);
 
-/* ---- scale_memory.c ---- */
-
-/* Tells the running storage daemons their shares of the memory according to cluster.conf. */
-void scale_announce_shares(struct scale *scale);
-/* Limits the storage daemons whose share is smaller in `sized`. Returns NULL if all have agreed.
- * Otherwise it changes nothing, and returns the name of one that has not. */
-const char *scale_lower_shares(struct scale *scale, const struct deployment *sized);
-/* Carries out --memory. Returns false after a message. */
-bool scale_set_memory(struct scale *scale);
-/* Gives all storage daemons equal shares, if their rows allow it (SCALE-3). */
-bool scale_settle_memory(struct scale *scale);
-
 /* ---- scale_embedded.c ---- */
 
 /* Turns an embedded server into a controller, a storage daemon and a SQL daemon, and starts them.

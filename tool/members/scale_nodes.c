@@ -94,16 +94,6 @@ bool scale_record_added(struct scale *scale) {
     sized.storage = MAX(now->storage, scale->storage);
     sized.sql = MAX(now->sql, scale->sql);
     if (sized.storage == now->storage && sized.sql == now->sql) return true;
-    if (sized.storage > now->storage && sized.scaling.filled_storage == 0)
-        sized.scaling.filled_storage = now->storage;
-    const char *full = scale_lower_shares(scale, &sized);
-    if (full != NULL) {
-        log_error(
-            "%s is down, or has too many rows to share its memory with further daemons. Start "
-            "it, or give a larger --memory too.",
-            full);
-        return false;
-    }
     if (!ports_choose(&sized, now->sql) || !record_resize(scale, &sized) || !scale_look(scale))
         return false;
     struct buffer reused = buffer_of(&scale->arena);
@@ -169,17 +159,9 @@ static struct buffer surplus_numbers(struct scale *scale) {
 
 static bool surplus_mark(struct scale *scale, uint64_t storage_count, uint64_t sql_count) {
     struct deployment sized = scale->call.deployment;
-    const struct deployment_scaling before = sized.scaling;
     sized.scaling.surplus_storage = storage_count;
     sized.scaling.surplus_sql = sql_count;
-    /* The staying daemons may already have more rows than their earlier share holds (SCALE-3). */
-    const uint64_t staying = sized.storage - before.surplus_storage;
-    if (scale_lower_shares(scale, &sized) != NULL &&
-        (before.filled_storage == 0 || before.filled_storage > staying))
-        sized.scaling.filled_storage = staying;
-    if (!scale_store(scale, &sized)) return false;
-    if (storage_count != before.surplus_storage) scale_announce_shares(scale);
-    return true;
+    return scale_store(scale, &sized);
 }
 
 bool scale_dismiss_surplus(struct scale *scale) {
@@ -241,7 +223,6 @@ bool scale_forget_surplus(struct scale *scale) {
     sized.storage -= sized.scaling.surplus_storage;
     sized.sql -= sized.scaling.surplus_sql;
     sized.scaling.surplus_storage = sized.scaling.surplus_sql = 0;
-    if (sized.scaling.filled_storage >= sized.storage) sized.scaling.filled_storage = 0;
     if (!record_resize(scale, &sized) || !scale_store(scale, &sized)) return false;
     for (uint32_t i = 0; i < count; i++) {
         deployment_path(&sized, NULL, nodes[i].name, path);

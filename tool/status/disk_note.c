@@ -30,10 +30,14 @@ bool disk_note_is_full(const struct json *store) {
 
 bool disk_note_is_stalled(const struct json *store) { return json_get_flag(store, "disk_stalled"); }
 
+bool disk_note_is_damaged(const struct json *store) {
+    return json_get(store, "damaged_file_name") != NULL;
+}
+
 const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_stalled(store))
         return "has a stalled disk, which does not complete writes. Check that disk.";
-    if (json_get(store, "damaged_file_name") != NULL)
+    if (disk_note_is_damaged(store))
         return arena_printf(arena,
                             "has the damaged file %s, and is rebuilt once healthy replicas have "
                             "all its shards. See docs/operating/disks.md.",
@@ -41,5 +45,8 @@ const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_full(store))
         return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
                "delete rows or drop tables.";
-    return difference_note(store, arena);
+    const char *difference = difference_note(store, arena);
+    if (difference != NULL || !json_get_flag(store, "has_lasting_backlog")) return difference;
+    return "has slowed writers for minutes, because its disk does not keep up with them. See "
+           "docs/operating/disks.md.";
 }

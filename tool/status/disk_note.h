@@ -8,9 +8,10 @@
 /* Returns the most urgent note for the status of a store, or NULL if all is well or `store` is
  * NULL. The note continues a sentence that begins with the node's name. */
 const char *disk_note_of(const struct json *store, struct arena *arena);
-/* These return whether the store refuses writes for lack of space, and whether its disk has
- * stalled. `store` may be NULL. */
+/* These return whether the store refuses writes for lack of space, whether its disk has
+ * stalled, and whether it has found a damaged file. `store` may be NULL. */
 bool disk_note_is_full(const struct json *store);
 bool disk_note_is_stalled(const struct json *store);
+bool disk_note_is_damaged(const struct json *store);
 
 #endif

@@ -169,12 +169,11 @@ static void note_of_recovery(struct status_report *report, struct node_state *no
                   (double)node->cpu_us / 1e6);
         return;
     }
-    node_note(node, "is recovering %s, and has read %s of at most %s and %lu rows",
+    node_note(node, "is recovering %s, and has read %s of at most %s",
               node_store_number(node, "recovery_records") > 0 ? "by replaying its log"
                                                               : "its rows from the disk",
               size_text(&report->arena, node_store_number(node, "recovery_read_bytes")),
-              size_text(&report->arena, node_store_number(node, "recovery_file_bytes")),
-              (unsigned long)node_store_number(node, "recovery_loaded_rows"));
+              size_text(&report->arena, node_store_number(node, "recovery_file_bytes")));
 }
 
 /* Sets the note that explains why a running daemon does not serve yet. */

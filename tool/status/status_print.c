@@ -66,7 +66,7 @@ static void in_doubt_print(const struct json *shard) {
 
 /* ---- tables ---- */
 
-enum { CELLS_MAX = 8 };
+enum { CELLS_MAX = 10 };
 
 struct text_table {
     const char *cells[1 + REPORT_NODES_MAX][CELLS_MAX];
@@ -179,34 +179,43 @@ bool node_lag(const struct status_report *report, const struct node_state *node,
     return true;
 }
 
+/* Rounds down, so that only a daemon without any miss shows 100%. */
+static const char *hit_rate_text(struct arena *arena, const struct node_state *node) {
+    const uint64_t hits = node_cache_number(node, "hits");
+    const uint64_t total = hits + node_cache_number(node, "misses");
+    if (total == 0) return "-";
+    const uint64_t permille = hits * 1000 / total;
+    return arena_printf(arena, "%.1f%%", (double)permille / 10);
+}
+
 static void usage_add(struct status_report *report, const struct node_state *node,
                       struct text_table *table) {
     struct arena *arena = &report->arena;
-    const char *cells[CELLS_MAX] = {node->name, "-", "-", "-", "-", "-", "-", "-"};
+    const char *cells[CELLS_MAX] = {node->name, "-", "-", "-", "-", "-", "-", "-", "-", "-"};
     const char *free_text = size_text(arena, node_number(node, "disk_free_bytes"));
     uint64_t lag;
     if (node_lag(report, node, &lag)) cells[2] = number_text(arena, lag);
-    cells[4] = size_text(arena, node_number(node, "resident_bytes"));
-    cells[5] = arena_printf(arena, "%s free", free_text);
-    cells[6] = duration_text(arena, node_number(node, "uptime_seconds"));
-    cells[7] = report_text(report, json_get(node->reply, "version"));
+    cells[5] = size_text(arena, node_number(node, "resident_bytes"));
+    cells[6] = arena_printf(arena, "%s free", free_text);
+    cells[8] = duration_text(arena, node_number(node, "uptime_seconds"));
+    cells[9] = report_text(report, json_get(node->reply, "version"));
     if (json_get(node->reply, "store") != NULL) {
-        uint64_t disk_bytes = node_store_number(node, "redo_bytes") +
-                              node_store_number(node, "checkpoint_bytes") +
-                              node_store_number(node, "sorted_bytes");
         cells[1] = number_text(arena, node_row_count(node));
         cells[3] = arena_printf(arena, "%s of %s",
                                 size_text(arena, node_store_number(node, "memory_used")),
-                                size_text(arena, node_store_number(node, "memory_bytes")));
-        cells[5] = arena_printf(arena, "%s, %s free", size_text(arena, disk_bytes), free_text);
+                                size_text(arena, node_cache_number(node, "limit_bytes")));
+        cells[4] = hit_rate_text(arena, node);
+        cells[6] =
+            arena_printf(arena, "%s, %s free", size_text(arena, node_disk_bytes(node)), free_text);
+        cells[7] = size_text(arena, node_store_number(node, "compaction_backlog_bytes"));
     }
     table_add(table, cells);
 }
 
 static void usage_print(struct status_report *report) {
     struct text_table *table = arena_new(&report->arena, struct text_table);
-    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROWS", "LAG", "ROW MEMORY", "RESIDENT",
-                                               "DISK", "UPTIME", "VERSION"});
+    table_add(table, (const char *[CELLS_MAX]){"NODE", "ROWS", "LAG", "ROW CACHE", "HITS",
+                                               "RESIDENT", "DISK", "BACKLOG", "UPTIME", "VERSION"});
     for (uint32_t i = 0; i < report->count; i++)
         if (report->nodes[i].reply != NULL) usage_add(report, &report->nodes[i], table);
     if (table->row_count > 1) table_print(table);

@@ -80,6 +80,10 @@ const struct node_state *report_controller(const struct status_report *report);
 uint64_t node_number(const struct node_state *node, const char *key);
 uint64_t node_store_number(const struct node_state *node, const char *key);
 uint64_t node_row_count(const struct node_state *node);
+/* Returns a figure of a storage daemon's row cache, or 0. */
+uint64_t node_cache_number(const struct node_state *node, const char *key);
+/* Returns the size of a storage daemon's sorted files, redo log and newest checkpoint. */
+uint64_t node_disk_bytes(const struct node_state *node);
 /* Returns the node's own description of its replica of a configured shard. The node may be NULL,
  * and so may the result. */
 const struct json *node_replica(const struct node_state *node, const struct json *shard);

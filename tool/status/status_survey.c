@@ -67,6 +67,15 @@ uint64_t node_store_number(const struct node_state *node, const char *key) {
     return json_get_number(json_get(node->reply, "store"), key);
 }
 
+uint64_t node_cache_number(const struct node_state *node, const char *key) {
+    return json_get_number(json_get(json_get(node->reply, "store"), "row_cache"), key);
+}
+
+uint64_t node_disk_bytes(const struct node_state *node) {
+    return node_store_number(node, "sorted_bytes") + node_store_number(node, "redo_bytes") +
+           node_store_number(node, "checkpoint_bytes");
+}
+
 uint64_t node_row_count(const struct node_state *node) {
     const struct json *replicas = json_get(json_get(node->reply, "store"), "shards");
     uint64_t count = 0;

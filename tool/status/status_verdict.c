@@ -13,7 +13,7 @@
 #include "tool/status/etcd_note.h"
 #include "tool/status/status_report.h"
 
-enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 89, DISK_FREE_BYTES_MIN = 1 << 20 };
+enum { NAMES_MAX = 3, MEMORY_FULL_PERCENT = 95, DISK_FREE_BYTES_MIN = 1 << 20 };
 
 enum problem {
     PROBLEM_DISK_FULL,
@@ -54,8 +54,9 @@ static const struct {
                          "check the network path between the controller and"},
     [PROBLEM_STOPPING] = {"is stopping", "are stopping", NULL, "end the open transactions of"},
     [PROBLEM_NOT_READY] = {"is not ready yet", "are not ready yet", "logs", "follow the log of"},
-    [PROBLEM_MEMORY_FULL] = {"has no memory left for new rows", "have no memory left for new rows",
-                             NULL, "delete rows, or raise --memory and restart"},
+    [PROBLEM_MEMORY_FULL] =
+        {"has no memory left for pinned tables", "have no memory left for pinned tables", NULL,
+         "delete rows of tables with STORAGE MEMORY, or raise --memory and restart"},
     [PROBLEM_CONNECTIONS_FULL] = {"has reached max_connections", "have reached max_connections",
                                   NULL, "raise max_connections, or KILL connections of"},
     [PROBLEM_UNSUPERVISED] = {"has no supervisor", "have no supervisor", "start", "supervise"},
@@ -123,9 +124,9 @@ static enum problem problem_of(const struct status_report *report, const struct 
     if (strcmp(node->state, "cut-off") == 0) return PROBLEM_CUT_OFF;
     if (strcmp(node->state, "stopping") == 0) return PROBLEM_STOPPING;
     if (!node_is_serving(node) && strcmp(node->state, "spare") != 0) return PROBLEM_NOT_READY;
-    /* Writes fail at 90%, so the memory in use stays just below that. */
-    if (node_store_number(node, "memory_used") >
-        node_store_number(node, "memory_bytes") / 100 * MEMORY_FULL_PERCENT)
+    /* A refused statement is undone, so the pinned rows stay a little below their limit. */
+    if (node_cache_number(node, "pinned_bytes") >
+        node_cache_number(node, "pinned_limit_bytes") / 100 * MEMORY_FULL_PERCENT)
         return PROBLEM_MEMORY_FULL;
     if (node_refuses_clients(report, node)) return PROBLEM_CONNECTIONS_FULL;
     if (!node->is_remote && node->supervisor.pid == 0) return PROBLEM_UNSUPERVISED;

@@ -224,7 +224,8 @@ static enum status memory_emit(struct info_row *row, const struct survey *survey
         garbage.u += json_get_number(&replicas->items[i], "garbage_bytes");
     const struct memory_area areas[] = {
         {"process", json_get(process, "resident_bytes"), NULL},
-        {"rows", json_get(store, "memory_used"), json_get(store, "memory_bytes")},
+        {"rows", json_get(store, "memory_used"),
+         json_get(json_get(store, "row_cache"), "limit_bytes")},
         {"old versions", store == NULL ? NULL : &garbage, NULL},
         {"row cache", json_get(client, "row_cache_bytes"), NULL},
         {"table copies", json_get(client, "table_copy_bytes"), NULL}};

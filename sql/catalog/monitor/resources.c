@@ -220,19 +220,28 @@ static enum status variable_emit(struct info_row *row, const char *name, uint64_
     return info_emit(row);
 }
 
+struct row_reads {
+    uint64_t hit_count, miss_count;
+};
+
 /* Adds a storage daemon's figures. Returns false if it has not reported them. */
-static bool row_memory_add(struct row_memory *sum, struct slice report, struct arena *arena) {
+static bool row_memory_add(struct row_memory *sum, struct row_reads *reads, struct slice report,
+                           struct arena *arena) {
     struct json_reading reading = {0};
     struct json reply;
     if (json_read(report, arena, &reading, &reply) != STATUS_OK) return false;
     sum->used_bytes += json_get_number(json_get(&reply, "store"), "memory_used");
-    sum->limit_bytes += json_get_number(json_get(&reply, "store"), "memory_bytes");
+    const struct json *cache = json_get(json_get(&reply, "store"), "row_cache");
+    sum->limit_bytes += json_get_number(cache, "limit_bytes");
+    reads->hit_count += json_get_number(cache, "hits");
+    reads->miss_count += json_get_number(cache, "misses");
     return true;
 }
 
 /* Updates server->row_memory. Returns CANCELLED, or UNAVAILABLE if a live storage daemon is silent
  * or none is live. The old figures then stay, because a partial sum would look like a fact. */
-static enum status row_memory_refresh(struct session *session) {
+static enum status row_memory_refresh(struct session *session, struct row_reads *reads_out) {
+    *reads_out = (struct row_reads){0};
     struct row_memory sum = {.asked_us = session->waiter->now_us};
     struct node_statuses statuses;
     struct arena arena;
@@ -242,7 +251,7 @@ static enum status row_memory_refresh(struct session *session) {
                                                SURVEY_STORAGE, &arena, &statuses);
     for (uint32_t i = 0; status == STATUS_OK && i < statuses.configuration->node_count; i++)
         if (node_status_is_wanted(&statuses.configuration->nodes[i], SURVEY_STORAGE) &&
-            !row_memory_add(&sum, statuses.texts[i], &arena))
+            !row_memory_add(&sum, reads_out, statuses.texts[i], &arena))
             status = STATUS_UNAVAILABLE;
     arena_close(&arena);
     if (status != STATUS_CANCELLED) session->server->row_memory.asked_us = sum.asked_us;
@@ -258,7 +267,8 @@ enum status resources_read_variable(struct session *session, enum ast_scope scop
     const struct row_memory *memory = &session->server->row_memory;
     const bool is_recent =
         memory->asked_us != 0 && session->waiter->now_us < memory->asked_us + LIMIT_KEEP_US;
-    if (!is_recent && row_memory_refresh(session) == STATUS_CANCELLED)
+    struct row_reads reads;
+    if (!is_recent && row_memory_refresh(session, &reads) == STATUS_CANCELLED)
         return diagnostics_status(session->frame->diagnostics, STATUS_CANCELLED);
     *value_out = settings_read(session, scope, variable);
     value_out->u = memory->limit_bytes / PAGE_BYTES * PAGE_BYTES;
@@ -269,15 +279,19 @@ enum status resources_read_variable(struct session *session, enum ast_scope scop
  * While it is unknown the rows are left out, so that SHOW STATUS works in any outage. */
 static enum status pool_emit(struct info_row *row, enum storage_health health) {
     static const char *const names[] = {
-        "Innodb_buffer_pool_bytes_data", "Innodb_buffer_pool_pages_data",
-        "Innodb_buffer_pool_pages_free", "Innodb_buffer_pool_pages_total"};
+        "Innodb_buffer_pool_bytes_data",    "Innodb_buffer_pool_pages_data",
+        "Innodb_buffer_pool_pages_free",    "Innodb_buffer_pool_pages_total",
+        "Innodb_buffer_pool_read_requests", "Innodb_buffer_pool_reads"};
     struct session *session = row->session;
     bool is_wanted = false;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) is_wanted |= info_wants_name(row, names[i]);
     if (!is_wanted) return STATUS_OK;
     const bool may_skip =
         health == STORAGE_IS_SILENT && session->server->row_memory.limit_bytes > 0;
-    enum status status = may_skip ? STATUS_UNAVAILABLE : row_memory_refresh(session);
+    struct row_reads reads = {0};
+    enum status status = may_skip ? STATUS_UNAVAILABLE : row_memory_refresh(session, &reads);
+    /* The counters of reads come last, and are left out unless they are current. */
+    const size_t count = ARRAY_COUNT(names) - (status == STATUS_OK ? 0 : 2);
     if (status == STATUS_CANCELLED) return diagnostics_status(session->frame->diagnostics, status);
     const uint64_t used_bytes = session->server->row_memory.used_bytes;
     const uint64_t limit_bytes = session->server->row_memory.limit_bytes;
@@ -290,16 +304,17 @@ static enum status pool_emit(struct info_row *row, enum storage_health health) {
     if (limit_bytes == 0) return status;
     const uint64_t total = limit_bytes / PAGE_BYTES;
     const uint64_t used = MIN(total, (used_bytes + PAGE_BYTES - 1) / PAGE_BYTES);
-    const uint64_t numbers[ARRAY_COUNT(names)] = {used_bytes, used, total - used, total};
-    for (size_t i = 0; i < ARRAY_COUNT(names) && status == STATUS_OK; i++)
+    const uint64_t numbers[ARRAY_COUNT(names)] = {
+        used_bytes,      used, total - used, total, reads.hit_count + reads.miss_count,
+        reads.miss_count};
+    for (size_t i = 0; i < count && status == STATUS_OK; i++)
         status = variable_emit(row, names[i], numbers[i]);
     return status;
 }
 
 enum status resources_emit_status(struct info_row *row, enum storage_health health) {
-    /* No page of rows is ever read from a disk or written back, and no table uses the key cache. */
+    /* Eviction writes nothing back, and no table uses the key cache. */
     static const char *const zeros[] = {"Innodb_buffer_pool_pages_dirty",
-                                        "Innodb_buffer_pool_reads",
                                         "Key_blocks_not_flushed",
                                         "Key_blocks_used",
                                         "Key_read_requests",

@@ -190,7 +190,7 @@ static double cost_per_outer_row(struct planner *planner, const struct grouping 
         want.conjuncts[want.conjunct_count++] = plan_merged_expr(planner, select->where[i]);
     const struct access_path *path = plan_path_best(planner, &want);
     bool is_gathered = rule_is_on(planner, RULE_GATHERED_KEYS) && plan_path_is_gathered(path);
-    double cost = is_gathered ? COST_RUN + COST_KEY + path->rows : COST_REQUEST;
+    double cost = is_gathered ? COST_RUN + COST_KEY + cost_read(path, path->rows) : COST_REQUEST;
     plan_release(planner, &mark);
     return cost;
 }

@@ -196,8 +196,9 @@ static bool is_temporary(const struct session *session, enum status status) {
     enum status cause = status == STATUS_INVALID ? diagnostics->cause : status;
     return session->must_close || number == ER_LOCK_DEADLOCK || number == ER_LOCK_WAIT_TIMEOUT ||
            number == ER_QUERY_INTERRUPTED || number == ER_TABLE_DEF_CHANGED ||
-           cause == STATUS_DISK_FULL || cause == STATUS_UNAVAILABLE || cause == STATUS_TIMEOUT ||
-           cause == STATUS_BUSY || cause == STATUS_UNKNOWN_OUTCOME || cause == STATUS_OLD_SCHEMA;
+           cause == STATUS_DISK_FULL || cause == STATUS_DAMAGED || cause == STATUS_UNAVAILABLE ||
+           cause == STATUS_TIMEOUT || cause == STATUS_BUSY || cause == STATUS_UNKNOWN_OUTCOME ||
+           cause == STATUS_OLD_SCHEMA;
 }
 
 static enum ending on_local_failure(struct follower *follower, enum status status) {

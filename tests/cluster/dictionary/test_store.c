@@ -283,7 +283,7 @@ Test(dictionary_store, a_repeated_request_in_doubt_is_not_called_failed) {
 
 Test(dictionary_store, a_full_shard_refuses_growth_but_takes_a_drop) {
     struct test_cluster *world = world_open(&single);
-    cr_assert_eq(put_now(world, "v", 30 * MIB), STATUS_OK);
+    cr_assert_eq(put_now(world, "v", 15 * MIB), STATUS_OK);
     cr_assert_eq(put_now(world, "w", 20 * MIB), STATUS_FULL);
     cr_assert_eq(history_count(world), 1);
     cr_assert_eq(put_now(world, "v", 0), STATUS_OK);

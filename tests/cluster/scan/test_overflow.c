@@ -117,9 +117,11 @@ static void expect_long_rows(struct test_cluster *test_cluster, uint64_t count) 
             continue;
         for (uint32_t at = 0; inspect_shard_at(test_cluster->nodes[i].store, at, &scratch, &shard);
              at++) {
-            cr_assert_eq(shard.part_count, shard.found_part_count);
-            cr_assert_eq(shard.named_part_count, shard.found_part_count);
-            parts += shard.part_count;
+            struct inspect_contents rows;
+            cr_assert(inspect_contents_at(test_cluster->nodes[i].store, at, NULL, &scratch, &rows));
+            cr_assert_eq(rows.part_count, rows.found_part_count);
+            cr_assert_eq(rows.named_part_count, rows.found_part_count);
+            parts += rows.part_count;
         }
         cr_assert_eq(parts, count * PARTS_A_ROW);
     }

@@ -111,14 +111,15 @@ def test_health_and_history_show_the_cluster_and_its_load(cluster, console):
         cluster.mysql("SELECT 1; SELECT missing", "--force", check=False)
         history = console.ok("/api/history")
         assert len({len(series) for series in history.values()}) == 1
-        return all(history[name][-1] for name in ("statements", "errors", "p99_us", "memory_used"))
+        return all(history[name][-1] for name in ("statements", "errors", "p99_us", "memory_used", "disk_used"))
 
     assert wait_until(has_load)
     health = console.health()
     nodes = {node["name"]: node for node in health["nodes"]}
     assert (health["health"], health["reason"], health["is_reduced"]) == ("healthy", "all rows have 2 copies", False)
     assert sorted(nodes) == ["meta1", "sql1", "sql2", "store1", "store2"]
-    assert {"version", "uptime_seconds", "cpu_percent", "memory_used", "disk_free_bytes", "rows", "lag"} <= set(nodes["store1"])
+    assert {"version", "uptime_seconds", "cpu_percent", "memory_used", "row_cache", "disk_free_bytes", "compaction_backlog_bytes",
+            "rows", "lag"} <= set(nodes["store1"])
     assert [shard["copies"] for shard in health["shards"]] == [2] * 4
     assert sorted(nodes["store1"]["primary_of"] + nodes["store2"]["primary_of"]) == [shard["shard"] for shard in health["shards"]]
 

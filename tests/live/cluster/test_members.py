@@ -6,7 +6,6 @@ import contextlib
 import glob
 import os
 import subprocess
-import time
 
 import pytest
 
@@ -114,21 +113,17 @@ def test_a_running_and_a_dead_host_leave(check):
         run(cluster, "recover", saying="No acknowledged commit is lost")
 
 
-def test_replicas_spread_to_a_new_host_whose_memory_then_limits_the_rows():
+def test_replicas_spread_to_a_new_host_with_less_memory_than_the_rows():
     with Cluster("--memory", "768M") as cluster:
         cluster.tool("scale", "--pause")
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
         insert = "INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";"
         cluster.mysql(insert * 30)
-        time.sleep(1)  # The controller learns the size of the rows from the next heartbeat.
-        with newcomer(cluster, 3, "small", "32M"):
-            refused(cluster, "replicas", "3", saying="the spare store3 has too little memory")
-            with newcomer(cluster, 4, "other", "64M") as daemon:
-                assert wait_until(lambda: groups(cluster)["store4"] == 1 and len(holders(cluster)) == 1, 120)
-                assert groups(cluster)["store3"] == 0
-                assert "1114" in cluster.mysql(insert * 60, check=False)
-                run(cluster, "replicas", "2", saying="all rows have 2 copies")
-                assert daemon.poll() is None
+        with newcomer(cluster, 3, "small", "32M") as daemon:
+            assert wait_until(lambda: groups(cluster)["store3"] == 1 and len(holders(cluster)) == 1, 120)
+            cluster.mysql(insert * 30)
+            run(cluster, "replicas", "2", saying="all rows have 2 copies")
+            assert daemon.poll() is None
 
 
 def test_the_last_copy_does_not_leave():
@@ -144,20 +139,17 @@ def test_the_last_copy_does_not_leave():
 
 
 @pytest.mark.slow
-def test_a_host_leaves_without_a_replacement_only_if_the_rows_fit():
+def test_a_host_leaves_without_a_replacement_although_the_rows_exceed_the_memory():
     with Cluster("--storage", "2", "--replicas", "1", "--hosts", "2", "--memory", "128M") as cluster:
         cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, v TEXT) SHARD_RUN_LENGTH = 1")
         memory = cluster.status()[1]["detail"]["store"]["memory_bytes"]
         cluster.mysql(("INSERT INTO d.t (v) VALUES " + ", ".join(["(REPEAT('x', 8000))"] * 125) + ";") * (memory // 10**6))
-        time.sleep(1)  # The controller learns the size of the rows from the next heartbeat.
-        refused(cluster, "leave", "host2", saying="have room for only")
-        cluster.mysql("DELETE FROM d.t WHERE id > 500")
         cluster.tool("scale", "--pause")
         refused(cluster, "leave", "host2", saying="tessera scale --resume")
         cluster.tool("scale", "--resume")
         assert wait_until(lambda: "host2 has left" in cluster.tool("leave", "host2", check=False), 60)
         assert groups(cluster) == {"store1": 1}
-        assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == "500\n"
+        assert cluster.mysql("SELECT COUNT(*) FROM d.t", "-N") == f"{125 * (memory // 10**6)}\n"
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ import pymysql
 import pytest
 from cluster.test_join import Machine
 from live import EMBEDDED, TOOL, Cluster, wait_until
-from queries import error_of, run
+from queries import run
 
 ROW_COUNT = 4096
 NUMBERS = ("CREATE DATABASE s; USE s; CREATE TABLE n (i INT PRIMARY KEY);"
@@ -172,23 +172,24 @@ def test_a_backup_that_blocks_a_move_is_named():
 
 
 @pytest.mark.slow
-def test_a_daemon_admits_only_the_rows_that_its_next_start_can_recover():
-    with Cluster("--memory", "256M", "--durability", "replicated") as cluster:
-        cluster.mysql(NUMBERS + "CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMBLOB); CREATE USER guest; GRANT ALL ON s.* TO guest")
-        assert "store3 is a spare" in cluster.tool("scale", "--storage", "3", "--memory", "300M")
-        with guest(cluster) as connection:
-            count = 0
-            while (error := error_of(connection, f"INSERT INTO big VALUES ({count}, REPEAT('x', 500000))")) is None:
-                count += 1
-        assert error == 1114
-        assert "too many rows" in cluster.tool("scale", "--memory", "200M", check=False)
+def test_a_smaller_share_of_memory_applies_at_once():
+    def resident_bytes():
+        return max(node["detail"]["resident_bytes"] for node in cluster.status() if node["role"] == "storage")
+
+    count = 250
+    with Cluster("--memory", "512M", "--durability", "replicated") as cluster:
+        cluster.mysql(NUMBERS + "CREATE TABLE big (id INT PRIMARY KEY, body MEDIUMBLOB)")
+        cluster.mysql("".join(f"INSERT INTO s.big VALUES ({i}, REPEAT('x', 500000));" for i in range(count)))
+        before = resident_bytes()
+        cluster.tool("scale", "--memory", "256M")
+        assert wait_until(lambda: resident_bytes() < before - (50 << 20)), (before, resident_bytes())
         cluster.tool("down")
         cluster.up()
         assert cluster.mysql("SELECT COUNT(*) FROM s.big", "-N") == f"{count}\n"
 
 
 @pytest.mark.slow
-def test_rows_that_outgrow_the_plan_stay_where_they_have_room():
+def test_a_host_takes_more_rows_than_its_memory_holds():
     def rebalancing():
         return next(node for node in cluster.status() if node["name"] == "meta1")["detail"]["meta"]["rebalancing"]
 
@@ -205,7 +206,7 @@ def test_rows_that_outgrow_the_plan_stay_where_they_have_room():
                 cluster.mysql(f"INSERT INTO s.b SELECT {first} + a.i * 64 + b.i, REPEAT('x', 4000) FROM s.n a, s.n b")
         assert wait_until(lambda: rebalancing()["is_complete"], 120), rebalancing()
         old, new = rows_by_daemon(cluster)
-        assert old > 1.2 * new > 0
+        assert new > 0.6 * old > 0
         assert cluster.mysql("SELECT COUNT(*) FROM s.b", "-N") == f"{16 * ROW_COUNT}\n"
 
 

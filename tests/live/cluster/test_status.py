@@ -92,10 +92,10 @@ def test_a_replica_that_cannot_rejoin_shows_its_lag(cluster):
 
 def test_full_memory_degrades_the_cluster():
     with Cluster("--embedded", "--memory", "128M") as small:
-        small.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, b BLOB) SHARD_RUN_LENGTH = 1")
+        small.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT AUTO_INCREMENT PRIMARY KEY, b BLOB) STORAGE MEMORY")
         fill = "INSERT INTO d.t (b) VALUES " + ", ".join(["(REPEAT('x', 7000))"] * 30) + ";"
         assert "1114" in small.mysql(fill * 1000, check=False)
-        becomes(("--data", small.data), DEGRADED, "The cluster is degraded: sql1 has no memory left for new rows")
+        becomes(("--data", small.data), DEGRADED, "The cluster is degraded: sql1 has no memory left for pinned tables")
 
 
 @pytest.fixture

@@ -111,8 +111,8 @@ def execution(statement, values):
 class WatchedCluster:
     """A cluster that can be replaced by a new one after a daemon has crashed."""
 
-    def __init__(self, *layout, build=SANITIZED):
-        self.layout, self.build, self.cluster, self.ends = layout, build, None, 0
+    def __init__(self, *layout, build=SANITIZED, eviction=None):
+        self.layout, self.build, self.eviction, self.cluster, self.ends = layout, build, eviction, None, 0
 
     def __enter__(self):
         if not os.path.exists(os.path.join(self.build, "bin", "tessera")):
@@ -125,7 +125,7 @@ class WatchedCluster:
         self.stop()
 
     def start(self):
-        self.cluster = live.Cluster(*self.layout, build=self.build).__enter__()
+        self.cluster = live.Cluster(*self.layout, build=self.build, eviction=self.eviction).__enter__()
         self.nodes = {node: self.cluster.pid(node) for node in self.cluster.nodes()}
 
     def stop(self):

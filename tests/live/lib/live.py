@@ -79,23 +79,26 @@ class Cluster:
 
     The defaults do not depend on the machine: two storage daemons, one SQL daemon, and one shard
     for each replica of a group, so that every storage daemon is a primary.
+
+    With eviction="always" or "random", rows leave memory although it is not short.
     """
 
     running = []  # conftest.py shows the logs of these clusters when a test fails.
 
-    def __init__(self, *options, build=None):
+    def __init__(self, *options, build=None, eviction=None):
         if "--embedded" not in options:
             replicas = options[options.index("--replicas") + 1] if "--replicas" in options else "2"
             options = ("--storage", "2", "--sql", "1", "--shards", replicas, *options)
         self.options, self.directory, self.port = options, tempfile.mkdtemp(prefix="tessera-live-"), free_port()
         self.data = os.path.join(self.directory, "data")
         self.build = build or BUILD
+        self.environment = {"TESSERA_TEST_EVICTION": eviction} if eviction else {}
 
     def tool(self, *arguments, check=True, timeout=120):
         """Runs a `tessera` command on this cluster and returns its output. No verdict of `status` is a failure."""
         command = [os.path.join(self.build, "bin", "tessera"), *arguments, "--data", self.data]
         run = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                             timeout=timeout, stdin=subprocess.DEVNULL)
+                             timeout=timeout, stdin=subprocess.DEVNULL, env={**os.environ, **self.environment})
         if check and not (arguments[0] == "status" and run.returncode in VERDICTS):
             run.check_returncode()
         return run.stdout
@@ -113,6 +116,13 @@ class Cluster:
 
     def pid(self, node):
         return int(self.tool("pid", node).strip())
+
+    def kill(self):
+        """Kills all processes. The supervisors go first, so that they restart nothing."""
+        for name in ("supervisor", "pid"):
+            for path in glob.glob(f"{self.data}/*/{name}"):
+                with contextlib.suppress(ProcessLookupError), open(path) as file:
+                    os.kill(int(file.read().split()[0]), signal.SIGKILL)
 
     def restart(self):
         """Kills every daemon with SIGKILL, whatever its state, and starts the cluster again from
@@ -235,6 +245,11 @@ def tmp_table_size(number):
     """Returns a SET statement that gives every third generated case so little memory that its
     sorts, joins and groups spill to files."""
     return f"SET tmp_table_size = {1024 if number % 3 == 2 else 'DEFAULT'}"
+
+
+def eviction_of(seed):
+    """Returns the eviction mode for a run of generated tests. Half of the seeds have one."""
+    return os.environ.get("TESSERA_TEST_EVICTION") or (None, None, "always", "random")[seed % 4]
 
 
 def wait_until(condition, seconds=30):

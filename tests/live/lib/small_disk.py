@@ -1,4 +1,4 @@
-"""Small private file systems that a test can fill or stall. They need root.
+"""Small private file systems that a test can fill, stall or cut off from power. They need root.
 
 The test's process enters a mount namespace of its own, so the mounts are invisible to other
 processes and end with the test.
@@ -6,16 +6,19 @@ processes and end with the test.
 import contextlib
 import ctypes
 import errno
+import fcntl
 import os
 import shutil
+import struct
 import subprocess
 import tempfile
 
 import pytest
 
-from live import output_of
+from live import output_of, wait_until
 
 CLONE_NEWNS = 0x20000
+EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH = 0x8004587D, 2
 # The helper thaws the file system when its input ends, and so also when the test is killed.
 FREEZE = 'trap "" INT TERM; fsfreeze --freeze "$0" && echo frozen && read line; fsfreeze --unfreeze "$0"'
 
@@ -29,8 +32,8 @@ def enter_mount_namespace():
 class SmallDisk:
     """`with SmallDisk(kind, MiB) as disk:` mounts an empty "tmpfs" or "ext4" at disk.path."""
 
-    def __init__(self, kind, mebibytes):
-        self.kind, self.mebibytes, self.mounts = kind, mebibytes, []
+    def __init__(self, kind, mebibytes, in_memory=True):
+        self.kind, self.mebibytes, self.in_memory, self.mounts = kind, mebibytes, in_memory, []
 
     def __enter__(self):
         enter_mount_namespace()
@@ -39,11 +42,11 @@ class SmallDisk:
         os.mkdir(self.path)
         source = ["-t", "tmpfs", "-o", f"size={self.mebibytes}m,mode=755", "none"]
         if self.kind == "ext4":
-            # The image lies in memory, so that the machine's own disk cannot make it slow.
-            self.mount(["-t", "tmpfs", "-o", "mode=755", "none"], self.path)
-            image = os.path.join(self.path, "image")
-            output_of(["/usr/sbin/mkfs.ext4", "-q", "-m0", "-b4096", image, f"{self.mebibytes}M"])
-            source = ["-o", "loop", image]
+            if self.in_memory:  # The machine's own disk then cannot make the image slow.
+                self.mount(["-t", "tmpfs", "-o", "mode=755", "none"], self.path)
+            self.image = os.path.join(self.path, "image")
+            output_of(["/usr/sbin/mkfs.ext4", "-q", "-m0", "-b4096", self.image, f"{self.mebibytes}M"])
+            source = ["-o", "loop", self.image]
         try:
             self.mount(source, self.path)
         except AssertionError as error:
@@ -79,6 +82,17 @@ class SmallDisk:
 
     def empty(self):
         os.remove(os.path.join(self.path, "filler"))
+
+    def lose_power(self):
+        """Discards all that this ext4 file system has not written yet, and mounts it again. Kill its users first."""
+        descriptor = os.open(self.path, os.O_RDONLY)
+        try:
+            assert os.fstat(descriptor).st_dev != os.stat(self.directory).st_dev, "this is the machine's own file system"
+            fcntl.ioctl(descriptor, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
+        finally:
+            os.close(descriptor)
+        assert wait_until(lambda: subprocess.run(["umount", self.path], capture_output=True).returncode == 0), "the disk is in use"
+        output_of(["mount", "-o", "loop", self.image, self.path])
 
     @contextlib.contextmanager
     def stalled(self):

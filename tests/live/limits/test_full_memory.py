@@ -1,63 +1,89 @@
-"""Tests a server whose row memory is full.
+"""Tests a server whose rows exceed its memory.
 
-A write that needs more memory must fail with ER_RECORD_FILE_FULL (1114). Reads and deletes must
-still work, and a restart must recover all rows within the same memory.
+Only an oversized transaction and a table with STORAGE MEMORY get ER_RECORD_FILE_FULL (1114), and
+neither may stop the other clients.
 """
 import pymysql
 import pytest
-from commands import at, attempt, sql, sql_error
-from live import EMBEDDED, Cluster, Stopwatch, promptly
+from live import EMBEDDED, Cluster, wait_until
 
-ER_RECORD_FILE_FULL, ER_KEY_DOES_NOT_EXIST = 1114, 1176
-GROW = "INSERT INTO d.t (b, c) SELECT CONCAT(RAND(), REPEAT('x', 60)), a FROM d.t LIMIT 60000"
-COUNT = "SELECT COUNT(*) FROM d.t"
+ER_RECORD_FILE_FULL = 1114
+COLUMNS = "(a INT AUTO_INCREMENT PRIMARY KEY, b LONGBLOB, c DOUBLE, KEY (c))"
 
 
-def test_a_full_server_refuses_writes_and_recovers(check):
-    with Cluster(*EMBEDDED, "--memory", "128M") as cluster:
-        port = cluster.port
-        sql(port, "CREATE DATABASE d; CREATE TABLE d.t (a INT AUTO_INCREMENT PRIMARY KEY, b VARCHAR(100), c INT);"
-                  "INSERT INTO d.t (b) VALUES ('first')")
-        error = next(filter(None, (sql_error(port, GROW) for _ in range(60))), None)
-        check("rows that do not fit are refused", error == ER_RECORD_FILE_FULL, error)
-        refusal = attempt("mariadb", *at(port), input=f"BEGIN; {GROW}; {GROW}").stdout
-        check("the error names the node", "The memory of store" in refusal, refusal)
-        count = int(sql(port, COUNT))
-        check("reads still work", sql(port, "SELECT b FROM d.t WHERE a = 1") == "first")
+class Server:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", database="d", autocommit=True).cursor()
 
-        watch = Stopwatch()
-        error = sql_error(port, "CREATE INDEX wide ON d.t (b)")
-        check("an index that does not fit is refused promptly", error == ER_RECORD_FILE_FULL and watch.seconds() < 20, error)
-        check("the refused index is gone", sql_error(port, f"{COUNT} FORCE INDEX (wide)") == ER_KEY_DOES_NOT_EXIST)
+    def __call__(self, text):
+        self.cursor.execute(text)
+        return (self.cursor.fetchone() or [None])[-1]
 
-        check("DELETE still works", sql_error(port, "DELETE FROM d.t WHERE a > 1 AND a < 50000") is None)
-        # The garbage collector frees the memory some time after the DELETE.
-        check("DELETE makes room", promptly(lambda: sql_error(port, "INSERT INTO d.t (b) VALUES ('again')") is None, 5))
-        rest = int(sql(port, COUNT))
-        check("the deleted rows are gone", rest < count, rest)
+    def insert(self, table, megabytes, size=4000):
+        rows = ", ".join([f"(REPEAT('x', {size}), RAND())"] * (500000 // size))
+        for _ in range(2 * megabytes):
+            self(f"INSERT INTO {table} (b, c) VALUES {rows}")
 
-        cluster.tool("kill", "sql1")
-        cluster.tool("start", "sql1")
-        check("a restart recovers all rows", int(sql(port, COUNT)) == rest)
+    def cache(self):
+        return self.cluster.status()[0]["detail"]["store"]["row_cache"]
+
+    def misses_of(self, table):
+        before = self.cache()["misses"]
+        self(f"SELECT SUM(LENGTH(b)) FROM {table}")
+        return self.cache()["misses"] - before
 
 
-def test_deleted_rows_make_room_for_rows_of_another_size(check):
-    with Cluster(*EMBEDDED, "--memory", "128M") as cluster:
-        cursor = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", autocommit=True).cursor()
-        cursor.execute("CREATE DATABASE d")
-        cursor.execute("CREATE TABLE d.t (a INT AUTO_INCREMENT PRIMARY KEY, b LONGBLOB, c DOUBLE, KEY (c))")
+@pytest.fixture
+def server():
+    with Cluster(*EMBEDDED, "--memory", "128M", "--durability", "replicated") as cluster:
+        cluster.mysql(f"CREATE DATABASE d; CREATE TABLE d.t {COLUMNS}")
+        yield Server(cluster)
 
-        def fill(size):
-            """Inserts rows until the first refusal, and returns the bytes of all values."""
-            rows = ", ".join([f"(REPEAT('x', {size}), RAND())"] * (400000 // size))
-            with pytest.raises(pymysql.Error, match=str(ER_RECORD_FILE_FULL)):
-                for _ in range(1000):
-                    cursor.execute(f"INSERT INTO d.t (b, c) VALUES {rows}")
-            cursor.execute("SELECT SUM(LENGTH(b)) FROM d.t")
-            return int(cursor.fetchone()[0])
 
-        first = fill(1000)
-        for size, kept in (2200, 10), (390000, 20):
-            cursor.execute(f"DELETE FROM d.t WHERE a % {kept} > 0")
-            total = fill(size)
-            check(f"rows of {size} bytes fill the memory again", total > 0.95 * first, (total, first))
+def test_rows_of_changing_sizes_exceed_the_memory(server):
+    for size in 2000, 5000, 250000:
+        server.insert("t", 50, size)
+    server("CREATE INDEX head ON t (b(10))")
+    with pytest.raises(pymysql.Error, match=str(ER_RECORD_FILE_FULL)):
+        server("ALTER TABLE t STORAGE MEMORY")
+    assert server.cluster.tool("status").startswith("The cluster is healthy")
+    server.cluster.tool("kill", "sql1")
+    server.cluster.tool("start", "sql1")
+    assert Server(server.cluster)("SELECT SUM(LENGTH(b)) FROM t") == 150000000
+
+
+def test_an_oversized_transaction_fails_alone(server):
+    server("BEGIN")
+    with pytest.raises(pymysql.Error, match=f"{ER_RECORD_FILE_FULL}.*The memory of store.*split the transaction"):
+        server.insert("t", 100)
+    other = Server(server.cluster)
+    for _ in range(500):
+        other("INSERT INTO t (b) VALUES (REPEAT('y', 8000))")
+    server("COMMIT")
+    assert other("SELECT SUM(LENGTH(b)) FROM t") > 0.85 * server.cache()["limit_bytes"]
+
+
+def test_pinned_tables_stay_in_memory_and_leave_room_for_the_others(server):
+    server(f"CREATE TABLE pinned {COLUMNS} STORAGE MEMORY PARTITION BY HASH (a) PARTITIONS 2")
+    with pytest.raises(pymysql.Error, match=f"{ER_RECORD_FILE_FULL}.*STORAGE MEMORY"):
+        server.insert("pinned", 100)
+    server.insert("t", 50)
+    assert server.misses_of("pinned") == 0 < server.misses_of("t")
+    server("DELETE FROM pinned WHERE a % 2 = 0")
+    server.insert("pinned", 10)
+    server("ALTER TABLE pinned STORAGE DEFAULT")
+    assert "STORAGE" not in server("SHOW CREATE TABLE pinned") and server.cache()["pinned_bytes"] < 1000000
+
+
+def test_disk_tables_leave_first_and_pinning_brings_a_table_back(server):
+    server(f"CREATE TABLE early {COLUMNS} STORAGE DISK")
+    server("CREATE TABLE late LIKE early")
+    server("ALTER TABLE early ADD UNIQUE (c, a)")
+    server.insert("t", 20)
+    server.insert("early", 10)
+    server.insert("late", 80)
+    assert server.misses_of("t") == 0 < server.misses_of("early")
+    server("ALTER TABLE early STORAGE MEMORY, ALGORITHM = INPLACE, LOCK = NONE")
+    assert wait_until(lambda: server.cache()["pinned_bytes"] > 10000000 and not server.cache()["is_warming"])
+    assert server.misses_of("early") == 0

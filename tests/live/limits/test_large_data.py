@@ -143,7 +143,7 @@ def test_locks_are_free_when_commit_returns(cluster):
 
 def fills(cluster):
     for _ in range(100):
-        text = cluster.mysql(f"USE d; INSERT INTO filling (b, c) SELECT REPEAT('x', 900), n FROM {numbers(4)}", check=False)
+        text = cluster.mysql(f"USE d; INSERT INTO filling (b, c) SELECT REPEAT('x', 900), n FROM {numbers(3)}", check=False)
         if text != "":
             assert "ERROR 1114" in text, text
             return
@@ -151,12 +151,12 @@ def fills(cluster):
 
 
 def test_deletes_work_when_memory_is_full(cluster):
-    cluster.mysql("USE d; CREATE TABLE filling (id INT AUTO_INCREMENT PRIMARY KEY, b VARCHAR(1000), c INT, KEY (c))")
+    cluster.mysql("USE d; CREATE TABLE filling (id INT AUTO_INCREMENT PRIMARY KEY, b VARCHAR(1000), c INT, KEY (c)) STORAGE MEMORY")
     for _ in range(2):
         fills(cluster)
-        answers(cluster, f"DELETE FROM filling WHERE id % 2 = 0; INSERT INTO filling (b) SELECT REPEAT('y', 900) FROM {numbers(4)}", "")
+        answers(cluster, f"DELETE FROM filling WHERE id % 2 = 0; INSERT INTO filling (b) SELECT REPEAT('y', 900) FROM {numbers(3)}", "")
     fills(cluster)
-    answers(cluster, "BEGIN; DELETE FROM filling WHERE c < 3000; ROLLBACK; SELECT COUNT(*) > 0 FROM filling WHERE c < 3000", "1")
+    answers(cluster, "BEGIN; DELETE FROM filling WHERE c < 300; ROLLBACK; SELECT COUNT(*) > 0 FROM filling WHERE c < 300", "1")
     answers(cluster, "TRUNCATE filling; INSERT INTO filling (b) VALUES (REPEAT('y', 900)); SELECT COUNT(*) FROM filling", "1")
     fills(cluster)
     answers(cluster, "DROP TABLE filling; CREATE TABLE filling (id INT PRIMARY KEY); INSERT INTO filling VALUES (1)", "")

@@ -78,6 +78,19 @@ def test_a_known_workload_is_counted_exactly(scene):
     assert present == {name for name, *_ in DEFINITIONS if not name.startswith(OPTIONAL)}
 
 
+def test_reads_of_evicted_rows_show_as_misses():
+    def misses():
+        return int(cluster.mysql("SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_reads'").split()[-1])
+
+    with Cluster("--embedded", eviction="always") as cluster:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY, n INT); INSERT INTO d.t VALUES (1, 1), (2, 2)")
+        assert wait_until(lambda: cluster.mysql("SELECT * FROM d.t") and misses() >= 4)
+        samples = scrape_after(target_of(cluster), lambda samples: samples.sum("tessera_storage_row_cache_misses_total") >= 4)
+        assert samples.sum("tessera_storage_row_cache_evictions_total") >= 2
+        assert samples.sum("tessera_storage_disk_used_bytes") > samples.sum("tessera_redo_size_bytes")
+        assert re.search(r"is healthy.* HITS .* \d?\d\.\d% ", cluster.tool("status"), re.S)
+
+
 def test_scrapes_go_on_while_storage_is_down_and_a_daemon_hangs():
     with Cluster() as cluster:
         target = target_of(cluster)

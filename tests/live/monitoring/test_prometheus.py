@@ -1,11 +1,9 @@
 """Judges the metrics, the alert rules and the dashboard with promtool and with a real Prometheus."""
-import contextlib
 import json
 import math
 import os
 import pathlib
 import re
-import signal
 import subprocess
 
 import pytest
@@ -59,7 +57,10 @@ HEALTHY = {
     'tessera_cluster_replicas_wanted{instance="a"}': 2,
     'tessera_replica_primary{instance="a",shard="1"}': 0, 'tessera_replica_primary{instance="b",shard="1"}': 1,
     'tessera_replica_differences{instance="b",shard="1"}': 0, 'tessera_storage_disk_stalled{instance="b"}': 0,
-    'tessera_storage_memory_used_bytes{instance="b"}': 79, 'tessera_storage_memory_limit_bytes{instance="b"}': 100,
+    'tessera_storage_memory_used_bytes{instance="b"}': 100, 'tessera_storage_memory_limit_bytes{instance="b"}': 100,
+    'tessera_storage_memory_pinned_bytes{instance="b"}': 79, 'tessera_storage_memory_pinned_limit_bytes{instance="b"}': 100,
+    'tessera_storage_disk_full{instance="b"}': 0, 'tessera_storage_file_damaged{instance="b"}': 0,
+    'tessera_storage_throttled_seconds_total{instance="b"}': "0+29x40",
     'tessera_redo_sync_duration_seconds_bucket{le="0.1"}': "0+99x40", 'tessera_redo_sync_duration_seconds_bucket{le="1"}': "0+99x40",
     'tessera_redo_sync_duration_seconds_bucket{le="+Inf"}': "0+99x40",
     'tessera_connections{instance="a",node="x"}': 34, 'tessera_connections_limit{instance="a",node="x"}': 100,
@@ -89,7 +90,11 @@ FAULTS = [
     ("", {"in_sync": "2+0x31 1+0x8"}),
     ("EtcdMemberFailing", {"etcd": 1}),
     ("ReplicasDiffer", {"differences": 1}),
-    ("MemoryNearlyFull", {"memory_used": 81}),
+    ("PinnedMemoryNearlyFull", {"pinned_bytes": 81}),
+    ("DiskFull", {"storage_disk_full": 1}),
+    ("FileDamaged", {"damaged": "0+0x30 1 0+0x8"}),
+    ("WriteBacklog", {"throttled": "0+31x40"}),
+    ("", {"throttled": "0+0x32 60+60x7"}),
     ("DiskNearlyFull", {"disk_free": 9}),
     ("DiskStalled", {"stalled": 1}),
     ("RedoSyncSlow", {'redo_sync.*"0.1"': "0+90x40"}),
@@ -157,6 +162,7 @@ def test_every_query_of_the_dashboard_has_data(scene):
             run(first, "UPDATE t SET n = n + 1")
             assert error_of(second, "UPDATE t SET n = 0 WHERE id = 1") == 1205
             run(first, "COMMIT")
+            run(first, "SELECT n FROM t WHERE id = 1")
             empty.difference_update([query for query in empty if any(math.isfinite(value) for _, value in prometheus.query(query))])
             return not empty
 
@@ -169,14 +175,6 @@ def alerts_of(prometheus, state):
     """Leaves out the alerts that the test machine's own disk can cause."""
     found = prometheus.query(f'ALERTS{{alertstate=~"{state}", alertname!~"TesseraDiskNearlyFull|TesseraRedoSyncSlow"}}')
     return {(labels["alertname"], labels.get("instance")) for labels, _ in found}
-
-
-def kill_host(machine):
-    """Kills all its processes. The supervisors go first, so that they restart nothing."""
-    for name in ("supervisor", "pid"):
-        for path in pathlib.Path(machine.data).glob(f"*/{name}"):
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(int(path.read_text().split()[0]), signal.SIGKILL)
 
 
 @pytest.mark.slow
@@ -196,7 +194,7 @@ def test_killing_a_host_fires_its_alert_and_no_wrong_one():
         with Prometheus(targets) as prometheus:
             assert wait_until(lambda: [value for _, value in prometheus.query("tessera_controller_etcd_members")] == [3] * 3, 60)
             assert wait_until(lambda: not alerts_of(prometheus, ".*"))
-            kill_host(first)
+            first.kill()
             assert wait_until(lambda: alerts_of(prometheus, "firing"), 120)
             assert alerts_of(prometheus, "firing") == {("TesseraHostDown", targets[0])}
             # These would fire minutes later, and rightly so.

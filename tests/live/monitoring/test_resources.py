@@ -53,7 +53,7 @@ def test_files_and_memory_count_each_replica(scene):
 
 def test_the_size_of_the_buffer_pool_is_the_memory_for_rows(scene):
     root = scene.connect(0)
-    limit = sum(node["detail"]["store"]["memory_bytes"] for node in scene.cluster.status() if node["role"] == "storage")
+    limit = sum(node["detail"]["store"]["row_cache"]["limit_bytes"] for node in scene.cluster.status() if node["role"] == "storage")
     size = limit // 16384 * 16384
     assert wait_until(lambda: run(root, "SELECT @@innodb_buffer_pool_size") == ((size,),))
     assert dict(run(root, "SHOW GLOBAL VARIABLES"))["innodb_buffer_pool_size"] == str(size)

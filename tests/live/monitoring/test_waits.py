@@ -281,7 +281,7 @@ def test_buckets_move(tessera_only):
 @pytest.mark.slow
 def test_a_full_shard_frees_memory(tessera_only):
     with Cluster("--storage", "1", "--replicas", "1", "--shards", "1", "--sql", "2", "--memory", "128M") as cluster, watched(cluster) as watch:
-        run(watch.app, "CREATE TABLE b (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000))")
+        run(watch.app, "CREATE TABLE b (id INT AUTO_INCREMENT PRIMARY KEY, v VARBINARY(8000)) STORAGE MEMORY")
         run(watch.app, "INSERT INTO b (v) SELECT '' FROM t a, t b, t c")
         insert = "INSERT INTO b (v) SELECT REPEAT('x', 8000) FROM t"
         while error_of(watch.app, insert) is None:

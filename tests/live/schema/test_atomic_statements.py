@@ -58,6 +58,26 @@ def test_a_killed_create_select_leaves_no_table_and_delays_no_other_ddl(sessions
     third.do("CREATE TABLE x (id INT)")
 
 
+def test_a_large_create_select_is_atomic_although_it_commits_in_pieces(sessions):
+    creator, other, *_ = sessions
+    creator.do("CREATE TABLE n WITH RECURSIVE r AS (SELECT 0 i UNION ALL SELECT i + 1 FROM r WHERE i < 99) TABLE r")
+    query = "SELECT (a.i * 100 + b.i) % 9000 id, a.i FROM n a, n b ORDER BY a.i, b.i"
+    assert creator.start(f"CREATE TABLE x (PRIMARY KEY (id)) {query}").result() == 1062
+    assert not other.rows("SHOW TABLES LIKE 'x'")
+    for word, largest in ("IGNORE", 89), ("REPLACE", 99):
+        creator.do(f"CREATE TABLE x (PRIMARY KEY (id)) {word} {query}")
+        assert other.rows("SELECT COUNT(*), MAX(i) FROM x")[0] == (9000, largest)
+        other.do("DROP TABLE x")
+
+
+def test_create_select_and_alter_work_on_a_table_larger_than_memory():
+    with Cluster("--embedded", "--memory", "128M") as small:
+        small.mysql("CREATE DATABASE d; USE d; CREATE TABLE t (PRIMARY KEY (i)) WITH RECURSIVE r AS "
+                    "(SELECT 1 i UNION ALL SELECT i + 1 FROM r WHERE i < 700) SELECT i, REPEAT('x', 200000) v FROM r; "
+                    "ALTER TABLE t MODIFY i INT")
+        assert "140000000" in small.mysql("SELECT SUM(LENGTH(v)) FROM d.t")
+
+
 @pytest.mark.parametrize("is_killed", [False, True])
 def test_an_alter_shows_nothing_until_the_transactions_that_began_meanwhile_have_ended(sessions, is_killed):
     """A running DELETE on the parent keeps the ALTER in its last prepare step, in which it has its foreign key."""

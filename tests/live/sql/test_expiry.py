@@ -270,7 +270,7 @@ def test_another_daemon_takes_over_the_purge(cluster, sessions, ports):
 @pytest.mark.slow
 def test_the_purge_frees_a_full_cluster():
     with Cluster("--memory", "128M", "--durability", "replicated") as full, connect(full.port) as ann:
-        run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id SERIAL, t DATETIME, pad BLOB) {TTL}")
+        run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id SERIAL, t DATETIME, pad BLOB) STORAGE MEMORY {TTL}")
         hold_purge(ann)
         insert = "INSERT INTO e (t, pad) VALUES " + ", ".join([f"({PAST}, RANDOM_BYTES(1000))"] * 200)
         while (error := error_of(ann, insert)) is None:

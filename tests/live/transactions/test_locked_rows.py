@@ -277,7 +277,7 @@ def test_deferred_writes_follow_a_primary_that_hands_over():
 
 def test_full_memory_fails_the_statement_and_not_the_transaction():
     with Cluster("--embedded", "--memory", "128M") as server, sessions_of(server) as (ann, bob):
-        ann("BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
+        ann("ALTER TABLE t STORAGE MEMORY", "BEGIN", "SELECT v FROM t WHERE id = 1 FOR UPDATE")
         with pytest.raises(pymysql.MySQLError) as caught:
             for first in range(1000, 1000000, 20):
                 bob("INSERT INTO t (id, pad) VALUES " + ",".join(f"({first + i}, REPEAT('x', 4000))" for i in range(20)))

@@ -337,7 +337,7 @@ static void host_remove(const struct host_record *host) {
             struct message beat = {.header = {.kind = MESSAGE_BEAT,
                                               .from_node = node->node,
                                               .from_incarnation = node->incarnation}};
-            beat.beat = (struct beat){.answer = 1, .memory_bytes = GIB};
+            beat.beat = (struct beat){.answer = 1, .capacity_bytes = GIB};
             meta_world_send(&world, &beat);
         }
         meta_world_send(&world, &message);

@@ -67,7 +67,7 @@ static void pass_seconds(uint32_t seconds) {
                 .header = {.kind = MESSAGE_BEAT,
                            .from_node = node->node,
                            .from_incarnation = node->incarnation},
-                .beat = {.answer = 1, .memory_bytes = node->role == ROLE_STORAGE ? GIB : 0}};
+                .beat = {.answer = 1, .capacity_bytes = node->role == ROLE_STORAGE ? GIB : 0}};
             if (node->is_live && !is_silent[node->node]) meta_world_send(&world, &beat);
         }
     }

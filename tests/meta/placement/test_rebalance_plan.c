@@ -33,7 +33,7 @@ static struct meta_node *node_of(uint16_t node) {
     return &world.nodes[node_storage_index(node)];
 }
 
-static void host_join(uint8_t host, uint32_t count, uint64_t memory_bytes) {
+static void host_join(uint8_t host, uint32_t count, uint64_t capacity_bytes) {
     world.host_names[host] = host;
     for (; count > 0; count--) {
         uint32_t i = world.placement.node_count++;
@@ -44,7 +44,7 @@ static void host_join(uint8_t host, uint32_t count, uint64_t memory_bytes) {
                                             .recorded_incarnation = 1,
                                             .host = slice_of(&world.host_names[host], 1)};
         world.node_facts[i] =
-            (struct planner_node){.is_present = true, .memory_bytes = memory_bytes};
+            (struct planner_node){.is_present = true, .capacity_bytes = capacity_bytes};
     }
 }
 
@@ -67,7 +67,7 @@ static void world_sync(void) {
     arena_reset(&world.arena);
     const uint32_t *counts = group_buckets();
     for (uint32_t i = 0; i < world.placement.node_count; i++) {
-        world.node_facts[i].memory_used = counts[world.nodes[i].group] * world.bucket_bytes;
+        world.node_facts[i].data_bytes = counts[world.nodes[i].group] * world.bucket_bytes;
         world.node_facts[i].is_becoming_spare = world.nodes[i].is_displaced;
     }
     for (uint32_t k = 0; k < world.placement.shard_count; k++) {

@@ -21,7 +21,7 @@ static struct planner_node *facts_of(uint16_t node) { return &world.facts[node -
 
 static void get_in_sync(uint16_t node) {
     node_of(node)->group = 1;
-    facts_of(node)->memory_used = 600;
+    facts_of(node)->data_bytes = 600;
     world.shard.replicas[world.shard.replica_count++] = (struct configuration_replica){node, 1};
 }
 
@@ -41,7 +41,7 @@ static void open_cluster(uint8_t wanted, const char *hosts) {
                                             .incarnation = 1,
                                             .recorded_incarnation = 1,
                                             .host = slice_of(hosts + i, 1)};
-        world.facts[i] = (struct planner_node){.is_present = true, .memory_bytes = 1000};
+        world.facts[i] = (struct planner_node){.is_present = true, .capacity_bytes = 1000};
         if (i < wanted) get_in_sync(A + i);
     }
 }
@@ -163,7 +163,7 @@ Test(replica_plan, a_spare_that_has_just_started_is_not_reported_as_missing) {
     struct node_shortage shortage;
     open_cluster(1, "12");
     world.placement.replicas_wanted = 2;
-    facts_of(B)->memory_bytes = 0;
+    facts_of(B)->capacity_bytes = 0;
     cr_assert_eq(plan(&shortage).kind, MOVE_AWAIT_EXCHANGE);
 }
 
@@ -172,17 +172,17 @@ Test(replica_plan, a_spare_with_old_rows_or_too_little_memory_is_not_used) {
     open_cluster(1, "123");
     world.placement.replicas_wanted = 3;
     node_of(B)->left_group = 1;
-    facts_of(C)->memory_bytes = 799;
+    facts_of(C)->capacity_bytes = 799;
     cr_assert_eq(plan(&shortage).kind, MOVE_AWAIT_SPARE);
     cr_assert_eq(shortage.node_count, 1);
     cr_assert_eq(shortage.small_node, C);
-    facts_of(C)->memory_bytes = 800;
+    facts_of(C)->capacity_bytes = 800;
     cr_assert(plans(REPLICA_ADD, C));
 }
 
 Test(replica_plan, a_learner_that_the_rows_have_outgrown_is_given_up) {
     open_cluster(2, "112");
     node_of(C)->group = 1;
-    facts_of(C)->memory_bytes = 500;
+    facts_of(C)->capacity_bytes = 500;
     cr_assert(plans(REPLICA_RELEASE, C));
 }

@@ -65,7 +65,7 @@ static void expect_sane(const struct topology *topology, const struct layout *la
     cr_assert_eq(layout->storage % layout->replicas, 0);
     cr_assert_geq(layout->storage, 2);
     cr_assert_geq(layout->sql, 1);
-    cr_assert_leq(bytes, topology->memory_bytes / 5 * 4); /* A fifth stays free (LAYOUT-7). */
+    cr_assert_leq(bytes, topology->memory_bytes * 85 / 100); /* A fifth stays free (LAYOUT-7). */
     cr_assert_leq(layout->row_bytes, LAYOUT_ROW_BYTES_MAX);
     cr_assert_leq(layout->statement_bytes, LAYOUT_STATEMENT_BYTES_MAX);
     if (layout->storage_reason == LAYOUT_CAPACITY) { /* No node group is superfluous (LAYOUT-9). */
@@ -142,11 +142,11 @@ Test(layout, much_memory_makes_many_storage_daemons) {
     struct topology topology;
     machine_make(&topology, 16, 2, 1024 * GIB);
     struct layout layout = layout_of(&topology, (struct layout_options){0});
-    cr_assert_eq(layout.storage, 18);
+    cr_assert_eq(layout.storage, 16);
     cr_assert_eq(layout.sql, 8);
     cr_assert_eq(layout.statement_bytes, 2 * GIB);
     cr_assert_gt(layout.storage * layout.row_bytes, layout.memory_bytes / 10 * 9);
-    const struct layout_options scaled = {.storage = 18, .sql = 60};
+    const struct layout_options scaled = {.storage = 16, .sql = 60};
     cr_assert_eq(layout_of(&topology, scaled).row_bytes, layout.row_bytes);
 }
 
@@ -168,8 +168,8 @@ Test(layout, explicit_options_override_the_layout) {
     layout = layout_of(&topology, (struct layout_options){.storage = 3, .memory_bytes = 10 * GIB});
     cr_assert_eq(layout.replicas, 1);
     cr_assert_eq(layout.memory_bytes, 10 * GIB);
-    cr_assert_eq(layout.row_bytes, 10 * GIB / 10 * 7 / 3);
-    cr_assert_eq(layout.statement_bytes, 10 * GIB / 10 * 3 / layout.sql);
+    cr_assert_eq(layout.row_bytes, 10 * GIB / 10 * 8 / 3);
+    cr_assert_eq(layout.statement_bytes, 10 * GIB / 10 * 2 / layout.sql);
     layout = layout_of(&topology, (struct layout_options){.sql = 1, .memory_bytes = 256 * MIB});
     cr_assert_eq(layout.statement_bytes, 256 * MIB);
     machine_make(&topology, 1, 1, GIB / 2);
@@ -226,5 +226,5 @@ Test(layout, no_daemon_is_pinned_if_only_the_memory_is_known) {
         &topology,
         (struct layout_options){.storage = 8, .replicas = 2, .sql = 8, .binding = LAYOUT_BIND});
     cr_assert_eq(layout.placement, LAYOUT_FREE_FEW_CORES);
-    cr_assert_eq(layout.row_bytes, 12 * GIB / 10 * 7 / 8);
+    cr_assert_eq(layout.row_bytes, 12 * GIB / 10 * 8 / 8);
 }

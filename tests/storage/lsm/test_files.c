@@ -234,10 +234,10 @@ Test(files, a_large_key_space_gets_its_own_file) {
         merge(world, round);
         struct sorted_file *const *files = world->runs[0].files;
         cr_assert_eq(world->runs[0].count, 3);
-        cr_assert_eq(sorted_file_space_bytes(files[1], 60), files[1]->size);
-        cr_assert_eq(sorted_file_space_bytes(files[0], 60), 0);
+        cr_assert_eq(sorted_file_space(files[1], 60).plain_bytes, files[1]->plain_bytes);
+        cr_assert_eq(sorted_file_space(files[0], 60).plain_bytes, 0);
         for (uint64_t space = 1; space < 60; space++)
-            cr_assert_eq(sorted_file_space_plain_bytes(files[0], space) / 100, 2);
+            cr_assert_eq(sorted_file_space(files[0], space).plain_bytes / 100, 2);
     }
     world_close(world);
 }
@@ -324,7 +324,7 @@ Test(files, a_merge_records_the_expiry_and_removes_a_column_once_its_drop_is_fin
     merge_as_table(world, &table);
     const struct sorted_file *file = world->runs[0].files[0];
     cr_assert(file->entry_count == 1 && file->plain_bytes < 100);
-    cr_assert_eq(file->expiry_us_min, 7000000);
+    cr_assert(file->listed[0].expiry.slot_number == 2 && file->listed[0].expiry.value == 5000000);
     world_close(world);
 }
 

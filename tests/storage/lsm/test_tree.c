@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "storage/lsm/estimate.h"
 #include "storage/lsm/view.h"
 #include "tests/base/cpu_limit.h"
 #include "tests/storage/lsm/tree_world.h"
@@ -392,5 +393,25 @@ Test(tree, a_tree_of_100000_files_is_restored_captured_and_dropped) {
     lsm_space_drop(world->tree, space);
     tree_world_run(world, 4 * SECOND_US);
     cr_assert_eq(lsm_tree_view(world->tree).run_count, 0);
+    tree_world_close(world);
+}
+
+Test(tree, a_few_tombstones_are_compacted_once_scans_have_wasted_as_much_work) {
+    enum { STORED = 2000, DELETED = 20 };
+    struct tree_world *world = tree_world_open(1, 4 * MIB);
+    const uint64_t space = lsm_space_create(world->tree);
+    for (uint32_t key = 0; key < STORED + DELETED; key++) {
+        tree_world_put(world, space, key % STORED, key < STORED ? 50 : 0);
+        if (key != STORED - 1 && key != STORED + DELETED - 1) continue;
+        (void)lsm_want_flush(world->tree);
+        tree_world_run(world, 1000000);
+    }
+    const struct lsm_key last = {.space = space, .bytes = SLICE_LITERAL("\0\0\0\x10")};
+    for (uint32_t half = 0; half < 2; half++) {
+        cr_assert_eq(lsm_space_size(world->tree, space).entry_count, STORED + DELETED);
+        lsm_note_waste(world->tree, &last, LSM_WASTE_DELETED, STORED / 2, &world->world_arena);
+        tree_world_run(world, 1000000);
+    }
+    cr_assert_eq(lsm_space_size(world->tree, space).entry_count, STORED - DELETED);
     tree_world_close(world);
 }

@@ -3,13 +3,15 @@
 
 #include <stdlib.h>
 
+#include "storage/lsm/cursor.h"
 #include "tests/storage/test_region.h"
 
 static enum status disk_read(struct task_disk *disk, struct disk_file name, uint64_t offset,
                              uint8_t *bytes_out, size_t size) {
-    const struct memory_file *file =
-        map_find(&CONTAINER_OF(disk, struct tree_world, disk)->files, name.number);
-    CHECK(file != NULL && file->is_published); /* L8 */
+    struct tree_world *world = CONTAINER_OF(disk, struct tree_world, disk);
+    const struct memory_file *file = map_find(&world->files, name.number);
+    if (file == NULL && world->running == TASK_READ) return STATUS_DAMAGED; /* It pins no file. */
+    CHECK(file != NULL && file->is_published);                              /* L8 */
     memcpy(bytes_out, file->bytes + offset, size);
     return STATUS_OK;
 }
@@ -86,7 +88,8 @@ static void step(struct tree_world *world, const struct disk_done *done) {
     struct effects effects;
     effects_open(&effects, &world->step_arena);
     if (done != NULL) lsm_on_disk_done(world->lsm, done, &effects);
-    lsm_end_step(world->lsm, world->now_us, &effects);
+    if (done == NULL || world->ticket == 0 || !lsm_ticket_is_served(world->lsm, world->ticket))
+        lsm_end_step(world->lsm, world->now_us, &effects);
     for (uint32_t i = 0; i < effects.count; i++) {
         if (effects.list[i].kind != EFFECT_DISK) continue;
         CHECK(world->op_count < ARRAY_COUNT(world->ops));
@@ -106,6 +109,7 @@ static void op_complete(struct tree_world *world, struct disk_op op) {
     } else {
         struct buffer result = buffer_of(&world->step_arena);
         uint64_t before = world->written_bytes;
+        world->running = op.task->queue;
         done.status = op.task->run(op.task, &world->disk, &result);
         done.bytes = buffer_slice(&result);
         world->task_bytes_max = MAX(world->task_bytes_max, world->written_bytes - before);
@@ -125,6 +129,16 @@ bool tree_world_complete(struct tree_world *world) {
         return true;
     }
     return false;
+}
+
+void tree_world_await_blocks(struct tree_world *world) {
+    world->ticket = lsm_ticket(world->lsm);
+    tree_world_step(world);
+    while (!lsm_ticket_is_served(world->lsm, world->ticket)) {
+        const bool has_completed = tree_world_complete(world);
+        CHECK(has_completed);
+    }
+    world->ticket = 0;
 }
 
 void tree_world_run(struct tree_world *world, uint64_t duration_us) {

@@ -28,8 +28,10 @@ struct tree_world {
 
     struct task_disk disk;
     struct map files;
-    struct disk_op ops[32];
+    struct disk_op ops[256];
     uint32_t op_count;
+    enum task_queue running; /* The kind of the last task. */
+    uint64_t ticket;         /* The one that tree_world_await_blocks waits for, or 0. */
     uint64_t disk_bytes, disk_bytes_max;
     uint64_t changed_bytes, written_bytes, task_bytes_max, task_count;
     bool holds_compactions;
@@ -42,6 +44,8 @@ struct lsm_tree *tree_world_add_tree(struct tree_world *world);
 void tree_world_step(struct tree_world *world);
 /* Completes a random disk operation, and returns false if there is none. */
 bool tree_world_complete(struct tree_world *world);
+/* Waits for the requested blocks, and returns within the step that has them (LSM-CURSOR-2). */
+void tree_world_await_blocks(struct tree_world *world);
 /* Completes all operations at once, and follows the deadlines for this long. */
 void tree_world_run(struct tree_world *world, uint64_t duration_us);
 /* Crashes, and restores the tree from a complete manifest, which is replaced by the result. */

@@ -195,18 +195,11 @@ Test(restart, dropped_tables_leave_room_for_others) {
     world_close(world);
 }
 
-Test(restart, too_little_memory_is_distinguished_from_damage) {
+Test(restart, a_replay_needs_less_memory_than_its_rows) {
     struct shard_world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
     for (uint32_t id = 0; id < 600; id++) put_row(world, id, 1, ROW_BYTES);
     world->memory_bytes = WORLD_MEMORY / 2;
-    world_kill(world, 0);
-    world_start(world, 0);
-    world_run_for(world, 3000000);
-    cr_assert_not_null(world->nodes[0].stopped);
-    cr_assert_not_null(strstr(world->nodes[0].stopped, "--memory"), "%s", world->nodes[0].stopped);
-    world->memory_bytes = WORLD_MEMORY;
-    world->nodes[0].stopped = NULL;
     restart(world);
     cr_assert_eq(world_read(world, 1, 299, 0), 1);
     world_close(world);
@@ -224,17 +217,18 @@ static uint32_t fill(struct shard_world *world, uint16_t shard) {
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
         write.id = 1000 * shard + write.request++;
-        status = world_write(world, &write);
+        struct message *request = world_write_message(world, &write);
+        if (world_ask(world, request) == NULL) world_run_for(world, 2000000);
+        status = (enum status)world_answer(world, request)->written.status;
     }
     cr_assert_eq(status, STATUS_FULL);
     return write.request;
 }
 
-/* Two primaries accept rows at the same time, and each must also store the other's. That must leave
- * enough reserve to delete rows (ROWS-MEMORY-6). */
+/* Two primaries accept rows at the same time, and each must also store the other's.  */
 Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted) {
     struct shard_world *world = world_open(2, 2);
-    world->memory_spare_bytes = WORLD_MEMORY / 3;
+    world->memory_spare_bytes = WORLD_MEMORY / 4 * 3;
     world->memory_bytes = WORLD_MEMORY - world->memory_spare_bytes;
     for (uint32_t i = 0; i < 2; i++) {
         world_kill(world, i);
@@ -245,7 +239,7 @@ Test(restart, rows_accepted_by_two_primaries_at_once_fit_both_and_can_be_deleted
     world_run(world);
     cr_assert(world_primary(world, 1) == 0 && world_primary(world, 2) == 1);
     world_create_table(world);
-    for (uint32_t id = 0; id < 260; id++) put_row(world, id, 1, ROW_BYTES); /* 40% of the memory */
+    for (uint32_t id = 0; id < 260; id++) put_row(world, id, 1, ROW_BYTES);
     uint32_t counts[] = {fill(world, 1), fill(world, 2)};
     cr_assert(counts[0] > 200 && counts[1] > 200);
     for (uint16_t shard = 1; shard <= 2; shard++)
@@ -296,35 +290,11 @@ Test(restart, the_files_of_the_older_checkpoint_survive_a_restart) {
     checkpoint(world);
     const uint64_t newest = store_checkpoint_count(&world->nodes[0].store->common);
     restart(world);
-    cr_assert_eq(world->nodes[0].store->common.loaded_rows, 40);
     fake_disk_file(world->nodes[0].disk, DISK_CHECKPOINT, newest)->now[40] ^= 1;
     restart(world);
     for (uint32_t id = 0; id < 40; id++) cr_assert_eq(world_read(world, 1, id, 0), 9);
     cr_assert_null(fake_disk_file(world->nodes[0].disk, DISK_CHECKPOINT, newest));
     cr_assert_eq(fake_disk_count(world->nodes[0].disk, DISK_CHECKPOINT), 2);
-    world_close(world);
-}
-
-Test(restart, an_index_is_loaded_only_as_far_as_its_backfill_has_come) {
-    struct shard_world *world = world_open(1, 1);
-    world_create_table(world);
-    for (uint32_t id = 0; id < 50; id++) put_row(world, id, 1, 10);
-    struct shard_schema *schema = &world_shard(world, 0, 1)->schema;
-    struct table_definition altered = *schema_find(schema, WORLD_TABLE)->layout->definition;
-    struct index_definition indexes[] = {altered.indexes[0], altered.indexes[1]};
-    indexes[1].id = 9;
-    indexes[1].state = INDEX_WRITE_ONLY;
-    altered.indexes = indexes;
-    altered.index_count = 2;
-    struct buffer bytes = buffer_of(&world->arena);
-    table_encode(&altered, &bytes);
-    const struct record_schema change = {SCHEMA_ALTER, WORLD_TABLE, 100, 0, buffer_slice(&bytes)};
-    cr_assert_eq(schema_apply(schema, &change), STATUS_OK);
-    checkpoint(world);
-    restart(world);
-    struct fragment_index_size sizes[TABLE_INDEX_COUNT_MAX];
-    fragment_index_sizes(inspect_fragment_of(world->nodes[0].store, 1, WORLD_TABLE), sizes);
-    cr_assert(sizes[1].id == 9 && sizes[1].bytes == 0);
     world_close(world);
 }
 
@@ -399,8 +369,9 @@ Test(restart, a_damaged_sorted_file_is_named) {
     fake_disk_file(world->nodes[0].disk, DISK_SORTED, 1)->now[20] ^= 1;
     world_start(world, 0);
     world_run(world);
-    cr_assert_eq(world->nodes[0].store->damaged_file, 1);
-    cr_assert_not_null(world->nodes[0].store->directory.damage);
+    cr_assert_eq(lsm_damaged_file(world->nodes[0].store->common.lsm), 1);
+    world_run_for(world, 3000000);
+    cr_assert_eq(world_read(world, 1, 1, 0), WORLD_REFUSED);
     world_close(world);
 }
 

@@ -536,7 +536,7 @@ Test(fragment, indexes_are_added_and_dropped_during_writes) {
         for (uint32_t step = 0; step < 1500; step++) do_step(model);
         enum index_state states[] = {INDEX_DELETE_ONLY, INDEX_WRITE_ONLY, INDEX_BUILT,
                                      INDEX_PUBLIC};
-        struct buffer resume = buffer_of(&table->arena);
+        struct fragment_backfill progress = {.resume = buffer_of(&table->arena)};
         for (uint32_t i = 0; i < 4; i++) {
             struct table_definition *definition = test_definition(&table->arena, 3, states[i]);
             struct fragment_schema *schema = fragment_schema_make(definition, &table->arena);
@@ -546,7 +546,7 @@ Test(fragment, indexes_are_added_and_dropped_during_writes) {
             for (uint32_t step = 0; step < 300 || status == STATUS_OK; step++) {
                 do_step(model);
                 if (status != STATUS_END && step % 10 == 0)
-                    status = fragment_backfill(table->fragment, 2, 3, MEMORY_GROW, &resume);
+                    status = fragment_backfill(table->fragment, 2, 3, MEMORY_GROW, &progress);
             }
         }
         for (uint32_t step = 0; step < 1500; step++) do_step(model);
@@ -582,9 +582,9 @@ Test(fragment, a_backfilled_index_tells_old_versions_apart) {
         struct table_definition *definition = test_definition(&table.arena, 3, states[i]);
         table.schema = fragment_schema_make(definition, &table.arena);
         cr_assert_eq(fragment_set_schema(table.fragment, table.schema), STATUS_OK);
-        struct buffer resume = buffer_of(&table.arena);
+        struct fragment_backfill progress = {.resume = buffer_of(&table.arena)};
         if (i == 0)
-            cr_assert_eq(fragment_backfill(table.fragment, 2, 10, MEMORY_GROW, &resume),
+            cr_assert_eq(fragment_backfill(table.fragment, 2, 10, MEMORY_GROW, &progress),
                          STATUS_END);
     }
     inspect_fragment_verify(table.fragment, &table.scratch);

@@ -48,6 +48,16 @@ Test(hash_index, finds_exactly_the_inserted_keys) {
     for (uint32_t i = 0; i < COUNT; i++)
         cr_assert_eq(find(&index, i), i % 2 == 0 ? MEMORY_NONE : rows[i]);
     cr_assert_eq(index.entry_count, COUNT / 2);
+    const uint64_t full_bytes = hash_index_bytes(&index);
+    for (uint32_t i = 1; i < COUNT; i += 2)
+        if (i % 100 != 1) hash_index_remove(&index, hash_of_row(&region.memory, rows[i]), rows[i]);
+    cr_assert_lt(hash_index_bytes(&index), full_bytes / 10);
+    for (uint32_t i = 0; i < COUNT; i += 2)
+        cr_assert_eq(
+            hash_index_insert(&index, hash_of_row(&region.memory, rows[i]), rows[i], MEMORY_GROW),
+            STATUS_OK);
+    for (uint32_t i = 0; i < COUNT; i++)
+        cr_assert_eq(find(&index, i), i % 2 == 0 || i % 100 == 1 ? rows[i] : MEMORY_NONE);
     for (uint32_t i = 0; i < COUNT; i++)
         memory_give(&region.memory, rows[i], sizeof(struct row_anchor) + 8);
     while (!hash_index_close(&index, 3)) {}

@@ -1,6 +1,8 @@
 /* test_memory.c: tests the row allocator's size classes, alignment, reserve and reuse of holes. */
 #include <criterion/criterion.h>
 
+#include "base/sanitize.h"
+#include "storage/rows/memory_compact.h"
 #include "tests/storage/test_region.h"
 
 static uint32_t take(struct memory *memory, size_t size) {
@@ -130,48 +132,32 @@ static uint32_t fill(struct memory *memory, size_t size, uint32_t *handles, uint
     return count;
 }
 
-/* After every fourth row of a full memory is freed, new rows and their index nodes must fit. */
-Test(memory, holes_let_indexes_grow) {
-    static uint32_t rows[70000], nodes[1000];
-    static const size_t row_bytes[] = {2000, 100};
-    for (uint32_t i = 0; i < ARRAY_COUNT(row_bytes); i++) {
-        struct region region;
-        region_open(&region, 4 << 20, 40);
-        uint32_t count = fill(&region.memory, row_bytes[i], rows, ARRAY_COUNT(rows));
-        cr_expect_eq(fill(&region.memory, 1024, nodes, 1), 0);
-        for (uint32_t row = 0; row < count; row += 4)
-            memory_give(&region.memory, rows[row], row_bytes[i]);
-        uint32_t node_count = fill(&region.memory, 1024, nodes, ARRAY_COUNT(nodes));
-        cr_expect(node_count > 100, "%u nodes beside rows of %zu bytes", node_count, row_bytes[i]);
-        for (uint32_t node = 0; node < node_count; node++) {
-            cr_expect_eq(nodes[node] % 4, 0, "a node is not on a cache line");
-            memory_give(&region.memory, nodes[node], 1024);
-        }
-        uint32_t again = fill(&region.memory, row_bytes[i], rows, ARRAY_COUNT(rows));
-        cr_expect(again >= count / 4);
-        uint32_t taken;
-        cr_expect_eq(memory_take(&region.memory, 100000, MEMORY_SHRINK, &taken), STATUS_OK);
-        region_close(&region);
-    }
+static size_t discarded_bytes;
+
+static void discard(uint8_t *pages, size_t size) {
+    sanitize_unpoison(pages, size);
+    memset(pages, 0, size);
+    discarded_bytes += size;
 }
 
-/* Each node is the primary of one shard and the backup of the other (ROWS-MEMORY-9). */
-Test(memory, two_nodes_that_store_each_others_rows_stop_at_the_limit) {
-    struct region regions[2];
-    uint32_t handle;
-    for (uint32_t i = 0; i < 2; i++) region_open(&regions[i], 4 << 20, 40);
-    /* The pages of the two nodes do not fill at the same moment. */
-    for (uint32_t i = 0; i < 50; i++) (void)take(&regions[0].memory, 100);
-    for (uint32_t turn = 0, refusal_count = 0; refusal_count < 2; turn++) {
-        struct memory *primary = &regions[turn % 2].memory, *backup = &regions[1 - turn % 2].memory;
-        refusal_count++;
-        if (memory_take(primary, 100, MEMORY_GROW, &handle) != STATUS_OK) continue;
-        cr_assert_eq(memory_take(backup, 100, MEMORY_APPLY, &handle), STATUS_OK);
-        refusal_count = 0;
-    }
-    for (uint32_t i = 0; i < 2; i++) {
-        cr_expect_lt(memory_page_bytes_used(&regions[i].memory), (4u << 20) / 100 * 63);
-        cr_expect_eq(memory_take(&regions[i].memory, 1 << 20, MEMORY_SHRINK, &handle), STATUS_OK);
-        region_close(&regions[i]);
-    }
+Test(memory, only_decided_changes_pass_the_limit_and_their_pages_are_given_back) {
+    uint32_t handles[100], cursor = 0;
+    struct region region;
+    struct memory *memory = &region.memory;
+    region_open(&region, 4 << 20, 0);
+    memory_set_limit(memory, 2 << 20);
+    uint32_t count = fill(memory, MEMORY_PAGE_BYTES, handles, ARRAY_COUNT(handles));
+    cr_assert_lt(memory_page_bytes_used(memory), 2u << 20);
+    while (memory_take(memory, MEMORY_PAGE_BYTES, MEMORY_SHRINK, &handles[count]) == STATUS_OK)
+        count++;
+    cr_assert_eq(memory_page_bytes_used(memory), 2u << 20);
+    for (uint32_t i = 0; i < 9; i++)
+        cr_assert_eq(memory_take(memory, MEMORY_PAGE_BYTES, MEMORY_APPLY, &handles[i]), STATUS_OK);
+    uint8_t *kept = memset(memory_at(memory, handles[4]), 7, MEMORY_PAGE_BYTES);
+    for (uint32_t i = 0; i < 9; i++)
+        if (i != 4) memory_give(memory, handles[i], MEMORY_PAGE_BYTES);
+    memory_discard_excess(memory, &cursor, discard);
+    cr_assert_eq(discarded_bytes, 8u * MEMORY_PAGE_BYTES);
+    cr_assert(kept[0] == 7 && kept[MEMORY_PAGE_BYTES - 1] == 7);
+    region_close(&region);
 }

@@ -3,6 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "storage/inspect.h"
+#include "storage/log/checkpoint.h"
+#include "storage/lsm/manifest.h"
 #include "storage/txn/chain.h"
 #include "tests/storage/shard_world.h"
 
@@ -59,6 +61,7 @@ static void expect_rows(struct shard_world *world, uint32_t first_id, int32_t k)
 static uint64_t digest(struct shard_world *world, uint32_t node) {
     struct shard *shard = world_shard(world, node, 1);
     cr_assert(list_is_empty(&shard->chains->all));
+    cr_assert_eq(shard->store->chain_bytes, 0);
     return inspect_fragment_digest(schema_find(&shard->schema, WORLD_TABLE)->fragment);
 }
 
@@ -158,4 +161,82 @@ Test(chain, a_checkpoint_holds_logged_but_undecided_transactions) {
     world_run_for(world, 3000000);
     expect_rows(world, 100, 5);
     world_close(world);
+}
+
+static const struct chain *only_chain(struct shard_world *world, uint32_t node) {
+    const struct list *all = &world_shard(world, node, 1)->chains->all;
+    cr_assert(list_first(all) != NULL && list_first(all) == list_last(all));
+    return CONTAINER_OF(list_first(all), struct chain, link);
+}
+
+Test(chain, only_a_replica_with_little_memory_spills_the_parts) {
+    struct shard_world *world = world_open(2, 2);
+    world_kill(world, 1);
+    world->memory_bytes = 128 * MIB;
+    world_start(world, 1);
+    world_run_for(world, 3000000);
+    world_create_table(world);
+    write_rows(world, 1, 100, 5);
+    world->drops = drops_inquiries;
+    const uint64_t timestamp = prepare(world, 1);
+    world_run_for(world, 500000);
+    cr_assert_neq(only_chain(world, 0)->space, 0);
+    cr_assert_eq(world->nodes[0].store->common.chain_bytes, 0);
+    cr_assert_eq(only_chain(world, 1)->space, 0);
+    complete(world, 1, timestamp);
+    world_run_for(world, 500000);
+    cr_assert_eq(digest(world, 0), digest(world, 1));
+    world_close(world);
+}
+
+/* CHAIN-5 */
+Test(chain, a_named_key_space_stays_until_the_manifest_is_captured) {
+    struct shard_world *world = world_open(1, 2);
+    world_create_table(world);
+    write_rows(world, 1, 100, 5);
+    world->drops = drops_inquiries;
+    prepare(world, 1);
+    struct shard *shard = world_shard(world, 0, 1);
+    struct shard_items *scan = shard_items_begin(&world->arena, shard);
+    struct buffer items = buffer_of(&world->arena);
+    for (struct item item = {0}; item.kind != ITEM_PREPARED; items.size = 0) {
+        cr_assert_eq(shard_items_next(scan, &items, 1), STATUS_OK);
+        struct slice rest = buffer_slice(&items);
+        cr_assert_eq(item_next(&rest, &item), STATUS_OK);
+        cr_assert_neq(item.kind, ITEM_PART);
+    }
+    complete(world, 1, 0);
+    world_run_for(world, 10000000);
+    while (shard_items_next(scan, &items, SIZE_MAX) != STATUS_END) world_run_for(world, 100000);
+    struct lsm_manifest *manifest = shard_items_take_manifest(scan);
+    cr_assert_gt(lsm_manifest_bytes(manifest), ROWS * WORLD_NOTE_MAX / 2);
+    lsm_manifest_release(manifest);
+    shard_items_end(scan);
+    world_run_for(world, 20000000);
+    cr_assert_lt(lsm_disk_usage(shard->store->lsm).live_bytes, WORLD_NOTE_MAX);
+    world_close(world);
+}
+
+/* The restarted backup may find the chain growing, complete or partly applied in its checkpoint. */
+Test(chain, a_backup_restarts_at_any_point_of_a_spilled_transaction) {
+    for (uint64_t messages = 2; messages < 40; messages += 3) {
+        struct shard_world *world = world_open(2, 1);
+        world_create_table(world);
+        write_rows(world, 1, 100, 5);
+        const uint32_t backup = 1 - (uint32_t)world_primary(world, 1);
+        struct message *commit = world_request(world, MESSAGE_COMMIT, 1);
+        commit->commit = (struct commit){WORLD_INCARNATION, 1, ROWS, SLICE_EMPTY};
+        world_send(world, commit);
+        world_run_messages(world, messages);
+        store_want_checkpoint(&world->nodes[backup].store->common);
+        world_run_messages(world, 4);
+        world_kill(world, backup);
+        world_start(world, backup);
+        world_run_for(world, 4000000);
+        cr_assert_eq(world->shards[0].replica_count, 2);
+        world_kill(world, 1 - backup);
+        world_run_for(world, 2000000);
+        expect_rows(world, 100, 5);
+        world_close(world);
+    }
 }

@@ -210,17 +210,9 @@ static enum status put_large(struct shard_world *world, uint16_t shard, uint64_t
     return status;
 }
 
-static void report_snapshots(struct shard_world *world) {
-    struct message *message = world_request(world, MESSAGE_LIVE, SHARD_SYSTEM);
-    message->live = (struct live){WORLD_INCARNATION, world_snapshot(world), SLICE_EMPTY,
-                                  message->header.request_id};
-    world_send(world, message);
-    world_run_for(world, 1000000);
-}
-
-/* The versions and locks of an undecided transaction do not fit into the new primary's memory. Its
- * shard must wait for memory while the node's other shards serve. */
-Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_waits_for_some) {
+/* The versions and locks of an undecided transaction do not fit into the new primary's memory
+ * beside the rows of another shard. */
+Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_evicts) {
     enum { ROWS = 100 };
     struct shard_world *world = world_of_two(2);
     cr_assert_eq(put_large(world, 1, 4, ROWS), STATUS_OK);
@@ -241,14 +233,7 @@ Test(orphan_resolver, a_new_primary_without_memory_for_an_undecided_transaction_
     world_kill(world, 0);
     world_run_for(world, 3000000);
     cr_assert_null(world->nodes[1].stopped);
-    cr_assert_eq(world_shard(world, 1, 2)->role.state, SHARD_RESTORING);
     cr_assert_eq(world_read(world, 1, 1001, 0), 7);
-    for (uint32_t i = 1; i <= ROWS; i++) {
-        struct world_write write = {
-            .shard = 1, .kind = WRITE_DELETE, .id = 1000 + i, .mode = COMMIT_AFTER};
-        cr_assert_eq(world_write(world, &write), STATUS_OK);
-    }
-    report_snapshots(world);
     cr_assert_eq(world_shard(world, 1, 2)->role.state, SHARD_PRIMARY);
     world->drops = NULL;
     world_run_for(world, 2000000);

@@ -71,6 +71,16 @@ Test(history, a_restart_or_a_missed_survey_causes_no_jump) {
     cr_assert_float_eq(last_of(series_at(30, "statements")), 10, 0.01);
 }
 
+Test(history, the_hits_and_misses_are_those_of_the_last_interval) {
+    report.nodes[0].node.role = ROLE_STORAGE;
+    samples[0] = (struct metrics_sample){.memory_limit_bytes = 1, .miss_count = 5000};
+    cr_assert_eq(series_at(10, "cache_misses")->items[0].kind, JSON_NULL);
+    samples[0].hit_count += 90;
+    samples[0].miss_count += 10;
+    cr_assert_float_eq(last_of(series_at(20, "cache_hits")), 9, 0.01);
+    cr_assert_float_eq(last_of(series_at(20, "cache_misses")), 1, 0.01);
+}
+
 Test(history, the_ring_holds_an_hour_however_often_it_is_fed) {
     for (uint64_t second = 1; second < 20000; second++)
         history_add(&history, &report, second * SECOND_US);

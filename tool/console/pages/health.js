@@ -78,13 +78,13 @@ function shareFigure(label, items, isGood, note) {
     return { label, value: `${goodCount} of ${items.length}`, note, tone };
 }
 
-function memoryFigure(nodes) {
-    const stores = nodes.filter((node) => node.memory_bytes > 0);
-    const fullest = Math.max(...stores.map((node) => node.memory_used / node.memory_bytes));
+function diskFigure(nodes) {
+    const stores = nodes.filter((node) => node.disk_used_bytes != null);
+    const free = format.bytes(Math.min(...stores.map((node) => node.disk_free_bytes)));
     return {
-        label: 'Row memory',
-        value: format.bytes(format.sumIfKnown(stores, (node) => node.memory_used)),
-        note: stores.length > 0 ? `fullest node at ${format.percent(fullest)}` : 'no store answers',
+        label: 'On disk',
+        value: format.bytes(format.sumIfKnown(stores, (node) => node.disk_used_bytes)),
+        note: stores.length > 0 ? `fullest disk has ${free} free` : 'no store answers',
     };
 }
 
@@ -92,7 +92,7 @@ function summary({ nodes, shards, backups, followers }) {
     return figures([
         shareFigure('Nodes', nodes, ({ state }) => ['serving', 'spare'].includes(state), 'serving'),
         shareFigure('Shards', shards, ({ copies }) => copies > 0, 'available'),
-        memoryFigure(nodes),
+        diskFigure(nodes),
         backupFigure(backups),
         lagFigure(followers),
     ]);
@@ -103,13 +103,19 @@ function charts(history) {
         ({ name, tone, values: values.map((value) => (value === null ? null : value * scale)) });
     const chart = (title, valueFormat, ...list) =>
         lineChart({ title, times: history.time_ms, format: valueFormat, series: list });
+    const hitRates = history.cache_hits.map((hits, i) =>
+        format.ratio(hits, hits + history.cache_misses[i]));
     return h('div.charts',
         chart('Statements', format.compact, series('per second', 'accent', history.statements)),
         chart('Latency', format.seconds, series('p99', 'warning', history.p99_us, 1e-6),
             series('p50', 'accent', history.p50_us, 1e-6)),
         chart('Errors', format.compact, series('per second', 'bad', history.errors)),
         chart('Connections', format.compact, series('open', 'teal', history.connections)),
-        chart('Row memory', format.bytes, series('in use', 'accent', history.memory_used)));
+        chart('Row cache', format.bytes, series('in use', 'accent', history.memory_used)),
+        chart('Cache hit rate', format.percent, series('of rows', 'teal', hitRates)),
+        chart('Disk', format.bytes, series('in use', 'accent', history.disk_used)),
+        chart('Compaction backlog', format.bytes,
+            series('due', 'warning', history.compaction_backlog)));
 }
 
 function followersCard({ followers = [] }) {

@@ -23,14 +23,19 @@ function roleOf({ role, shards, primary_of: primaries, note }) {
     return stacked(ROLE_NAMES[role] ?? format.capitalized(role), note || duty);
 }
 
-function rowMemoryOf({ memory_used: used, memory_bytes: limit }) {
-    const label = [format.bytes(used), muted(` of ${format.bytes(limit)}`)];
-    return usageBar(format.ratio(used, limit), label);
+/* A full cache is normal, so its bar never takes the tone of a warning. */
+function rowCacheOf({ memory_used: used, row_cache: cache }) {
+    if (cache == null) return muted(format.UNKNOWN);
+    const label = [format.bytes(used), muted(` of ${format.bytes(cache.limit_bytes)}`)];
+    const hitRate = format.ratio(cache.hits, cache.hits + cache.misses);
+    return stacked(bar(format.ratio(used, cache.limit_bytes), label),
+        cache.is_warming ? 'warming up' : hitRate != null && `${format.percent(hitRate)} hits`);
 }
 
-function diskOf({ disk_used_bytes: used, disk_free_bytes: free }) {
+function diskOf({ disk_used_bytes: used, disk_free_bytes: free, compaction_backlog_bytes: due }) {
     if (free == null) return muted(format.UNKNOWN);
-    return stacked(`${format.bytes(free)} free`, used != null && `${format.bytes(used)} used`);
+    return [...stacked(`${format.bytes(free)} free`, used != null && `${format.bytes(used)} used`),
+        due > 0 && h('div.note', `${format.bytes(due)} to compact`)];
 }
 
 const cpuOf = ({ cpu_percent: busy }) =>
@@ -47,7 +52,7 @@ export function nodesCard(feed) {
             { title: 'State', cell: stateBadge },
             { title: 'Role', kind: 'wide', cell: roleOf },
             numberColumn('CPU', cpuOf),
-            numberColumn('Row memory', rowMemoryOf),
+            numberColumn('Row cache', rowCacheOf),
             numberColumn('Resident', (node) => format.bytes(node.resident_bytes)),
             numberColumn('Disk', diskOf),
             numberColumn('Lag', (node) => format.count(node.lag), undefined,

@@ -21,6 +21,7 @@
 #include <inttypes.h>
 
 #include "row/json/json_histogram.h"
+#include "tool/status/disk_note.h"
 #include "tool/status/etcd_note.h"
 
 /* The buckets of a histogram end at each power of two of microseconds, from 16 us to 67 s. */
@@ -63,11 +64,17 @@ static void findings_add_shards(const struct json *reply, struct json_builder *f
 }
 
 static struct json findings_of(const struct node_state *node, struct arena *arena) {
-    const struct json *meta = json_get(node->reply, "meta");
+    const struct json *meta = json_get(node->reply, "meta"),
+                      *store = json_get(node->reply, "store");
     struct json_builder findings = json_build_object(arena);
     json_add_bool(&findings, "is_up", node->reply != NULL);
     json_add_bool(&findings, "serves",
                   strcmp(node->state, "serving") == 0 || strcmp(node->state, "spare") == 0);
+    if (store != NULL) {
+        json_add_number(&findings, "disk_used_bytes", node_disk_bytes(node));
+        json_add_bool(&findings, "is_disk_full", disk_note_is_full(store));
+        json_add_bool(&findings, "is_damaged", disk_note_is_damaged(store));
+    }
     if (meta == NULL) return findings.value;
     const bool is_leading = !json_is_text(json_get(meta, "state"), "standby");
     json_add_bool(&findings, "is_leading", is_leading);

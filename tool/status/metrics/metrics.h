@@ -19,6 +19,8 @@ struct slice metrics_text(struct status_report *report);
 struct metrics_sample {
     uint64_t statement_count, error_count, connection_count;
     uint64_t memory_used_bytes, memory_limit_bytes; /* The memory for rows and indexes. */
+    uint64_t hit_count, miss_count;                 /* Of the row cache. */
+    uint64_t disk_used_bytes, backlog_bytes;
     uint64_t cpu_us;
     uint64_t started_wall_us; /* It differs between two samples if the daemon has restarted. */
     struct histogram statement_times;

@@ -12,7 +12,11 @@ struct metrics_sample metrics_sample_of(const struct node_state *node) {
     struct metrics_sample sample = {
         .connection_count = json_get_number(sql, "connections"),
         .memory_used_bytes = node_store_number(node, "memory_used"),
-        .memory_limit_bytes = node_store_number(node, "memory_bytes"),
+        .memory_limit_bytes = node_cache_number(node, "limit_bytes"),
+        .hit_count = node_cache_number(node, "hits"),
+        .miss_count = node_cache_number(node, "misses"),
+        .disk_used_bytes = node_disk_bytes(node),
+        .backlog_bytes = node_store_number(node, "compaction_backlog_bytes"),
         .cpu_us = node_number(node, "cpu_us"),
         .started_wall_us = node_number(node, "started_wall_us"),
     };

@@ -1,0 +1,34 @@
+/* sql/dml/fill.h: commits the rows of a CREATE TABLE .. SELECT in pieces, because one transaction
+ * must fit in memory.
+ *
+ * The query reads and locks in the session's transaction, like that of any INSERT .. SELECT. Each
+ * piece of rows is written in a transaction of its own. No client can see the table before it is
+ * complete, and a failure drops it, so the statement is still atomic (V9).
+ *
+ *   (DML-FILL-1) The statement is neither restarted nor retried once a piece may have committed.
+ *   (DML-FILL-2) Either all rows are written in pieces, or none. A piece could otherwise wait for
+ *       a key that the session's own transaction has locked.
+ */
+#ifndef SQL_DML_FILL_H
+#define SQL_DML_FILL_H
+
+#include "sql/exec/exec.h"
+
+struct execution;
+
+struct dml_fill {
+    struct txn *txn;           /* The open piece, or NULL before the first. */
+    uint64_t row_count, bytes; /* Its size so far. */
+    uint64_t floor;            /* The session's floor after the committed pieces (T4). */
+    bool has_committed;        /* DML-FILL-1 */
+};
+
+/* Returns the transaction in which to write a batch of this size. */
+struct txn *dml_fill_add(const struct exec_context *context, uint32_t row_count, size_t bytes);
+bool dml_fill_is_due(const struct dml_fill *fill);
+/* Commits the open piece and opens the next. Errors go to the diagnostics. */
+MUST_USE enum status dml_fill_commit(struct execution *execution);
+/* Rolls back the open piece, if there is one. */
+void dml_fill_close(struct dml_fill *fill);
+
+#endif

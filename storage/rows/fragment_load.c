@@ -1,0 +1,372 @@
+/* fragment_load.c: makes cold rows resident, one key or one index range at a time.
+ *
+ *   (FRAGMENT-LOAD-1) A row is loaded with all versions that a live snapshot can see, and with
+ *       their index entries, or not at all (L1). A row that no live snapshot can see is not loaded.
+ *   (FRAGMENT-LOAD-2) Loading changes no row, so it neither counts the row nor appends it.
+ *   (FRAGMENT-LOAD-3) A gap closes only when one call has passed all of it, and has loaded the row
+ *       of every entry in it that any live snapshot can see (L5).
+ *   (FRAGMENT-LOAD-4) Loading a range only speeds up later scans. It may stop anywhere.
+ *
+ * The gaps at both ends of a range reach beyond it, to its neighbours. Those cost two more reads,
+ * which a filter could not save, so they are loaded only when a range is scanned a second time.
+ */
+#include "base/planted.h"
+#include "row/format/stub.h"
+#include "storage/rows/fragment_private.h"
+#include "storage/rows/merge_cursor.h"
+
+#define NEIGHBOUR_WORK_MAX                                                                         \
+    32 /* The search for a neighbour gives up after this many dead entries. */
+
+bool fragment_has_cold_rows(const struct fragment *fragment) {
+    return fragment->residency == RESIDENCY_PARTIAL;
+}
+
+/* ---- the versions that are needed ---- */
+
+struct fragment_horizon fragment_tree_horizon(const struct fragment *fragment) {
+    const struct lsm_horizon horizon = lsm_tree_horizon(fragment->owner->tree);
+    return (struct fragment_horizon){horizon.complete_below, horizon.snapshots,
+                                     horizon.snapshot_count};
+}
+
+static bool history_needs(const struct lsm_history *history, uint32_t i,
+                          const struct fragment_horizon *horizon) {
+    if (i == 0) return true;
+    const uint64_t until = history->versions[i - 1].timestamp;
+    uint64_t snapshot;
+    return until > horizon->complete_below ||
+           horizon_find(horizon, history->versions[i].timestamp, until, &snapshot);
+}
+
+uint32_t history_needed_count(const struct lsm_history *history,
+                              const struct fragment_horizon *horizon) {
+    uint32_t count = history->version_count;
+    while (count > 0 && (history->versions[count - 1].is_tombstone ||
+                         !history_needs(history, count - 1, horizon)))
+        count--;
+    return count;
+}
+
+/* ---- one row ---- */
+
+struct loader {
+    struct fragment *fragment;
+    enum memory_need need;
+    struct arena *arena;
+    struct fragment_horizon horizon;
+    bool is_for_request; /* whether the rows count as used, and as misses */
+    uint32_t loaded_count;
+    uint64_t work; /* in rows */
+};
+
+static struct loader loader_of(struct fragment *fragment, enum memory_need need,
+                               struct arena *arena) {
+    return (struct loader){fragment, need, arena, fragment_tree_horizon(fragment),
+                           .is_for_request = true};
+}
+
+/* Returns the bytes to keep in memory, which lack dropped columns (FRAGMENT-RECLAIM-3). */
+static struct slice kept_bytes(const struct loader *loader, struct slice key,
+                               const struct lsm_version *version) {
+    if (version->is_tombstone || !loader->fragment->schema->may_reclaim) return version->value;
+    return row_without_dropped(loader->fragment, key, version->value, loader->arena);
+}
+
+/* Puts a version on top of a row that is being loaded. */
+static enum status version_install(struct fragment *fragment, uint32_t row,
+                                   const struct lsm_version *stored, struct slice bytes) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct version_make make = {bytes, stored->is_tombstone, MEMORY_APPLY};
+    const uint32_t older = row_at(memory, row)->newest;
+    uint32_t version;
+    enum status status = version_make(fragment, row, &make, &version);
+    if (status != STATUS_OK) return status;
+    status = fragment_index_link(fragment, row, version, older, MEMORY_APPLY);
+    if (status != STATUS_OK) {
+        version_free(fragment, row, version);
+        return status;
+    }
+    version_set_older(version_at(memory, version), older);
+    version_set_committed(version_at(memory, version), stored->timestamp, stored->position);
+    row_at(memory, row)->newest = version;
+    if (older != MEMORY_NONE)
+        fragment->owner->garbage.bytes += version_bytes(version_at(memory, older));
+    return STATUS_OK;
+}
+
+/* Adds those of the first `count` versions that are needed, and queues the row for collection. */
+static enum status newer_versions_install(struct loader *loader, uint32_t row,
+                                          const struct lsm_history *history, uint32_t count) {
+    while (count-- > 0) {
+        if (!history_needs(history, count, &loader->horizon)) continue;
+        const struct lsm_version *version = &history->versions[count];
+        const struct slice bytes = kept_bytes(loader, history->key.bytes, version);
+        const enum status status = version_install(loader->fragment, row, version, bytes);
+        if (status != STATUS_OK) return status;
+        loader->work += 1 + bytes.size / BYTES_PER_WORK_ROW;
+    }
+    uint32_t entry;
+    const enum status status = garbage_take(loader->fragment->owner, MEMORY_APPLY, &entry);
+    if (status == STATUS_OK)
+        garbage_note(loader->fragment, row, history->versions[0].timestamp, entry);
+    return status;
+}
+
+static enum status row_install(struct loader *loader, const struct fragment_key *key,
+                               const struct lsm_history *history) {
+    struct fragment *fragment = loader->fragment;
+    struct lsm_history needed = *history;
+    if (PLANTED(LOAD_ONLY_NEWEST)) needed.version_count = 1;
+    const uint32_t count = history_needed_count(&needed, &loader->horizon);
+    if (count == 0) return STATUS_OK;
+    const struct lsm_version *oldest = &needed.versions[count - 1];
+    const struct slice bytes = kept_bytes(loader, key->bytes, oldest);
+    if (bytes.size == 0) return STATUS_OK; /* It is a part of a dropped column. */
+    /* The need only admits the row. Rows must not share the pages of MEMORY_SHRINK. */
+    const uint32_t page_count = (uint32_t)(bytes.size / MEMORY_PAGE_BYTES);
+    if (!memory_has_pages(fragment_memory(fragment), page_count, loader->need)) return STATUS_FULL;
+    uint32_t row;
+    enum status status = row_make(fragment, key, bytes.size, MEMORY_APPLY, &row);
+    if (status != STATUS_OK) return status;
+    status = version_install(fragment, row, oldest, bytes);
+    if (status == STATUS_OK && count > 1)
+        status = newer_versions_install(loader, row, &needed, count - 1);
+    if (status != STATUS_OK) {
+        row_unload(fragment, row); /* FRAGMENT-LOAD-1 */
+        return status;
+    }
+    row_at(fragment_memory(fragment), row)->is_used = loader->is_for_request;
+    fragment->owner->cache.miss_count += loader->is_for_request;
+    fragment->cold_count -= (uint64_t)row_live(fragment, row);
+    loader->loaded_count++;
+    loader->work += fragment->index_count - 1 + bytes.size / BYTES_PER_WORK_ROW;
+    return STATUS_OK;
+}
+
+enum status cold_row_get(const struct fragment *fragment, struct slice key,
+                         uint64_t oldest_snapshot, struct arena *arena,
+                         struct lsm_history *history_out) {
+    const struct lsm_key stored = {fragment->indexes[0].space, key, (uint16_t)key.size};
+    return lsm_get(fragment->owner->tree, &stored, oldest_snapshot, arena, history_out);
+}
+
+static uint64_t oldest_snapshot_of(const struct fragment_horizon *horizon) {
+    if (horizon->snapshot_count == 0) return horizon->complete_below;
+    return MIN(horizon->snapshots[0], horizon->complete_below);
+}
+
+/* Loads a key that has no anchor. */
+static enum status key_load(struct loader *loader, const struct fragment_key *key) {
+    struct lsm_history history;
+    const enum status status =
+        cold_row_get(loader->fragment, key->bytes, oldest_snapshot_of(&loader->horizon),
+                     loader->arena, &history);
+    if (status == STATUS_OK) return row_install(loader, key, &history);
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* Returns whether the files may have a row with this key, which has no anchor. */
+static bool key_may_be_cold(const struct fragment *fragment, struct slice key) {
+    if (key.size == 0 || key.size > KEY_ENCODED_BYTES_MAX) return false;
+    const struct ordered_point place = ordered_point_of(key, ORDERED_BEFORE);
+    return ordered_index_meets_gap(&fragment->indexes[0].tree, &place, 1, 1);
+}
+
+enum status fragment_load(struct fragment *fragment, const struct fragment_key *key,
+                          enum memory_need need) {
+    if (!fragment_has_cold_rows(fragment)) return STATUS_OK;
+    const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    if (row != MEMORY_NONE) {
+        row_note_use(row_at(fragment_memory(fragment), row));
+        fragment->owner->cache.hit_count++;
+        return STATUS_OK;
+    }
+    if (!key_may_be_cold(fragment, key->bytes)) return STATUS_OK;
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    struct loader loader = loader_of(fragment, need, &scratch);
+    const enum status status = key_load(&loader, key);
+    arena_close(&scratch);
+    return status;
+}
+
+bool fragment_is_resident(const struct fragment *fragment, const struct fragment_key *key) {
+    return fragment_row_find(fragment, key->bytes, key->hash) != MEMORY_NONE;
+}
+
+void fragment_prefetch(const struct fragment *fragment, struct slice key) {
+    if (!fragment_has_cold_rows(fragment) ||
+        fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE ||
+        !key_may_be_cold(fragment, key))
+        return;
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    struct lsm_history history;
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    arena_close(&scratch);
+}
+
+void fragment_check_loaded(const struct fragment *fragment, const struct fragment_key *key) {
+    if (!fragment_has_cold_rows(fragment) || !key_may_be_cold(fragment, key->bytes)) return;
+    const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
+    struct lsm_history history;
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    const enum status status =
+        cold_row_get(fragment, key->bytes, oldest_snapshot_of(&horizon), &scratch, &history);
+    CHECK(status == STATUS_OK || status == STATUS_NOT_FOUND); /* L2 */
+    const uint32_t count = status == STATUS_OK ? history_needed_count(&history, &horizon) : 0;
+    if (count > 0)
+        CHECK(row_without_dropped(fragment, key->bytes, history.versions[count - 1].value, &scratch)
+                  .size == 0); /* L2 */
+    arena_close(&scratch);
+}
+
+static bool may_prefetch(const struct fragment *fragment) {
+    return lsm_may_prefetch(lsm_of_tree(fragment->owner->tree));
+}
+
+enum status fragment_load_parts(struct fragment *fragment, const struct fragment_key *key,
+                                enum memory_need need) {
+    if (!fragment_has_cold_rows(fragment)) return STATUS_OK;
+    const struct memory *memory = fragment_memory(fragment);
+    const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
+    if (row == MEMORY_NONE) return STATUS_OK;
+    const struct slice bytes = version_row(version_at(memory, row_at(memory, row)->newest));
+    if (!row_is_stub(bytes)) return STATUS_OK;
+    const struct stub stub = stub_open(bytes);
+    struct buffer *part_key = &fragment->owner->prefix;
+    enum status result = STATUS_OK;
+    for (struct stub_part part = {0}; stub_next_part(&stub, &part);) {
+        part_key->size = 0;
+        stub_part_key(&stub, key->bytes, &part, part_key);
+        const struct fragment_key wanted = fragment_key_of(buffer_slice(part_key));
+        const enum status status = fragment_load(fragment, &wanted, need);
+        if (status == STATUS_OK) continue;
+        result = status;
+        if (status != STATUS_NOT_CACHED || !may_prefetch(fragment)) break;
+    }
+    return result;
+}
+
+/* ---- ranges ---- */
+
+/* Loads the row of the cursor's entry. Returns NOT_FOUND if the entry leads to no live row. */
+static enum status entry_load(struct loader *loader, struct merge_cursor *cursor) {
+    if (cursor->row != MEMORY_NONE) return STATUS_OK;
+    const struct lsm_history *history = &cursor->history;
+    const uint32_t count = history_needed_count(history, &loader->horizon);
+    if (count == 0 || (history->versions[0].is_tombstone && PLANTED(CLOSE_GAP_FOR_NEWEST)))
+        return STATUS_NOT_FOUND;
+    const struct fragment_key key =
+        fragment_key_of(merge_cursor_primary_key(cursor, &history->versions[count - 1]));
+    if (cursor->index > 0 &&
+        fragment_row_find(loader->fragment, key.bytes, key.hash) != MEMORY_NONE)
+        return PLANTED(TRUST_FILE_ENTRY) ? STATUS_BUSY : STATUS_NOT_FOUND; /* L1 */
+    const enum status status =
+        cursor->index == 0 ? row_install(loader, &key, history) : key_load(loader, &key);
+    if (status == STATUS_OK) merge_cursor_refresh(cursor);
+    return status;
+}
+
+/* A pass that loads the entries of a range, from its start. */
+struct range_pass {
+    struct merge_cursor cursor;
+    uint32_t entry_max;
+    uint64_t work_max;
+    uint32_t entry_count;  /* out: the live entries */
+    struct slice last_key; /* out: the last entry that is done, or empty */
+};
+
+/* Returns END at the end of the range, OK at a limit, and otherwise as fragment_load. */
+static enum status pass_run(struct loader *loader, struct range_pass *pass) {
+    for (; pass->entry_count < pass->entry_max && loader->work < pass->work_max; loader->work++) {
+        enum status status = merge_cursor_next(&pass->cursor);
+        if (status != STATUS_OK) return status;
+        status = entry_load(loader, &pass->cursor);
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND) return status;
+        pass->entry_count += status == STATUS_OK;
+        pass->last_key = buffer_slice(&pass->cursor.key);
+    }
+    return STATUS_OK;
+}
+
+/* Returns the part of its range that a pass has made resident. */
+static struct lsm_range pass_covered(const struct range_pass *pass, enum status status) {
+    struct lsm_range range = pass->cursor.range;
+    if (status == STATUS_END) return range;
+    if (range.is_backward)
+        range.lower =
+            pass->last_key.size == 0 ? range.upper : (struct lsm_bound){pass->last_key, LSM_BEFORE};
+    else
+        range.upper =
+            pass->last_key.size == 0 ? range.lower : (struct lsm_bound){pass->last_key, LSM_AFTER};
+    return range;
+}
+
+/* Extends a resident range to its neighbour on one side. If that needs a read, a later scan finds
+ * the block cached. */
+static void range_extend(struct loader *loader, uint32_t index, enum scan_direction side,
+                         struct lsm_range *range_io) {
+    struct lsm_range beyond = {.lower = range_io->upper, .upper.side = LSM_AFTER_PREFIX};
+    if (side == SCAN_BACKWARD)
+        beyond = (struct lsm_range){.upper = range_io->lower, .is_backward = true};
+    struct range_pass pass = {.entry_max = 1, .work_max = loader->work + NEIGHBOUR_WORK_MAX};
+    merge_cursor_open(&pass.cursor, loader->fragment, index, &beyond, loader->arena);
+    const struct lsm_range covered = pass_covered(&pass, pass_run(loader, &pass));
+    if (side == SCAN_BACKWARD)
+        range_io->lower = covered.lower;
+    else
+        range_io->upper = covered.upper;
+}
+
+/* An entry that a bound just excludes still ends a gap within the range (FRAGMENT-LOAD-3). */
+static void range_close_gaps(struct fragment *fragment, uint32_t index, struct lsm_range range) {
+    if (range.lower.side == LSM_AFTER) range.lower.side = LSM_BEFORE;
+    if (range.upper.side == LSM_BEFORE) range.upper.side = LSM_AFTER;
+    const struct ordered_point lower = merge_point_of(range.lower);
+    const struct ordered_point upper = merge_point_of(range.upper);
+    ordered_index_close_gaps(&fragment->indexes[index].tree, &lower, &upper);
+}
+
+uint32_t fragment_load_range(const struct fragment_scan *scan, const struct lsm_range *range,
+                             const struct fragment_batch *batch) {
+    struct loader loader = loader_of(scan->fragment, MEMORY_GROW, batch->arena);
+    struct range_pass pass = {.entry_max = batch->row_capacity, .work_max = batch->examine_max};
+    merge_cursor_open(&pass.cursor, scan->fragment, scan->index, range, batch->arena);
+    const enum status status = pass_run(&loader, &pass);
+    struct lsm_range covered = pass_covered(&pass, status);
+    const bool is_repeated = (status == STATUS_OK || status == STATUS_END) &&
+                             loader.loaded_count == 0 &&
+                             (pass.entry_count > 0 || range->prefix.size == 0);
+    if (is_repeated && may_prefetch(scan->fragment)) {
+        if (status == STATUS_END || !range->is_backward)
+            range_extend(&loader, scan->index, SCAN_BACKWARD, &covered);
+        if (status == STATUS_END || range->is_backward)
+            range_extend(&loader, scan->index, SCAN_FORWARD, &covered);
+    }
+    range_close_gaps(scan->fragment, scan->index, covered);
+    return loader.loaded_count;
+}
+
+enum status fragment_warm(struct fragment *fragment, struct fragment_warm_up *warm_up,
+                          enum memory_need need, uint32_t *budget_io) {
+    if (!fragment_has_cold_rows(fragment)) return STATUS_END;
+    if (warm_up->resume.size == 0) warm_up->eviction_count = fragment->eviction_count;
+    struct arena scratch;
+    arena_open(&scratch, fragment->owner->arena->source, 0);
+    struct loader loader = loader_of(fragment, need, &scratch);
+    loader.is_for_request = false;
+    struct range_pass pass = {.entry_max = UINT32_MAX, .work_max = *budget_io};
+    merge_cursor_open_pass(&pass.cursor, fragment, buffer_slice(&warm_up->resume), &scratch);
+    const enum status status = pass_run(&loader, &pass);
+    range_close_gaps(fragment, 0, pass_covered(&pass, status));
+    if (pass.last_key.size > 0) buffer_replace(&warm_up->resume, pass.last_key);
+    *budget_io -= (uint32_t)MIN((uint64_t)*budget_io, loader.work);
+    arena_close(&scratch);
+    if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count)
+        fragment->residency = RESIDENCY_WHOLE;
+    return status;
+}

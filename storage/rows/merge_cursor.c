@@ -1,0 +1,137 @@
+/* merge_cursor.c: merges the entries of a B+ tree with those that the sorted files have in its
+ * gaps. The gaps are the inverse of the continuity flags in ScyllaDB's row cache.
+ */
+#include "storage/rows/merge_cursor.h"
+
+#include "storage/rows/fragment_private.h"
+
+/* Skipping more keys of the files than this costs more than a new seek. */
+#define SKIPPED_KEYS_MAX 16
+
+struct lsm_range merge_range_after(struct lsm_range range, struct slice key) {
+    if (key.size == 0) return range;
+    if (range.is_backward)
+        range.upper = (struct lsm_bound){key, LSM_BEFORE};
+    else
+        range.lower = (struct lsm_bound){key, LSM_AFTER};
+    return range;
+}
+
+/* ---- the resident entries ---- */
+
+/* Takes note of the entry to which `resident` has moved, or of the tree's end if it is NULL. */
+static void resident_arrive(struct merge_cursor *cursor, const struct ordered_cursor *at) {
+    cursor->has_passed_resident = false;
+    cursor->resident_key.size = 0;
+    if (at != NULL && ordered_is_left(at, &cursor->end) != cursor->range.is_backward)
+        ordered_key(at, &cursor->resident_key);
+    if (cursor->range.is_backward) return;
+    cursor->is_in_gap = at != NULL ? ordered_follows_gap(at) : cursor->resident.index->ends_in_gap;
+}
+
+static void resident_advance(struct merge_cursor *cursor) {
+    struct ordered_cursor *at = &cursor->resident;
+    if (cursor->range.is_backward) cursor->is_in_gap = ordered_follows_gap(at);
+    const bool has_entry = cursor->range.is_backward ? ordered_previous(at) : ordered_next(at);
+    resident_arrive(cursor, has_entry ? at : NULL);
+}
+
+void merge_cursor_refresh(struct merge_cursor *cursor) {
+    const struct ordered_index *tree = &cursor->fragment->indexes[cursor->index].tree;
+    const struct lsm_range rest = merge_range_after(cursor->range, buffer_slice(&cursor->key));
+    const struct ordered_point from = merge_point_of(rest.is_backward ? rest.upper : rest.lower);
+    struct ordered_cursor *at = &cursor->resident;
+    if (rest.is_backward) cursor->is_in_gap = ordered_index_meets_gap(tree, &from, -1, 1);
+    const bool has_entry =
+        rest.is_backward ? ordered_seek_left(tree, &from, at) : ordered_seek_right(tree, &from, at);
+    resident_arrive(cursor, has_entry ? at : NULL);
+}
+
+void merge_cursor_open(struct merge_cursor *cursor, const struct fragment *fragment, uint32_t index,
+                       const struct lsm_range *range, struct arena *arena) {
+    *cursor = (struct merge_cursor){.fragment = fragment, .index = index, .range = *range};
+    cursor->key = cursor->previous_key = cursor->resident_key = buffer_of(arena);
+    cursor->range.space = fragment->indexes[index].space;
+    cursor->end = merge_point_of(range->is_backward ? range->lower : range->upper);
+    if (fragment->residency != RESIDENCY_PARTIAL || cursor->range.space == 0)
+        cursor->files_state = MERGE_FILES_ENDED;
+    merge_cursor_refresh(cursor);
+}
+
+void merge_cursor_open_pass(struct merge_cursor *cursor, const struct fragment *fragment,
+                            struct slice resume, struct arena *arena) {
+    const struct lsm_range all = {.upper.side = LSM_AFTER_PREFIX, .is_long = true};
+    const struct lsm_range rest = merge_range_after(all, arena_copy(arena, resume));
+    merge_cursor_open(cursor, fragment, 0, &rest, arena);
+}
+
+/* ---- the files ---- */
+
+/* Compares the key from the files with another one, in the direction of the scan. */
+static int files_compare(const struct merge_cursor *cursor, const struct buffer *key) {
+    const struct slice own = cursor->history.key.bytes, other = buffer_slice(key);
+    return cursor->range.is_backward ? slice_compare(other, own) : slice_compare(own, other);
+}
+
+/* Puts the first key of the files that follows the current entry into `history`. */
+static enum status files_reach(struct merge_cursor *cursor) {
+    for (uint32_t i = 0; cursor->files_state == MERGE_FILES_BEHIND && i < SKIPPED_KEYS_MAX; i++) {
+        if (files_compare(cursor, &cursor->key) > 0) return STATUS_OK;
+        const enum status status = lsm_cursor_next(cursor->files, &cursor->history);
+        if (status != STATUS_OK) return status;
+    }
+    if (cursor->files_state != MERGE_FILES_LEVEL) {
+        struct arena *arena = cursor->key.arena;
+        const struct lsm_range rest =
+            merge_range_after(cursor->range, arena_copy(arena, buffer_slice(&cursor->key)));
+        cursor->files = lsm_cursor_open(cursor->fragment->owner->tree, &rest, arena);
+    }
+    return lsm_cursor_next(cursor->files, &cursor->history);
+}
+
+/* Returns OK if the next entry comes from the files, and END if they have none in this gap. */
+static enum status files_next(struct merge_cursor *cursor) {
+    if (cursor->files_state == MERGE_FILES_ENDED) return STATUS_END;
+    if (!cursor->is_in_gap) {
+        if (cursor->files_state != MERGE_FILES_CLOSED) cursor->files_state = MERGE_FILES_BEHIND;
+        return STATUS_END;
+    }
+    if (cursor->files_state != MERGE_FILES_AHEAD) {
+        const enum status status = files_reach(cursor);
+        if (status == STATUS_END) cursor->files_state = MERGE_FILES_ENDED;
+        if (status != STATUS_OK) return status;
+    }
+    const int order =
+        cursor->resident_key.size == 0 ? -1 : files_compare(cursor, &cursor->resident_key);
+    cursor->files_state = order > 0 ? MERGE_FILES_AHEAD : MERGE_FILES_LEVEL;
+    return order < 0 ? STATUS_OK : STATUS_END;
+}
+
+/* ---- the merge ---- */
+
+enum status merge_cursor_next(struct merge_cursor *cursor) {
+    if (cursor->has_passed_resident) resident_advance(cursor);
+    const enum status status = files_next(cursor);
+    const bool is_resident = status == STATUS_END && cursor->resident_key.size > 0;
+    if (status != STATUS_OK && !is_resident) return status;
+    struct buffer key = cursor->previous_key;
+    buffer_replace(&key,
+                   is_resident ? buffer_slice(&cursor->resident_key) : cursor->history.key.bytes);
+    cursor->previous_key = cursor->key;
+    cursor->key = key;
+    cursor->row = is_resident ? ordered_row(&cursor->resident) : MEMORY_NONE;
+    cursor->has_passed_resident = is_resident;
+    return STATUS_OK;
+}
+
+struct slice merge_cursor_newest(const struct merge_cursor *cursor) {
+    if (cursor->row == MEMORY_NONE) return cursor->history.versions[0].value;
+    const struct memory *memory = fragment_memory(cursor->fragment);
+    return version_row(version_at(memory, row_at(memory, cursor->row)->newest));
+}
+
+struct slice merge_cursor_primary_key(const struct merge_cursor *cursor,
+                                      const struct lsm_version *version) {
+    const struct lsm_key *key = &cursor->history.key;
+    return cursor->index == 0 ? key->bytes : entry_primary_key(key, version);
+}

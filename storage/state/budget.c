@@ -1,0 +1,38 @@
+/* budget.c: the shares of a store's memory. */
+#include "storage/state/budget.h"
+
+#include "storage/log/redo.h"
+#include "storage/rows/memory.h"
+
+#define ROWS_PERCENT          84
+#define BUFFERS_PERCENT       11 /* the sum of the following shares */
+#define WRITE_BUFFER_SHARE    32
+#define BLOCK_CACHE_SHARE     24
+#define TAIL_SHARE            128
+#define REDO_BUFFER_SHARE     512
+#define REDO_BUFFER_BYTES_MIN (768 * KIB)
+/* A size class takes a whole page for a single row, which matters in the tiny stores of tests. */
+#define CLASS_PAGES_BYTES ((uint64_t)MEMORY_CLASS_MAX * MEMORY_PAGE_BYTES)
+#define TINY_BYTES_MAX    (16 * MIB)
+
+size_t store_spare_bytes(size_t memory_bytes) { return 2 * memory_bytes + CLASS_PAGES_BYTES; }
+
+struct store_budget budget_divide(const struct store_options *options, uint64_t total_bytes) {
+    const uint64_t bytes = options->memory_bytes;
+    const uint64_t other_bytes = MAX(bytes / 100 * (100 - ROWS_PERCENT),
+                                     bytes / 100 * BUFFERS_PERCENT + options->process_bytes);
+    uint64_t row_bytes = total_bytes - MIN(other_bytes, total_bytes / 2);
+    if (bytes <= TINY_BYTES_MAX) row_bytes += MIN(options->memory_spare_bytes, CLASS_PAGES_BYTES);
+    const uint64_t redo_bytes = MAX(bytes / REDO_BUFFER_SHARE, REDO_BUFFER_BYTES_MIN);
+    return (struct store_budget){
+        .total_bytes = total_bytes,
+        .row_bytes = MIN(row_bytes, MEMORY_REGION_BYTES_MAX / 3 * 2),
+        .write_buffer_bytes = bytes / WRITE_BUFFER_SHARE,
+        .redo_buffer_bytes = MIN(redo_bytes, REDO_BUFFER_BYTES),
+        /* Tests that shrink the write buffers get a small cache too. */
+        .block_cache_bytes = options->write_buffer_bytes != 0
+                                 ? MIN(options->write_buffer_bytes * 16, bytes / BLOCK_CACHE_SHARE)
+                                 : bytes / BLOCK_CACHE_SHARE,
+        .tail_bytes = bytes / TAIL_SHARE,
+    };
+}

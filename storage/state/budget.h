@@ -1,0 +1,27 @@
+/* storage/state/budget.h: the division of a store's memory among its consumers.
+ *
+ *     | rows, indexes and locks | write buffers | block cache | log | the rest |
+ *                84%                 2 x 1/32        1/24       1%
+ *
+ * The rest is for the sorting of flushes, compactions, messages, and the holes of the heap. It is
+ * at least store_options.process_bytes, which a small store takes from its rows. They keep at least
+ * half of the budget, so a daemon with less than about 96 MiB can exceed it.
+ */
+#ifndef STORAGE_STATE_BUDGET_H
+#define STORAGE_STATE_BUDGET_H
+
+#include "storage/storage.h"
+
+struct store_budget {
+    uint64_t total_bytes;
+    uint64_t row_bytes;                             /* the limit of row memory (ROWS-MEMORY-1) */
+    uint64_t write_buffer_bytes, redo_buffer_bytes; /* each of two */
+    uint64_t block_cache_bytes;
+    uint64_t tail_bytes; /* the applied log that all shards together keep for lagging peers */
+};
+
+/* Divides `total_bytes`, which must not exceed options->memory_bytes. Only the rows can shrink
+ * while a store runs, so the other parts depend on the options alone. */
+struct store_budget budget_divide(const struct store_options *options, uint64_t total_bytes);
+
+#endif

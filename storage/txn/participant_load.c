@@ -1,0 +1,129 @@
+/* participant_load.c: loads the cold rows of requests, and lets requests wait for their blocks.
+ *
+ *   (PARTICIPANT-LOAD-1) A request loads a key before it locks it (L2), so a wait for the disk has
+ *       nothing to undo, and no wait policy applies to it.
+ *   (PARTICIPANT-LOAD-2) A WRITE needs all of its rows in one step, and a CHANGE needs all parts of
+ *       a long row. They pin those keys when they first wait, so each attempt gets further (L7).
+ *   (PARTICIPANT-LOAD-3) A scan that takes no locks starts again after its first few waits, which
+ *       saves round trips and keeps a newest read in one step (T8). Any other scan that has made
+ *       progress returns it, so the work of a request stays linear.
+ */
+#include "storage/lsm/cursor.h"
+#include "storage/state/rows.h"
+#include "storage/txn/participant_scan.h"
+
+/* A cold row behind a secondary index needs up to six reads, one after the other. */
+#define RESTART_COUNT_MAX 8
+/* Even from a full cache, a WRITE requests one more row for each this many that it has. Otherwise
+ * it would pass over its resident rows once for each cold one. */
+#define LOADED_PER_REQUESTED 8
+
+/* ---- waits and errors ---- */
+
+void request_await_blocks(struct shard *shard, struct list *list, struct request *request) {
+    request->ticket = shard_take_ticket(shard);
+    request->disk_wait_count++;
+    request_wait_in(list, request, REQUEST_DISK);
+}
+
+struct request *request_first_served(struct shard *shard, const struct list *list) {
+    if (list_is_empty(list)) return NULL;
+    struct request *request = CONTAINER_OF(list_first(list), struct request, link);
+    return shard_awaits_ticket(shard, request->ticket) ? NULL : request;
+}
+
+static void explain(struct shard *shard, const struct message *request, const char *text,
+                    struct effects *out) {
+    struct message *message =
+        shard_message(shard, MESSAGE_READ_FAILED, request->header.from_node, 0, out);
+    message->read_failed.text = slice_of_text(text);
+}
+
+void request_explain_stall(struct shard *shard, const struct request *request,
+                           struct effects *out) {
+    const char *text = arena_printf(
+        out->arena, "The disk of %s has not completed a read for %d seconds; check that disk",
+        shard->store->disks.own.description, TXN_DISK_WAIT_US / 1000000);
+    explain(shard, request->message, text, out);
+}
+
+static void explain_damage(const struct run *run) {
+    const struct store_common *store = run->shard->store;
+    const char *remedy =
+        run->shard->configured.replica_count > 1
+            ? "try again when another replica has taken over"
+            : "restore these rows from a backup, because no other replica is in sync";
+    const char *text = arena_printf(
+        run->out->arena, "The file sorted/%020lu.sorted of %s is damaged; check that disk, and %s",
+        (unsigned long)lsm_failed_file(store->lsm), store->disks.own.description, remedy);
+    explain(run->shard, run->message, text, run->out);
+}
+
+struct run_end run_wait_after(const struct run *run, enum status status) {
+    if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
+    if (status == STATUS_FULL && txn_may_wait_for_memory(run))
+        return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
+    if (status == STATUS_DAMAGED) explain_damage(run);
+    return run_done();
+}
+
+/* ---- writes ---- */
+
+enum status run_load_ops(struct run *run, const struct shard_table *table, uint32_t *at_out) {
+    if (!fragment_has_cold_rows(table->fragment)) return STATUS_OK;
+    struct reader ops = reader_of(run->message->write.ops);
+    uint32_t missed_count = 0;
+    struct pack_op op;
+    for (*at_out = 0; unpack_op(&ops, &op); (*at_out)++) {
+        const struct fragment_key key = fragment_key_of(op.key);
+        if (op.key.size == 0 || op.key.size > KEY_ENCODED_BYTES_MAX)
+            continue; /* It is refused later. */
+        enum status status = fragment_load(table->fragment, &key, MEMORY_SHRINK);
+        if (status == STATUS_OK && op.kind != WRITE_INSERT)
+            status = fragment_load_parts(table->fragment, &key, MEMORY_SHRINK);
+        if (status == STATUS_OK) continue;
+        if (status != STATUS_NOT_CACHED) return status;
+        if (++missed_count > *at_out / LOADED_PER_REQUESTED &&
+            !lsm_may_prefetch(run->shard->store->lsm))
+            break;
+    }
+    return missed_count == 0 ? STATUS_OK : STATUS_NOT_CACHED;
+}
+
+void run_pin_rows(const struct run *run, struct request *request) {
+    const struct message *message = run->message;
+    const struct shard_schema *schema = &run->shard->schema;
+    if (run->stub_key.size > 0) {
+        fragment_unpin_all(&request->pins);
+        fragment_pin(schema_peek(schema, message->change.table_id)->fragment, run->stub_key,
+                     &request->pins);
+    }
+    if (message->header.kind != MESSAGE_WRITE || request->pins.names.size > 0) return;
+    const struct shard_table *table = schema_peek(schema, message->write.table_id);
+    struct reader ops = reader_of(message->write.ops);
+    for (struct pack_op op; unpack_op(&ops, &op);)
+        fragment_pin(table->fragment, op.key, &request->pins);
+}
+
+/* ---- scans ---- */
+
+bool position_scan_may_repeat(const struct position_scan *scan) {
+    const struct request *request = scan->run->request;
+    return request == NULL || request->disk_wait_count < RESTART_COUNT_MAX;
+}
+
+enum scan_stop position_scan_miss(struct position_scan *scan, enum status status) {
+    scan->status = status;
+    if (status == STATUS_DAMAGED) return SCAN_STOP_FAILED;
+    scan->has_missed = true;
+    const bool has_locked = scan->lock_mode != LOCK_NONE && (scan->lock_flags & READ_PROBE) == 0;
+    const bool restarts = status == STATUS_NOT_CACHED && !has_locked && !scan->is_resumed &&
+                          position_scan_may_repeat(scan);
+    return scan->has_progress && !restarts ? SCAN_STOP_FULL : SCAN_STOP_LOAD;
+}
+
+enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_bytes) {
+    const struct fragment_key key = fragment_key_of(key_bytes);
+    const enum status status = fragment_load(scan->table->fragment, &key, MEMORY_SHRINK);
+    return status == STATUS_OK ? SCAN_STOP_NONE : position_scan_miss(scan, status);
+}
