@@ -2,13 +2,13 @@
  *
  *     sorted/<number>.new  --sync, rename, sync the folder-->  sorted/<number>.sorted
  *
- *   (IO-SORTED-1) The cache is direct-mapped by file number, and takes at most an eighth of the
+ *   (SORTED-FILES-1) The cache is direct-mapped by file number, and takes at most an eighth of the
  *       process's descriptors. A reader whose slot is busy with another file uses a descriptor of
  *       its own. No system call runs under the mutex.
- *   (IO-SORTED-2) A file stays open from its first write to its sync, because the kernel may forget
+ *   (SORTED-FILES-2) A file stays open from its first write to its sync, because the kernel may forget
  *       a write error of a closed file. It gets its name only after that sync. So the cached pages
  *       of a published file are on the disk, even after a failed fsync (io/distrust.h).
- *   (IO-SORTED-3) A writer has about two WRITEBACK_BYTES outstanding. A sync of the redo log would
+ *   (SORTED-FILES-3) A writer has about two WRITEBACK_BYTES outstanding. A sync of the redo log would
  *       otherwise wait until the device has written a whole file.
  */
 #include "io/sorted_files.h"
@@ -137,7 +137,7 @@ void sorted_files_close(struct sorted_files *files) {
 
 /* ---- reading ---- */
 
-/* Returns a descriptor for descriptor_give, or -1 with errno set (IO-SORTED-1). */
+/* Returns a descriptor for descriptor_give, or -1 with errno set (SORTED-FILES-1). */
 static int descriptor_take(struct sorted_files *files, uint64_t number) {
     struct slot *slot = &files->slots[number % files->slot_count];
     pthread_mutex_lock(&files->mutex);
@@ -236,7 +236,7 @@ static _Noreturn void die_of_sync(const struct sorted_files *files, uint64_t num
                  (unsigned long)number);
 }
 
-/* Waits for the previous writeback, and begins the next (IO-SORTED-3). An error is fatal, because
+/* Waits for the previous writeback, and begins the next (SORTED-FILES-3). An error is fatal, because
  * the kernel would not report it again to fdatasync. */
 static void unpublished_write_back(const struct sorted_files *files, struct unpublished *file) {
     file->dirty_bytes = 0;

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sim/core/disk.h"
 #include "base/planted.h"
+#include "sim/core/disk.h"
 
 #define FLUSH_US 1000000
 
@@ -434,7 +434,8 @@ void sim_cluster_corrupt_disk(struct sim_cluster *sim_cluster, uint32_t store) {
 }
 
 void sim_cluster_damage_sorted(struct sim_cluster *sim_cluster, uint32_t store) {
-    sim_disk_damage_sorted(sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store)));
+    sim_disk_damage_sorted(
+        sim_disk_of(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, store)));
     sim_cluster->checker.is_corrupted[store] = true;
 }
 

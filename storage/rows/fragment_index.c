@@ -381,7 +381,7 @@ static enum status backfill_row(struct fragment *fragment, uint32_t index, uint3
 static void backfill_cold_row(struct fragment *fragment, uint32_t index,
                               const struct lsm_history *history,
                               const struct fragment_horizon *horizon) {
-    struct row_change change = {.key = history->key.bytes};
+    struct committed_change change = {.key = history->key.bytes};
     for (uint32_t i = history_needed_count(history, horizon); i-- > 0;) {
         change.before = change.after;
         change.after = history->versions[i].value;

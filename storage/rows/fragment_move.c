@@ -180,7 +180,7 @@ static enum status cold_row_purge(struct fragment *fragment, const struct lsm_hi
     const enum status status = tombstone_row_make(fragment, history->key.bytes, position, &row);
     if (status != STATUS_OK) return status;
     const uint64_t entries_before = fragment->owner->appended_entry_count;
-    struct row_change change = {.key = history->key.bytes, .timestamp = TIMESTAMP_LOWEST};
+    struct committed_change change = {.key = history->key.bytes, .timestamp = TIMESTAMP_LOWEST};
     for (uint32_t at = 1; at < count; at++) {
         change.before = history->versions[at].value;
         for (uint32_t i = 1; i < fragment->index_count; i++)

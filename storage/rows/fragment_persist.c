@@ -90,7 +90,7 @@ static size_t entry_append(struct fragment *fragment, const struct fragment_entr
 /* Merges the sorted entries of both versions, and appends those that only one of them has. Returns
  * the bytes of their keys. */
 static size_t index_append(struct fragment *fragment, uint32_t index,
-                           const struct row_change *change) {
+                           const struct committed_change *change) {
     struct fragment_entries old = {.fragment = fragment, .index = index, .key = change->key};
     struct fragment_entries new = old;
     old.row = change->before;
@@ -116,7 +116,7 @@ static size_t index_append(struct fragment *fragment, uint32_t index,
     return bytes;
 }
 
-void fragment_persist(struct fragment *fragment, const struct row_change *change) {
+void fragment_persist(struct fragment *fragment, const struct committed_change *change) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
     const struct lsm_entry entry = {
         {index_take_space(fragment, 0), change->key, (uint16_t)change->key.size},
@@ -130,7 +130,7 @@ void fragment_persist(struct fragment *fragment, const struct row_change *change
 }
 
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
-                            const struct row_change *change) {
+                            const struct committed_change *change) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
     fragment->owner->unlogged_bytes += index_append(fragment, index, change);
 }
@@ -143,10 +143,10 @@ uint64_t fragments_take_unlogged_bytes(struct fragments *fragments) {
 
 /* ---- rows in memory ---- */
 
-static struct row_change change_of(const struct memory *memory, uint32_t row,
-                                   const struct version *version) {
+static struct committed_change change_of(const struct memory *memory, uint32_t row,
+                                         const struct version *version) {
     const uint32_t older = version_older(version);
-    return (struct row_change){
+    return (struct committed_change){
         .key = row_key(row_at(memory, row)),
         .before = older == MEMORY_NONE ? SLICE_EMPTY : version_row(version_at(memory, older)),
         .after = version_row(version),
@@ -156,7 +156,7 @@ static struct row_change change_of(const struct memory *memory, uint32_t row,
 
 void row_persist_version(struct fragment *fragment, uint32_t row, const struct version *version,
                          uint64_t position) {
-    struct row_change change = change_of(fragment_memory(fragment), row, version);
+    struct committed_change change = change_of(fragment_memory(fragment), row, version);
     change.position = position;
     row_note_appended(fragment, row);
     fragment_persist(fragment, &change);
@@ -171,7 +171,7 @@ void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t ro
     while (chain->size > 0) { /* The oldest version comes first (FRAGMENT-PERSIST-2). */
         chain->size -= sizeof(uint32_t);
         const struct version *version = version_at(memory, load_le32(chain->data + chain->size));
-        const struct row_change change = change_of(memory, row, version);
+        const struct committed_change change = change_of(memory, row, version);
         fragment_persist_index(fragment, index, &change);
     }
 }
@@ -179,7 +179,8 @@ void row_persist_backfill(struct fragment *fragment, uint32_t index, uint32_t ro
 void row_erase_history(struct fragment *fragment, uint32_t row) {
     const struct memory *memory = fragment_memory(fragment);
     const struct version *version = version_at(memory, row_at(memory, row)->newest);
-    struct row_change change = {.key = row_key(row_at(memory, row)), .timestamp = TIMESTAMP_LOWEST};
+    struct committed_change change = {.key = row_key(row_at(memory, row)),
+                                      .timestamp = TIMESTAMP_LOWEST};
     for (uint32_t n = 0; n < STEP_ROWS_MAX && version_older(version) != MEMORY_NONE; n++) {
         row_note_appended(fragment, row);
         version = version_at(memory, version_older(version));
@@ -191,10 +192,10 @@ void row_erase_history(struct fragment *fragment, uint32_t row) {
 
 void row_erase(struct fragment *fragment, uint32_t row, struct slice newest, uint64_t position) {
     const struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
-    const struct row_change change = {.key = row_key(anchor),
-                                      .before = newest,
-                                      .timestamp = TIMESTAMP_LOWEST,
-                                      .position = position};
+    const struct committed_change change = {.key = row_key(anchor),
+                                            .before = newest,
+                                            .timestamp = TIMESTAMP_LOWEST,
+                                            .position = position};
     fragment->owner->unlogged_bytes += change.key.size * fragment->index_count;
     row_note_appended(fragment, row);
     if (!PLANTED(PURGE_ONLY_MEMORY)) fragment_persist(fragment, &change);

@@ -11,17 +11,17 @@
 /* ---- appending ---- */
 
 /* A committed version of a row, and its predecessor. The row need not be in memory. */
-struct row_change {
+struct committed_change {
     struct slice key;
     struct slice before, after; /* Each is empty if the row does not exist then. */
     uint64_t timestamp, position;
     bool has_same_keys; /* The caller knows that no secondary key changes. */
 };
 /* Appends the row and the changes of its index entries, and counts the row. */
-void fragment_persist(struct fragment *fragment, const struct row_change *change);
+void fragment_persist(struct fragment *fragment, const struct committed_change *change);
 /* Appends only the changes of one secondary index, for a backfill or a purge. */
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
-                            const struct row_change *change);
+                            const struct committed_change *change);
 /* Returns the key space of an index, or 0 if nothing was ever appended to it. */
 uint64_t fragment_space(const struct fragment *fragment, uint32_t index);
 /* Returns the bytes that backfills and purges have appended since the last call. A restart repeats

@@ -5,9 +5,9 @@ sources = files(
     'shard_apply.c',
     'shard_copy.c',
     'shard_items.c',
-    'shard_load.c',
     'shard_log.c',
     'shard_role.c',
     'shard_service.c',
     'warm_keys.c',
+    'warm_up.c',
 )

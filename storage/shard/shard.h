@@ -125,7 +125,7 @@ MUST_USE enum status shard_log_recover(struct shard *shard, const struct record 
 MUST_USE enum status shard_apply_record(struct shard *shard, const struct record *record,
                                         struct slice bytes);
 
-/* ---- shard_load.c: loading the rows of sorted files ahead of their use ---- */
+/* ---- warm_up.c: loading the rows of sorted files ahead of their use ---- */
 
 void shard_warm_up_open(struct shard *shard);
 void shard_load_begin(struct shard *shard);
@@ -139,7 +139,7 @@ uint64_t shard_warm_up_deadline(const struct shard *shard);
 /* Begins another warm-up if there are cold rows and memory for them. */
 void shard_warm_up_on_beat(struct shard *shard);
 bool shard_warm_up_is_running(const struct shard *shard);
-/* Returns whether the replica should not yet take over from a healthy primary (SHARD-LOAD-3). */
+/* Returns whether the replica should not yet take over from a healthy primary (WARM-UP-3). */
 bool shard_warm_up_is_cold(const struct shard *shard);
 
 /* ---- warm_keys.c: keeping the primary's hot rows in the memory of its backups ---- */

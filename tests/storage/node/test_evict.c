@@ -158,7 +158,7 @@ static void hand_over_request(struct shard_world *world, uint32_t node) {
     world_run_for(world, 20000);
 }
 
-/* SHARD-LOAD-3 */
+/* WARM-UP-3 */
 Test(evict, a_warm_up_delays_a_hand_over_for_a_limited_time) {
     struct shard_world *world = world_open(2, 1);
     world_create_table(world);

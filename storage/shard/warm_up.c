@@ -1,12 +1,12 @@
-/* shard_load.c: the warm-up, which loads cold rows into free memory in the background.
+/* warm_up.c: the warm-up, which loads cold rows into free memory in the background.
  *
  *     DICTIONARY -> PINNED -> SMALL -> LARGE -> LOW -> DONE     each stage passes over the tables
  *                     ^-- memory is free again, or a table was pinned --'
  *
- *   (SHARD-LOAD-1) A restored replica needs only the dictionary before it replays and serves.
- *   (SHARD-LOAD-2) Only pinned tables displace other rows. The later stages end before eviction
+ *   (WARM-UP-1) A restored replica needs only the dictionary before it replays and serves.
+ *   (WARM-UP-2) Only pinned tables displace other rows. The later stages end before eviction
  *       would begin, because a row that a client has used is the better guess.
- *   (SHARD-LOAD-3) A restored replica declines a planned hand-over during its first warm-up, but
+ *   (WARM-UP-3) A restored replica declines a planned hand-over during its first warm-up, but
  *       for at most COLD_US_MAX.
  */
 #include "storage/lsm/cursor.h"
@@ -119,7 +119,7 @@ bool shard_warm_up_is_cold(const struct shard *shard) {
     return shard->store->now_us < shard->loader->cold_until_us;
 }
 
-/* Skips the stages for which there is no memory (SHARD-LOAD-2). */
+/* Skips the stages for which there is no memory (WARM-UP-2). */
 static void stages_skip(struct shard *shard) {
     struct shard_loader *loader = shard->loader;
     struct store_common *store = shard->store;
