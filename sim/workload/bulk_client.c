@@ -6,9 +6,10 @@
 #define PAUSE_US_MAX 8000
 #define IDLE_US_MAX  600000
 /* The most times that a client doubles the rows of its private table heap<n>. */
-#define HEAP_ROWS_MAX 12
-#define HEAP_PIECE    200
-#define DDL_BURST     12
+#define HEAP_ROWS_MAX    12
+#define HEAP_PIECE_ROWS  200u
+#define HEAP_PIECE_BYTES (128u << 10)
+#define DDL_BURST        12
 
 static struct bulk_client *bulk_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct bulk_client, sql_client);
@@ -310,11 +311,12 @@ static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *
     return rows;
 }
 
-/* Deletes all rows in small transactions. When memory is full, a DELETE draws on a limited reserve,
- * so one large transaction could be refused. */
+/* Deletes all rows in small transactions, because the rows of each must fit into memory (L2). */
 static bool heap_delete(struct bulk_client *client, struct sql_client_answer *answer) {
+    const uint32_t row_bytes = body_bytes(client->heap, client->value_bytes_max);
+    const uint32_t limit = MIN(HEAP_PIECE_ROWS, HEAP_PIECE_BYTES / row_bytes);
     do {
-        if (!sql_run(answer, "DELETE FROM heap%u LIMIT %d", client->heap, HEAP_PIECE)) return false;
+        if (!sql_run(answer, "DELETE FROM heap%u LIMIT %u", client->heap, limit)) return false;
     } while (answer->affected > 0);
     return true;
 }
