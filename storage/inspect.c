@@ -263,6 +263,13 @@ struct inspect_garbage inspect_garbage_of(const struct fragments *fragments) {
 
 /* ---- a shard's replica ---- */
 
+/* Estimates the garbage that waits for no snapshot. */
+static uint64_t unneeded_bytes(const struct garbage *garbage) {
+    const uint64_t held_count = garbage->parked_count - garbage->unflushed.count;
+    if (held_count == 0) return garbage->bytes;
+    return garbage->bytes - garbage->bytes * held_count / garbage->entry_count;
+}
+
 bool inspect_store(const struct store *store, struct inspect_store *store_out) {
     if (!store->common.is_recovered) return false;
     *store_out = (struct inspect_store){.now_us = store->common.now_us,
@@ -270,7 +277,7 @@ bool inspect_store(const struct store *store, struct inspect_store *store_out) {
                                         .memory_bytes = store->common.options.memory_bytes,
                                         .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
-        store_out->garbage_bytes += fragments_garbage_bytes(store->shards[i]->fragments);
+        store_out->garbage_bytes += unneeded_bytes(&store->shards[i]->fragments->garbage);
         store_out->cold_reads += fragments_cache_totals(store->shards[i]->fragments).miss_count;
         store_out->backup_reads += follower_read_count(store->shards[i]);
         store_out->pieces_read += store->shards[i]->replication->gap_count;

@@ -87,7 +87,7 @@ struct inspect_store {
     uint64_t now_us;  /* the time of the last step */
     uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
     uint64_t memory_bytes, used_bytes;
-    uint64_t garbage_bytes; /* bytes in superseded row versions */
+    uint64_t garbage_bytes; /* bytes in superseded row versions that no snapshot holds */
     uint64_t cold_reads;    /* rows that its present replicas have taken from the files */
     uint64_t backup_reads;  /* reads that this store has served as a backup replica (T11) */
     uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
