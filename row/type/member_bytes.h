@@ -27,6 +27,30 @@ static inline struct slice member_from_bytes(uint16_t collation, struct slice by
     return buffer_slice(&name);
 }
 
+static inline bool member_is_ill_formed(uint16_t collation, struct slice name) {
+    return charset_check(collation_charset(collation)->id, name) < name.size;
+}
+
+/* Returns a name in UTF-8, as MySQL's information_schema lists it. An ill-formed byte becomes '?',
+ * and an incomplete character at the end is dropped. */
+static inline struct slice member_listed(uint16_t collation, struct slice name,
+                                         struct arena *arena) {
+    const uint8_t charset = collation_charset(collation)->id;
+    if (!member_is_ill_formed(collation, name)) return column_text_to_utf8(collation, name, arena);
+    struct buffer text = buffer_of(arena);
+    for (;;) {
+        const size_t valid = charset_check(charset, name);
+        buffer_append(&text, slice_part(name, 0, valid));
+        if (valid == name.size || charset_is_recoded(charset)) break;
+        const uint8_t lead = name.data[valid];
+        const size_t needed = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc2 ? 2 : 1;
+        if (charset != CHARSET_ASCII && valid + needed > name.size) break;
+        buffer_append_byte(&text, '?');
+        name = slice_part(name, valid + 1, SIZE_MAX);
+    }
+    return column_text_to_utf8(collation, buffer_slice(&text), arena);
+}
+
 /* Returns whether the two types have the same list of members, byte for byte. */
 static inline bool members_have_same_bytes(const struct column_type *a, const struct column_type *b,
                                            struct arena *scratch) {

@@ -8,6 +8,7 @@
 #include "row/format/row_private.h"
 #include "row/text/collation.h"
 #include "row/type/decimal.h"
+#include "row/type/member_bytes.h"
 
 struct kind_info {
     const char *name;
@@ -310,10 +311,7 @@ static void print_members(const struct column_type *type, struct buffer *out) {
     buffer_append_byte(out, '(');
     for (uint16_t i = 0; i < type->member_count; i++) {
         if (i > 0) buffer_append_byte(out, ',');
-        /* As in MySQL, a name is shown up to its first ill-formed byte. */
-        struct slice name = type->members[i];
-        name.size = charset_check(collation_charset(type->collation)->id, name);
-        print_quoted(column_text_to_utf8(type->collation, name, out->arena), out);
+        print_quoted(member_listed(type->collation, type->members[i], out->arena), out);
     }
     buffer_append_byte(out, ')');
 }

@@ -1,4 +1,5 @@
 /* column.c: formats the attributes of a column for SHOW, DESCRIBE and information_schema. */
+#include "row/type/member_bytes.h"
 #include "sql/catalog/catalog.h"
 #include "sql/common/primary_key.h"
 
@@ -43,6 +44,11 @@ struct value column_default(const struct column_definition *column, struct arena
             column->type.collation == COLLATION_BINARY)
             return value_of_string(binary_default_text(value_slice(&column->default_value), arena),
                                    collation);
+        if (column->type.member_count > 0) {
+            const struct slice name =
+                value_text_typed(&column->default_value, &column->type, arena);
+            return value_of_string(member_listed(column->type.collation, name, arena), collation);
+        }
         return value_of_string(column_default_text(column, arena), collation);
     case DEFAULT_NOW: return value_of_string(column_now_text(&column->type, arena), collation);
     case DEFAULT_EXPRESSION: return value_of_string(column->default_text, collation);

@@ -6,6 +6,7 @@
  */
 #include "base/grow.h"
 #include "row/type/convert.h"
+#include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
 #include "sql/ddl/ndb_comment.h"
 #include "sql/parse/ast_print.h"
@@ -41,6 +42,26 @@ static bool is_literal(const struct ast_expr *ast) {
     return inner->kind == AST_EXPR_LITERAL && !ast->is_parenthesised;
 }
 
+/* Finds the value of an ENUM or SET that has exactly these bytes. Unlike value_convert, this
+ * accepts ill-formed members. */
+static bool members_match(const struct column_type *type, struct slice bytes, struct arena *arena,
+                          struct value *out) {
+    const bool is_enum = type->kind == COLUMN_ENUM;
+    const struct slice text = member_from_bytes(type->collation, bytes, arena);
+    uint64_t number = 0;
+    for (size_t at = 0, end; at <= text.size; at = end + 1) {
+        end = is_enum ? text.size : at;
+        while (end < text.size && text.data[end] != ',') end++;
+        const struct slice name = slice_part(text, at, end - at);
+        uint32_t i = 0;
+        while (i < type->member_count && !slice_equal(type->members[i], name)) i++;
+        if (i == type->member_count) return false;
+        number |= is_enum ? i + 1 : UINT64_C(1) << i;
+    }
+    *out = (struct value){.kind = is_enum ? VALUE_ENUM : VALUE_SET, .u = number};
+    return true;
+}
+
 static enum status literal_value(struct ddl_table *table, const struct value *given,
                                  struct column_definition *column) {
     struct session *session = table->session;
@@ -54,6 +75,10 @@ static enum status literal_value(struct ddl_table *table, const struct value *gi
         source = value_of_binary(value_text(given, memory));
     if (type.kind == COLUMN_TIMESTAMP) type.kind = COLUMN_DATETIME;
     enum status status = value_convert(&source, &type, &options, table->arena, &converted);
+    if (status != STATUS_OK && type.member_count > 0 && source.kind == VALUE_STRING &&
+        source.collation == COLLATION_BINARY &&
+        members_match(&type, value_slice(&source), table->arena, &converted))
+        status = STATUS_OK;
     if (status != STATUS_OK) return refuse_default(table, column);
     if (column->type.kind == COLUMN_TIMESTAMP) {
         source = converted;

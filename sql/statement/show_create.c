@@ -15,6 +15,7 @@
  */
 #include "base/codec/hex.h"
 #include "row/text/collation.h"
+#include "row/type/member_bytes.h"
 #include "row/type/temporal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/partition.h"
@@ -30,6 +31,30 @@
 #include "sql/statement/statement.h"
 
 /* ---- SHOW CREATE TABLE ---- */
+
+/* MySQL damages an ill-formed member here. It is printed in hexadecimal, so that a dump keeps
+ * it. */
+static void put_type(struct buffer *out, const struct column_type *type, struct arena *arena) {
+    bool has_ill_formed = false;
+    for (uint32_t i = 0; i < type->member_count; i++)
+        has_ill_formed |= member_is_ill_formed(type->collation, type->members[i]);
+    if (!has_ill_formed) {
+        column_type_print(type, out);
+        return;
+    }
+    buffer_append_text(out, column_type_name(type));
+    for (uint32_t i = 0; i < type->member_count; i++) {
+        const struct slice name = column_text_to_utf8(type->collation, type->members[i], arena);
+        buffer_append_byte(out, i == 0 ? '(' : ',');
+        if (member_is_ill_formed(type->collation, type->members[i])) {
+            buffer_append_text(out, "0x");
+            hex_append(name, HEX_UPPER, out);
+        } else {
+            quote_string(out, name);
+        }
+    }
+    buffer_append_byte(out, ')');
+}
 
 static void put_collation(struct buffer *out, const struct table_definition *definition,
                           const struct column_type *type) {
@@ -69,6 +94,9 @@ static void put_default(struct buffer *out, const struct column_definition *colu
     }
     buffer_append_text(out, " DEFAULT ");
     struct slice text = column_default_text(column, arena);
+    const struct slice member = column->type.member_count > 0
+                                    ? value_text_typed(&column->default_value, &column->type, arena)
+                                    : SLICE_EMPTY;
     const bool is_binary =
         column->default_value.kind == VALUE_STRING && column->type.collation == COLLATION_BINARY;
     if (column->type.kind == COLUMN_BIT) {
@@ -76,6 +104,9 @@ static void put_default(struct buffer *out, const struct column_definition *colu
     } else if (is_binary && charset_check(CHARSET_UTF8MB3, text) < text.size) {
         buffer_append_text(out, "0x"); /* A client would damage such bytes between quotes. */
         hex_append(text, HEX_UPPER, out);
+    } else if (member_is_ill_formed(column->type.collation, member)) {
+        buffer_append_text(out, "0x");
+        hex_append(member_to_bytes(column->type.collation, member, arena), HEX_UPPER, out);
     } else {
         quote_string(out, text);
     }
@@ -103,7 +134,7 @@ static void put_column(struct session *session, struct buffer *out,
     struct arena *arena = session->frame->arena;
     session_quote_name(session, out, column->name);
     buffer_append_text(out, " ");
-    column_type_print(&column->type, out);
+    put_type(out, &column->type, arena);
     put_collation(out, definition, &column->type);
     put_generated(out, column);
     if (!column_type_is_nullable(&column->type))
