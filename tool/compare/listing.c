@@ -4,12 +4,15 @@
  *       ENUM or SET appears as `?`. Such members are therefore read as values, from a
  *       temporary table that inherits the type. An account that may not create one finds only the
  *       members that some row has.
- *   (LISTING-2) A member is described only up to its first ill-formed byte, which CONVERT TO leaves
- *       even in an ASCII name if the new set is utf16. The members of all such recoded sets are
- *       read as bytes from the same temporary table.
+ *   (LISTING-2) CONVERT TO keeps the bytes of members, and a description drops an incomplete
+ *       character at the end of a name without a trace. So all members in a multi-byte character
+ *       set are read from the temporary table. Without one, a loss shows only in the column's
+ *       length, and the table is marked as unverified. Tessera describes members alike, but its
+ *       SHOW CREATE TABLE reveals whether any is ill-formed.
  */
 #include "tool/compare/listing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/grow.h"
@@ -130,6 +133,9 @@ static const char *column_copy(struct query_link *link, const struct server_tabl
                                       "CREATE TEMPORARY TABLE %s (`tessera: n` INT DEFAULT 0 "
                                       "PRIMARY KEY) SELECT %s FROM %s LIMIT 0",
                                       copy, column, table->title);
+    const char *format; /* The table must stay out of the binlog. */
+    if (!query_value(link, &format, "SELECT @@binlog_format") || strcmp(format, "STATEMENT") == 0)
+        return NULL;
     const bool is_made = sql_link_run(&link->link, slice_of_text(drop)) == STATUS_OK &&
                          sql_link_run(&link->link, slice_of_text(create)) == STATUS_OK;
     return is_made ? copy : NULL;
@@ -146,35 +152,60 @@ static enum status member_select(struct query_link *link, const char *query,
     return sql_link_finish(&link->link);
 }
 
-/* LISTING-1, LISTING-2 */
-static bool members_recover(struct query_link *link, struct server_table *table,
-                            const struct column_definition *column, struct slice *members) {
+static const char *member_number(const struct column_type *type, uint32_t i, struct arena *arena) {
+    return arena_printf(arena, type->kind == COLUMN_ENUM ? "(%u + 1)" : "(1 << %u)", i);
+}
+
+static bool members_read_copy(struct query_link *link, const char *copy,
+                              const struct column_definition *column, struct slice *members) {
     struct arena *arena = link->arena;
+    const struct column_type *type = &column->type;
     const char *name = query_name(arena, arena_text(arena, column->name));
-    const char *copy = column_copy(link, table, name), *source = copy != NULL ? copy : table->title;
-    const bool is_enum = column->type.kind == COLUMN_ENUM;
-    const uint16_t collation = column->type.collation;
-    const bool reads_bytes = copy != NULL && charset_is_recoded(collation_charset(collation)->id);
-    for (uint32_t i = 0; i < column->type.member_count && table->obstacle == NULL; i++) {
-        if (!reads_bytes && collation != COLLATION_BINARY &&
-            strchr(arena_text(arena, members[i]), '?') == NULL)
-            continue;
-        const char *number = arena_printf(arena, is_enum ? "(%u + 1)" : "(1 << %u)", i);
-        if (copy != NULL && !query_execute(link, "REPLACE INTO %s VALUES (0, %s)", copy, number))
-            return false;
-        const char *member = is_enum ? name
+    struct buffer rows = buffer_of(arena);
+    for (uint32_t i = 0; i < type->member_count; i++)
+        buffer_printf(&rows, "%s(%u, %s)", i > 0 ? ", " : "", i, member_number(type, i, arena));
+    if (!query_execute(link, "INSERT INTO %s (`tessera: n`, %s) VALUES %s", copy, name,
+                       arena_text(arena, buffer_slice(&rows))))
+        return false;
+    const char *query =
+        arena_printf(arena, "SELECT CAST(%s AS BINARY) FROM %s ORDER BY `tessera: n`", name, copy);
+    if (sql_link_query(&link->link, slice_of_text(query)) != STATUS_OK)
+        return query_report(link, query);
+    for (uint32_t i = 0; i < type->member_count; i++) {
+        struct slice bytes;
+        if (sql_link_next(&link->link, &bytes, 1) != STATUS_OK) return query_report(link, query);
+        members[i] = column_text_to_utf8(
+            type->collation, member_from_bytes(type->collation, arena_copy(arena, bytes), arena),
+            arena);
+    }
+    return sql_link_finish(&link->link) == STATUS_OK || query_report(link, query);
+}
+
+/* Each member may cost a scan of the table, so this seeks only those that show signs of a loss. */
+static bool members_read_rows(struct query_link *link, struct server_table *table,
+                              const struct column_definition *column, struct slice *members) {
+    struct arena *arena = link->arena;
+    const struct column_type *type = &column->type;
+    const char *name = query_name(arena, arena_text(arena, column->name));
+    const bool is_enum = type->kind == COLUMN_ENUM;
+    const uint8_t charset = collation_charset(type->collation)->id;
+    const bool is_utf8 = charset == CHARSET_UTF8MB3 || charset == CHARSET_UTF8MB4;
+    const bool seeks_all = type->collation == COLLATION_BINARY ||
+                           (is_utf8 && column_members_chars(type) < type->length);
+    const char *text = is_utf8 ? arena_printf(arena, "CAST(%s AS BINARY)", name) : name;
+    table->has_unverified_members |= !seeks_all;
+    for (uint32_t i = 0; i < type->member_count && table->obstacle == NULL; i++) {
+        if (!seeks_all && strchr(arena_text(arena, members[i]), '?') == NULL) continue;
+        const char *number = member_number(type, i, arena);
+        const char *member = is_enum ? text
                                      : arena_printf(arena,
                                                     "SUBSTRING_INDEX(SUBSTRING_INDEX(%s, ',', "
                                                     "BIT_COUNT(%s & (%s - 1)) + 1), ',', -1)",
-                                                    name, name, number);
-        if (reads_bytes) member = arena_printf(arena, "CAST(%s AS BINARY)", name);
+                                                    text, name, number);
         const char *query = arena_printf(arena, "SELECT %s FROM %s WHERE %s %s %s LIMIT 1", member,
-                                         source, name, is_enum ? "=" : "&", number);
+                                         table->title, name, is_enum ? "=" : "&", number);
         const enum status status = member_select(link, query, &members[i]);
         if (status != STATUS_OK && status != STATUS_END) return query_report(link, query);
-        if (status == STATUS_OK && reads_bytes)
-            members[i] = column_text_to_utf8(
-                collation, member_from_bytes(collation, members[i], arena), arena);
         if (status == STATUS_END)
             table->obstacle = arena_printf(
                 arena, "the account on %s needs CREATE TEMPORARY TABLES to read the members of %s",
@@ -183,6 +214,7 @@ static bool members_recover(struct query_link *link, struct server_table *table,
     return true;
 }
 
+/* LISTING-1, LISTING-2 */
 static bool members_read(struct query_link *link, struct server_table *table, const char *text,
                          struct column_definition *column) {
     struct column_type *type = &column->type;
@@ -194,11 +226,60 @@ static bool members_read(struct query_link *link, struct server_table *table, co
         members[type->member_count++] = member_parse(&at, link->arena);
     }
     type->members = members;
-    const bool is_exact =
-        !charset_is_recoded(collation_charset(type->collation)->id) &&
+    bool is_exact =
         strstr(text, "(x'") == NULL && strstr(text, ",x'") == NULL &&
         (strchr(text, '?') == NULL || (link->is_tessera && type->collation != COLLATION_BINARY));
-    return is_exact || members_recover(link, table, column, members);
+    if (link->is_tessera) {
+        struct query_result shown = {.column_count = 2};
+        if (!query_fetch(link, &shown, "SHOW CREATE TABLE %s", table->title)) return false;
+        is_exact &= shown.count > 0 && strstr(shown.cells[1], "(0x") == NULL &&
+                    strstr(shown.cells[1], ",0x") == NULL;
+    } else {
+        is_exact &= collation_charset(type->collation)->bytes_per_char_max == 1;
+    }
+    if (is_exact && !charset_is_recoded(collation_charset(type->collation)->id)) return true;
+    const char *copy =
+        column_copy(link, table, query_name(link->arena, arena_text(link->arena, column->name)));
+    return copy != NULL ? members_read_copy(link, copy, column, members)
+                        : members_read_rows(link, table, column, members);
+}
+
+bool listing_loses_default(const struct column_type *type) {
+    for (uint32_t i = 0; i < type->member_count; i++)
+        if (charset_check(CHARSET_UTF8MB3, type->members[i]) < type->members[i].size) return true;
+    return false;
+}
+
+/* The optimizer evaluates a constant condition, even if the table has no row. */
+bool listing_read_default(struct query_link *link, const struct server_table *table,
+                          const struct column_definition *column, const char **literal_out) {
+    struct arena *arena = link->arena;
+    const bool is_float = column->type.kind == COLUMN_FLOAT;
+    const char *name = query_name(arena, arena_text(arena, column->name)), *text;
+    const char *value = arena_printf(
+        arena, is_float ? "DEFAULT(t.%s) * 1e0" : "HEX(CAST(DEFAULT(t.%s) AS BINARY))", name);
+    if (!query_execute(link, "SET @exact = NULL") ||
+        !query_execute(link, "SELECT 1 FROM %s t WHERE LENGTH(@exact := %s) >= 0 LIMIT 1",
+                       table->title, value) ||
+        !query_value(
+            link, &text,
+            "SELECT COALESCE(@exact, (SELECT %s FROM (SELECT 1) one LEFT JOIN %s t ON FALSE))",
+            value, table->title))
+        return false;
+    *literal_out = text[0] == '\0' ? NULL
+                                   : arena_printf(arena, "%s%s", is_float ? "" : "x",
+                                                  query_string(arena, text));
+    return true;
+}
+
+void listing_note_unverified(const struct query_link *link, const struct listing *listing) {
+    for (uint32_t i = 0; i < listing->table_count; i++) {
+        if (!listing->tables[i].has_unverified_members) continue;
+        printf("note: without a temporary table on %s, an ill-formed end of an ENUM or SET member "
+               "may be missed, as in %s\n",
+               link->name, listing->tables[i].title);
+        return;
+    }
 }
 
 const char *listing_members_text(const struct column_type *type, struct arena *arena) {

@@ -33,7 +33,8 @@ bool listing_parse_url(struct arena *arena, const char *text, struct sql_servers
 struct server_table {
     const char *database, *name, *title; /* The title is the quoted full name. */
     const char *engine;
-    const char *obstacle; /* Says why the definition is not exact, or is NULL. */
+    const char *obstacle;        /* Says why the definition is not exact, or is NULL. */
+    bool has_unverified_members; /* LISTING-2 */
     uint64_t estimated_rows, estimated_bytes;
     /* It has the columns with their types and options, the primary key and the time to live. The
      * members of an ENUM or SET are in UTF-8. */
@@ -56,5 +57,13 @@ const struct server_table *listing_find(const struct listing *listing, const cha
                                         const char *name);
 /* Returns the SQL of an ENUM or SET type, such as enum('a','b'). */
 const char *listing_members_text(const struct column_type *type, struct arena *arena);
+/* Returns whether the type has a member that MySQL cannot describe as a default. */
+bool listing_loses_default(const struct column_type *type);
+/* Reads the constant default of a FLOAT, ENUM or SET as an exact literal. That is NULL if the
+ * default is empty or the server does not reveal it. */
+bool listing_read_default(struct query_link *link, const struct server_table *table,
+                          const struct column_definition *column, const char **literal_out);
+/* Prints one note if any table has unverified members. */
+void listing_note_unverified(const struct query_link *link, const struct listing *listing);
 
 #endif

@@ -144,9 +144,9 @@ struct reading {
     struct facts *facts;
 };
 
-/* Replaces a column's members by the true ones (LISTING-1). The default of a TIMESTAMP is taken
- * from SHOW CREATE TABLE, because MySQL lists it in the time zone of the session that has defined
- * it. */
+/* Replaces a column's members and default member by the true ones (LISTING-1). The default of a
+ * TIMESTAMP is taken from SHOW CREATE TABLE, because MySQL lists it in the time zone of the session
+ * that has defined it. */
 static bool column_correct(struct query_link *link, const struct server_table *table,
                            const char *name, const char **properties) {
     enum { AT_TYPE = 0, AT_DEFAULT = 6 };
@@ -155,6 +155,12 @@ static bool column_correct(struct query_link *link, const struct server_table *t
     const struct column_type *type = &table->definition.columns[column].type;
     struct query_result shown = {.column_count = 2};
     if (type->member_count > 0) properties[AT_TYPE] = listing_members_text(type, link->arena);
+    if (listing_loses_default(type) && properties[AT_DEFAULT][0] == '\'') {
+        const char *exact;
+        if (!listing_read_default(link, table, &table->definition.columns[column], &exact))
+            return false;
+        if (exact != NULL) properties[AT_DEFAULT] = exact;
+    }
     if (link->is_tessera || type->kind != COLUMN_TIMESTAMP || properties[AT_DEFAULT][0] != '\'')
         return true;
     if (!query_fetch(link, &shown, "SHOW CREATE TABLE %s", table->title)) return false;

@@ -56,6 +56,7 @@ static bool definitions_read(struct comparison *comparison) {
                 (comparison->options->has_accounts &&
                  !server_facts_add_accounts(comparison->links[side], &facts[side])))
                 return false;
+            if (attempt == 0) listing_note_unverified(comparison->links[side], listing);
             is_steady &= facts[side].fingerprint == before;
         }
         if (is_steady || facts_compare(facts, FACTS_SILENT) == 0)

@@ -29,19 +29,6 @@ const char *shown_find(const char *at, const char *word) {
     return at;
 }
 
-/* The optimizer evaluates a constant condition, even if the table has no row. */
-static bool default_read(struct query_link *link, const struct server_table *table,
-                         const char *column, const char **value_out) {
-    return query_execute(link, "SET @exact = NULL") &&
-           query_execute(link,
-                         "SELECT 1 FROM %s WHERE (@exact := DEFAULT(%s) * 1e0) < 1e300 LIMIT 1",
-                         table->title, column) &&
-           query_value(link, value_out,
-                       "SELECT COALESCE(@exact, (SELECT DEFAULT(t.%s) * 1e0 FROM (SELECT 1) one "
-                       "LEFT JOIN %s t ON FALSE))",
-                       column, table->title);
-}
-
 static bool column_restore(struct query_link *link, const struct server_table *table,
                            const struct column_definition *column, const char **text_io) {
     struct arena *arena = link->arena;
@@ -51,18 +38,21 @@ static bool column_restore(struct query_link *link, const struct server_table *t
     type += strlen(head);
     if (column->type.member_count > 0) {
         const char *end = shown_find(type, ")");
+        const size_t offset = (size_t)(type - *text_io);
         *text_io = text_replace(arena, *text_io, type, end + (*end != '\0'),
                                 listing_members_text(&column->type, arena));
-        return true;
+        if (!listing_loses_default(&column->type)) return true;
+        type = *text_io + offset;
     }
     const char *shown = shown_find(type, " DEFAULT '"), *exact;
     if (shown >= shown_find(type, "\n")) return true;
     shown += strlen(" DEFAULT ");
-    if (!default_read(link, table, name, &exact)) return false;
-    if (exact[0] != '\0')
-        *text_io =
-            text_replace(arena, *text_io, shown, token_end(shown), query_string(arena, exact));
-    else if (strtod(shown + 1, NULL) != 0)
+    const char *shown_end = shown;
+    while (*shown_end == '\'') shown_end = token_end(shown_end); /* A quote inside is doubled. */
+    if (!listing_read_default(link, table, column, &exact)) return false;
+    if (exact != NULL)
+        *text_io = text_replace(arena, *text_io, shown, shown_end, exact);
+    else if (column->type.kind == COLUMN_FLOAT && strtod(shown + 1, NULL) != 0)
         printf("  note: the default of %s.%s can be read only to six digits\n", table->title, name);
     return true;
 }
