@@ -148,6 +148,7 @@ live_tests = {
     'sql/routing': [],
     'sql/spatial': [],
     'transactions/bank': ['extended'],
+    'transactions/cold_rows': ['extended'],
     'transactions/contention': ['alone'],
     'transactions/isolation': [],
     'transactions/kill': ['extended'],
