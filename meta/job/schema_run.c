@@ -190,7 +190,7 @@ uint64_t run_deadline(const struct schema_run *run) {
 static bool status_is_final(enum status status) {
     return status == STATUS_DUPLICATE || status == STATUS_NOT_FOUND || status == STATUS_INVALID ||
            status == STATUS_CORRUPT || status == STATUS_FULL || status == STATUS_TOO_LARGE ||
-           status == STATUS_UNSUPPORTED || status == STATUS_DAMAGED;
+           status == STATUS_UNSUPPORTED || status == STATUS_DAMAGED || status == STATUS_TRUNCATED;
 }
 
 bool run_on_done(struct controller *controller, struct schema_run *run,

@@ -350,6 +350,10 @@ enum status ddl_refused(struct session *session, enum status status) {
         return diagnostics_error_text(
             session->frame->diagnostics, ER_TOO_BIG_ROWSIZE,
             "The definitions that this statement would write to the dictionary are too large");
+    if (status == STATUS_TRUNCATED) /* FRAGMENT-INDEX-4 */
+        return diagnostics_error_text(
+            session->frame->diagnostics, ER_TOO_LONG_KEY,
+            "The collation expands a stored value to a key that is too long; index a prefix");
     if (status == STATUS_UNSUPPORTED)
         return diagnostics_unsupported(session->frame->diagnostics,
                                        "this change to a table that already has rows");

@@ -19,6 +19,9 @@
  *       would search the whole chain, and a transaction that changed one row n times would need n^2
  *       comparisons to end. A mark may be missing, but is never wrong. If several indexes share a
  *       mark's bit, it is set only if all of them got an entry.
+ *   (FRAGMENT-INDEX-4) A collation can expand a key beyond the size of an entry. A write is then
+ *       refused, but a row that is older than the index must still be loaded and applied. It gets
+ *       no entry, and the primary reports that the backfill has failed.
  *   - A row's primary key never changes, so indexes[0] has one entry per row, which fragment_row.c
  *     maintains.
  */
@@ -160,6 +163,8 @@ static enum status index_add(struct fragment *fragment, uint32_t index, uint32_t
     if (!index_takes_entries(fragment, index)) return STATUS_DUPLICATE;
     if (!version_key(fragment, index, version, key)) return STATUS_DUPLICATE;
     enum status status = ordered_index_insert(&at->tree, buffer_slice(key), row, need);
+    if (status == STATUS_TOO_LARGE && need == MEMORY_APPLY)
+        return STATUS_DUPLICATE; /* FRAGMENT-INDEX-4 */
     if (status != STATUS_OK) return status;
     struct distinct *distinct = index_distinct(fragment, at);
     if (distinct != NULL)
@@ -184,7 +189,7 @@ static void index_remove(struct fragment *fragment, uint32_t index, struct slice
     bool must_be_there = fragment->schema->definition->indexes[index].state == INDEX_PUBLIC;
     /* An index that is fully built (INDEX_PUBLIC) has an entry for every version's key
      * (FRAGMENT-1). */
-    if (must_be_there) CHECK(status == STATUS_OK);
+    if (must_be_there && key.size <= ORDERED_KEY_BYTES_MAX) CHECK(status == STATUS_OK);
 }
 
 static bool keys_equal(const struct fragment *fragment, uint32_t index, const struct version *a,

@@ -77,6 +77,10 @@ static size_t entry_prefix_size(const struct fragment_entries *entries, struct s
 
 static size_t entry_append(struct fragment *fragment, const struct fragment_entries *entries,
                            struct slice key, struct lsm_version version) {
+    if (key.size > ORDERED_KEY_BYTES_MAX) { /* FRAGMENT-INDEX-4 */
+        fragment->indexes[entries->index].has_omitted_key |= !version.is_tombstone;
+        return 0;
+    }
     const uint16_t prefix_size = (uint16_t)entry_prefix_size(entries, key);
     if (!version.is_tombstone && !slice_equal(slice_part(key, prefix_size, key.size), entries->key))
         version.value = entries->key; /* FRAGMENT-PERSIST-3 */
@@ -133,6 +137,12 @@ void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change) {
     fragments_tell_watchers(fragment->owner, fragment->table_id);
     fragment->owner->unlogged_bytes += index_append(fragment, index, change);
+}
+
+bool fragment_has_omitted_key(const struct fragment *fragment, uint32_t index_id) {
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        if (fragment->indexes[i].id == index_id) return fragment->indexes[i].has_omitted_key;
+    return false;
 }
 
 uint64_t fragments_take_unlogged_bytes(struct fragments *fragments) {

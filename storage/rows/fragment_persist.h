@@ -22,6 +22,8 @@ void fragment_persist(struct fragment *fragment, const struct committed_change *
 /* Appends only the changes of one secondary index, for a backfill or a purge. */
 void fragment_persist_index(struct fragment *fragment, uint32_t index,
                             const struct committed_change *change);
+/* Returns whether a new index has met a key that is too long for it (FRAGMENT-INDEX-4). */
+bool fragment_has_omitted_key(const struct fragment *fragment, uint32_t index_id);
 /* Returns the key space of an index, or 0 if nothing was ever appended to it. */
 uint64_t fragment_space(const struct fragment *fragment, uint32_t index);
 /* Returns the bytes that backfills and purges have appended since the last call. A restart repeats

@@ -109,7 +109,8 @@ struct garbage {
 /* ---- fragments ---- */
 
 struct fragment_index {
-    uint32_t id; /* the index's id in the table definition */
+    uint32_t id;          /* the index's id in the table definition */
+    bool has_omitted_key; /* FRAGMENT-INDEX-4 */
     struct ordered_index tree;
     /* The memory handle of the sketch that estimates the index's number of distinct keys (struct
      * distinct). It is MEMORY_NONE if no key was added or there was no memory. */

@@ -58,6 +58,18 @@ def test_locks_are_exact_and_the_wait_is_named(cluster):
         assert run(bob, "SELECT COUNT(*), SUM(v) FROM jobs")[0] == (400, 1)
 
 
+@pytest.mark.parametrize("storage", ["DISK", "MEMORY"])
+def test_a_key_that_its_collation_makes_too_long_fails_only_the_new_index(cluster, storage):
+    with connect(cluster) as connection:
+        run(connection, f"CREATE TABLE words (id INT PRIMARY KEY, v VARCHAR(768)) STORAGE {storage}")
+        run(connection, "INSERT INTO words VALUES (1, REPEAT('\ufdfa', 768)), (2, 'a')")
+        create_cold(cluster, connection, "later")
+        assert error_of(connection, "ALTER TABLE words ADD KEY (v)") == 1071
+        run(connection, "UPDATE words SET id = 3 WHERE id = 1")
+        run(connection, "ALTER TABLE words ADD KEY (v(100))")
+        run(connection, "DROP TABLE words")
+
+
 @pytest.mark.slow
 def test_the_parts_of_a_long_row_follow_it(cluster):
     size = 33 << 20
