@@ -8,12 +8,13 @@
 
 #include "storage/rows/lock_private.h"
 
-/* The bits of lock_copy.history: | origin 2 | round_tag 6 | was_shared 1 | is_just_upgraded 1 | */
-enum { TAG_SHIFT = 2, WAS_SHARED = 1 << 8, IS_JUST_UPGRADED = 1 << 9 };
+/* The bits of lock_copy.history: | origin 2 | round_tag 6 | the three flags | */
+enum { TAG_SHIFT = 2, WAS_SHARED = 1 << 8, IS_JUST_UPGRADED = 1 << 9, WAS_VACANT = 1 << 10 };
 
 static uint16_t history_of(const struct lock_holding *holding) {
     return (uint16_t)(holding->origin | holding->round_tag << TAG_SHIFT |
                       (holding->was_shared ? WAS_SHARED : 0) |
+                      (holding->was_vacant ? WAS_VACANT : 0) |
                       (holding->is_just_upgraded ? IS_JUST_UPGRADED : 0));
 }
 
@@ -78,6 +79,7 @@ enum status lock_copy_restore(struct lock_table *table, uint32_t owner,
     holding->origin = copy->history & 3u;
     holding->round_tag = (copy->history >> TAG_SHIFT) & 63u;
     holding->was_shared = (copy->history & WAS_SHARED) != 0;
+    holding->was_vacant = (copy->history & WAS_VACANT) != 0;
     holding->is_just_upgraded = (copy->history & IS_JUST_UPGRADED) != 0;
     return STATUS_OK;
 }

@@ -32,6 +32,7 @@ struct lock_holding {
     uint8_t is_written : 1;       /* the owner has written the locked row */
     uint8_t was_shared : 1;       /* the lock became exclusive by an upgrade */
     uint8_t is_just_upgraded : 1; /* the owner's last request was an upgrade without a wait */
+    uint8_t was_vacant : 1;       /* the owner has found no row; only reports use this */
     uint8_t is_inline;
 };
 

@@ -1,4 +1,4 @@
-/* lock_view.c: read-only views of a lock table, for the reports to administrators. */
+/* lock_view.c: views of a lock table, for the reports to administrators. */
 #include "storage/rows/lock_view.h"
 
 #include "storage/rows/lock_private.h"
@@ -19,6 +19,16 @@ struct lock_totals lock_totals_of(const struct lock_table *table, uint32_t owner
 uint32_t lock_cursor_at(const struct lock_table *table, struct lock_name name, uint32_t owner) {
     const uint32_t lock = lock_find(table, name);
     return lock == MEMORY_NONE ? MEMORY_NONE : granted_find(table, lock, owner);
+}
+
+void lock_note_vacant(struct lock_table *table, struct lock_name name, uint32_t owner) {
+    const uint32_t held = lock_cursor_at(table, name, owner);
+    if (held != MEMORY_NONE) holding_at(table, held)->was_vacant = true;
+}
+
+bool lock_was_vacant(const struct lock_table *table, struct lock_name name, uint32_t owner) {
+    const uint32_t held = lock_cursor_at(table, name, owner);
+    return held != MEMORY_NONE && holding_at(table, held)->was_vacant;
 }
 
 static bool entries_conflict(const struct lock_entry *a, const struct lock_entry *b) {

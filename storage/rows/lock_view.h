@@ -1,4 +1,4 @@
-/* storage/rows/lock_view.h: read-only views of a lock table, for the reports to administrators. */
+/* storage/rows/lock_view.h: views of a lock table, for the reports to administrators. */
 #ifndef STORAGE_ROWS_LOCK_VIEW_H
 #define STORAGE_ROWS_LOCK_VIEW_H
 
@@ -14,6 +14,10 @@ struct lock_totals lock_totals_of(const struct lock_table *table, uint32_t owner
 /* Returns the cursor with which lock_held_next continues after the lock `name`, or MEMORY_NONE if
  * the owner does not hold it. Unlike a cursor, a name stays valid between steps. */
 uint32_t lock_cursor_at(const struct lock_table *table, struct lock_name name, uint32_t owner);
+
+/* Records that the key of a held lock has no row, which a report could not tell from a cold row. */
+void lock_note_vacant(struct lock_table *table, struct lock_name name, uint32_t owner);
+bool lock_was_vacant(const struct lock_table *table, struct lock_name name, uint32_t owner);
 
 /* A granted or waiting request that conflicts with a waiting one. */
 struct lock_conflict {

@@ -8,8 +8,7 @@
  * A gate is the lock on which writers wait for the owner of a range. A lock has only the hash of
  * its key, which keeps it at 32 bytes. The key is recovered from the row with that hash. If there
  * is no such row, only a waiting request knows the key. A locked row may also be evicted. Its lock
- * then has no data, as in InnoDB when the page is not in the buffer pool. In a table with cold
- * rows, a lock without a row therefore counts as a record lock.
+ * then has no data, as in InnoDB when the page is not in the buffer pool.
  *
  * Gaps conflict in the same way in both modes, so a shard does not store their mode. They are
  * described with the strongest mode that their transaction has requested in the table.
@@ -148,10 +147,12 @@ bool describe_row_lock(const struct lock_describer *describer, const struct shar
     if (has_row && found.row.size > 0)
         lock_out->data = row_text(table, lock_out->index_id,
                                   whole_row(table, &found, describer->arena), describer->arena);
+    const bool may_be_cold = !has_row && fragment_has_cold_rows(table->fragment) &&
+                             !lock_was_vacant(shard->locks, held->name, txn->slot);
     if (has_row && !found.is_vacant) {
         if (lock_out->index_id == 0 && has_gap_before(shard, txn, table->table_id, found.key))
             lock_out->extent = LOCK_EXTENT_NEXT_KEY;
-    } else if (held->mode == LOCK_SHARED && (has_row || !fragment_has_cold_rows(table->fragment))) {
+    } else if (held->mode == LOCK_SHARED && !may_be_cold) {
         lock_out->mode = (uint8_t)txn_intention_in(txn, table->table_id);
         lock_out->extent = LOCK_EXTENT_GAP;
     }

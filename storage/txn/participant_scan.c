@@ -25,7 +25,7 @@
 #include "base/planted.h"
 #include "base/work_budget.h"
 #include "row/format/stub.h"
-#include "storage/rows/range_lock.h"
+#include "storage/rows/lock_view.h"
 #include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
 
@@ -384,7 +384,10 @@ static enum scan_stop scan_locked_key(struct position_scan *scan, struct slice k
     bool kept = false;
     switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return scan_wait_outcome(scan, read.writer);
-    case VERSION_ABSENT: break;
+    case VERSION_ABSENT:
+        if (!scan_is_probe(scan))
+            lock_note_vacant(scan->run->shard->locks, name, scan->run->txn->slot);
+        break;
     case VERSION_VISIBLE:
         if (row_is_part(version_row(read.version))) break;
         if (scan->ordinal != 0 &&

@@ -58,6 +58,15 @@ def test_locks_are_exact_and_the_wait_is_named(cluster):
         assert run(bob, "SELECT COUNT(*), SUM(v) FROM jobs")[0] == (400, 1)
 
 
+def test_data_locks_tells_an_absent_key_from_an_evicted_row(cluster):
+    with connect(cluster) as connection:
+        create_cold(cluster, connection, "held")
+        run(connection, "BEGIN")
+        run(connection, "SELECT v FROM held WHERE id IN (7, 777) FOR SHARE")
+        modes = run(connection, "SELECT lock_mode FROM performance_schema.data_locks WHERE lock_type = 'RECORD'")
+        assert sorted(modes) == [("S,GAP",), ("S,REC_NOT_GAP",)]
+
+
 @pytest.mark.parametrize("storage", ["DISK", "MEMORY"])
 def test_a_key_that_its_collation_makes_too_long_fails_only_the_new_index(cluster, storage):
     with connect(cluster) as connection:
