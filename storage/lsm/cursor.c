@@ -6,6 +6,9 @@
  *
  * A run advances only when the next key is asked for. The caller therefore gets every key that the
  * cached blocks have before it has to wait.
+ *
+ * A flush may have had to keep very many versions of a hot row. A scan looks such a key up, which
+ * stops at the oldest live snapshot, and then seeks past it.
  */
 #include "storage/lsm/cursor.h"
 
@@ -14,7 +17,7 @@
 #include "storage/lsm/sorted_block.h"
 #include "storage/lsm/view.h"
 
-/* A key with this many versions is read like a long scan. */
+/* After this many versions of a key, a scan turns to a lookup, and a lookup reads ahead. */
 #define LONG_HISTORY_COUNT  64
 #define PORTION_BLOCK_COUNT 32
 #define UNEXPIRED_FILES_MAX 256 /* One cursor skips at most this many files of a run. */
@@ -36,6 +39,7 @@ struct run_cursor {
 
 struct lsm_cursor {
     struct block_cache *cache;
+    const struct lsm_tree *tree; /* It is NULL in a lookup, and in a scan of all versions. */
     struct arena *arena;
     struct slice lower, upper; /* The interval includes `lower` and excludes `upper`. */
     struct slice prefix;       /* The key space and the filter prefix, or nothing. */
@@ -158,7 +162,7 @@ static inline void version_push(struct lsm_cursor *cursor, const struct lsm_vers
 }
 
 /* Appends the run's versions of its current key, newest first. A forward cursor stops after the
- * first one whose timestamp is not above `oldest`. */
+ * first one whose timestamp is not above `oldest`. Returns TOO_LARGE if a lookup is better. */
 static enum status versions_collect(struct lsm_cursor *cursor, struct run_cursor *run,
                                     uint64_t oldest) {
     const struct file_entry *entry = &run->entry;
@@ -166,7 +170,10 @@ static enum status versions_collect(struct lsm_cursor *cursor, struct run_cursor
     version_push(cursor, &entry->version);
     while (cursor->is_backward ? entry->has_newer
                                : entry->has_older && entry->version.timestamp > oldest) {
-        if (cursor->version_count >= LONG_HISTORY_COUNT) cursor->is_long = true;
+        if (cursor->version_count >= LONG_HISTORY_COUNT) {
+            if (cursor->tree != NULL) return STATUS_TOO_LARGE;
+            cursor->is_long = true;
+        }
         const enum status status = run_next(cursor, run);
         if (status == STATUS_END) return block_cache_report_damage(cursor->cache, run->file);
         if (status != STATUS_OK) return status;
@@ -279,6 +286,22 @@ static void unexpired_skip(struct lsm_cursor *cursor, const struct lsm_view *vie
     if (slice_compare(first, cursor->lower) > 0) cursor->lower = first;
 }
 
+static void runs_open(struct lsm_cursor *cursor, const struct lsm_view *view) {
+    struct arena *arena = cursor->arena;
+    cursor->run_count = cursor->stale_count = 0;
+    if (slice_compare(cursor->lower, cursor->upper) >= 0) return;
+    cursor->runs = arena_alloc(arena, view->run_count * sizeof(struct run_cursor *));
+    for (uint32_t age = 0; age < view->run_count; age++) {
+        const struct span files = files_in_range(cursor, &view->runs[age]);
+        if (span_is_empty(files)) continue;
+        struct run_cursor *run = arena_alloc(arena, sizeof *run);
+        *run = (struct run_cursor){
+            .run = &view->runs[age], .files = files, .key = buffer_of(arena), .age = age};
+        cursor->runs[cursor->run_count++] = run;
+    }
+    cursor->stale_count = cursor->run_count;
+}
+
 struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm_range *range,
                                    struct arena *arena) {
     struct lsm_cursor *cursor = arena_alloc(arena, sizeof *cursor);
@@ -290,17 +313,7 @@ struct lsm_cursor *lsm_view_cursor(const struct lsm_view *view, const struct lsm
     cursor->upper = key_after(range->space, range->upper, arena);
     if (range->prefix.size > 0) prefix_set(cursor, range->space, range->prefix);
     if (range->expired.slot_number != 0 && !range->is_backward) unexpired_skip(cursor, view, range);
-    if (slice_compare(cursor->lower, cursor->upper) >= 0) return cursor;
-    cursor->runs = arena_alloc(arena, view->run_count * sizeof(struct run_cursor *));
-    for (uint32_t age = 0; age < view->run_count; age++) {
-        const struct span files = files_in_range(cursor, &view->runs[age]);
-        if (span_is_empty(files)) continue;
-        struct run_cursor *run = arena_alloc(arena, sizeof *run);
-        *run = (struct run_cursor){
-            .run = &view->runs[age], .files = files, .key = buffer_of(arena), .age = age};
-        cursor->runs[cursor->run_count++] = run;
-    }
-    cursor->stale_count = cursor->run_count;
+    runs_open(cursor, view);
     return cursor;
 }
 
@@ -331,6 +344,23 @@ static enum status runs_advance(struct lsm_cursor *cursor) {
     return cursor->run_count == 0 ? STATUS_END : STATUS_OK;
 }
 
+/* Returns the versions of a key back to the oldest live snapshot, and moves the cursor past it. */
+static enum status long_history_pass(struct lsm_cursor *cursor, struct lsm_key key,
+                                     struct lsm_history *history_out) {
+    const struct lsm_view view = lsm_tree_view(cursor->tree);
+    const struct lsm_horizon horizon = lsm_tree_horizon(cursor->tree);
+    uint64_t oldest = horizon.complete_below;
+    if (horizon.snapshot_count > 0) oldest = MIN(oldest, horizon.snapshots[0]);
+    const enum status status = lsm_view_get(&view, &key, oldest, cursor->arena, history_out);
+    if (status == STATUS_NOT_FOUND)
+        return block_cache_report_damage(cursor->cache, cursor->runs[0]->file);
+    const struct lsm_bound past = {key.bytes, cursor->is_backward ? LSM_BEFORE : LSM_AFTER};
+    *(cursor->is_backward ? &cursor->upper : &cursor->lower) =
+        key_after(key.space, past, cursor->arena);
+    runs_open(cursor, &view);
+    return status;
+}
+
 enum status lsm_cursor_next(struct lsm_cursor *cursor, struct lsm_history *history_out) {
     enum status status = runs_advance(cursor);
     if (status != STATUS_OK) return status;
@@ -338,6 +368,8 @@ enum status lsm_cursor_next(struct lsm_cursor *cursor, struct lsm_history *histo
     cursor->version_count = 0;
     do {
         status = versions_collect(cursor, cursor->runs[cursor->stale_count++], 0);
+        if (status == STATUS_TOO_LARGE)
+            return long_history_pass(cursor, file_entry_key(first), history_out);
         if (status != STATUS_OK) return status;
     } while (cursor->stale_count < cursor->run_count &&
              slice_equal(cursor->runs[cursor->stale_count]->entry.full_key, first->full_key));
@@ -356,7 +388,9 @@ enum status lsm_get(struct lsm_tree *tree, const struct lsm_key *key, uint64_t o
 struct lsm_cursor *lsm_cursor_open(struct lsm_tree *tree, const struct lsm_range *range,
                                    struct arena *arena) {
     const struct lsm_view view = lsm_tree_view(tree);
-    return lsm_view_cursor(&view, range, arena);
+    struct lsm_cursor *cursor = lsm_view_cursor(&view, range, arena);
+    cursor->tree = tree;
+    return cursor;
 }
 
 uint64_t lsm_ticket(struct lsm *lsm) { return block_cache_ticket(lsm_block_cache(lsm)); }

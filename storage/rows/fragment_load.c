@@ -113,6 +113,13 @@ static enum status newer_versions_install(struct loader *loader, uint32_t row,
     return status;
 }
 
+static uint64_t secondary_entry_count(const struct fragment *fragment) {
+    uint64_t count = 0;
+    for (uint32_t i = 1; i < fragment->index_count; i++)
+        count += fragment->indexes[i].tree.entry_count;
+    return count;
+}
+
 static enum status row_install(struct loader *loader, const struct fragment_key *key,
                                const struct lsm_history *history) {
     struct fragment *fragment = loader->fragment;
@@ -126,6 +133,7 @@ static enum status row_install(struct loader *loader, const struct fragment_key 
     /* The need only admits the row. Rows must not share the pages of MEMORY_SHRINK. */
     const uint32_t page_count = (uint32_t)(bytes.size / MEMORY_PAGE_BYTES);
     if (!memory_has_pages(fragment_memory(fragment), page_count, loader->need)) return STATUS_FULL;
+    const uint64_t entries_before = secondary_entry_count(fragment);
     uint32_t row;
     enum status status = row_make(fragment, key, bytes.size, MEMORY_APPLY, &row);
     if (status != STATUS_OK) return status;
@@ -140,7 +148,11 @@ static enum status row_install(struct loader *loader, const struct fragment_key 
     fragment->owner->cache.miss_count += loader->is_for_request;
     fragment->cold_count -= (uint64_t)row_live(fragment, row);
     loader->loaded_count++;
-    loader->work += fragment->index_count - 1 + bytes.size / BYTES_PER_WORK_ROW;
+    /* A row may have thousands of entries in an inverted index. */
+    const uint64_t entry_count = secondary_entry_count(fragment) - entries_before;
+    loader->work += entry_count + bytes.size / BYTES_PER_WORK_ROW;
+    fragment->owner->copy_work +=
+        entry_count / ENTRIES_PER_WORK_ROW + bytes.size / BYTES_PER_WORK_ROW;
     return STATUS_OK;
 }
 

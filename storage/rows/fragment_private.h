@@ -17,10 +17,12 @@
 enum { GARBAGE_PARKED_MAX = 64 };
 /* Each of these costs about as much as processing one row. */
 enum {
-    KEYS_PER_WORK_ROW = 16,     /* compared keys */
-    VERSIONS_PER_WORK_ROW = 64, /* skipped versions */
-    VISITS_PER_WORK_ROW = 8,    /* rows that a pass looks at, but leaves in place */
-    BYTES_PER_WORK_ROW = 2048,  /* copied bytes */
+    KEYS_PER_WORK_ROW = 16,           /* compared keys */
+    VERSIONS_PER_WORK_ROW = 64,       /* skipped versions */
+    STORED_VERSIONS_PER_WORK_ROW = 8, /* versions that are decoded from a block */
+    ENTRIES_PER_WORK_ROW = 4,         /* secondary entries of a loaded row */
+    VISITS_PER_WORK_ROW = 8,          /* rows that a pass looks at, but leaves in place */
+    BYTES_PER_WORK_ROW = 2048,        /* copied bytes */
 };
 
 /* ---- the inline version, which is stored in the same allocation as the row's key ---- */
@@ -187,9 +189,9 @@ struct fragments {
     struct fragment_place *places; /* the directory of open fragments, sorted by table id */
     uint32_t place_count, place_capacity;
     struct garbage garbage;
-    uint32_t retired_first; /* list of allocations to free at the end of the step */
-    uint32_t trees_first;   /* list of struct fragment_trees, for fragments_empty */
-    uint64_t copy_work; /* the cost of copying wide rows into the write buffer so far, in rows */
+    uint32_t retired_first;  /* list of allocations to free at the end of the step */
+    uint32_t trees_first;    /* list of struct fragment_trees, for fragments_empty */
+    uint64_t copy_work;      /* the cost of copying wide rows to and from the tree, in rows */
     uint64_t compared_count; /* keys compared so far while removing index entries */
     const struct fragment_listener *listener; /* gets committed versions during a bucket move */
     struct buffer key, other_key; /* scratch buffers for index keys, reused between calls */

@@ -371,6 +371,7 @@ static enum status cold_row_find(const struct fragment_scan *scan,
 static enum status cold_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
                               const struct merge_cursor *cursor) {
     struct cold_row cold;
+    batch->chain_work += cursor->history.version_count / STORED_VERSIONS_PER_WORK_ROW;
     const enum status status = cold_row_find(scan, cursor, batch->arena, &cold);
     if (status != STATUS_OK) return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     struct fragment_row *row = &batch->rows[batch->row_count++];
@@ -494,8 +495,10 @@ static enum scan_result scan_partial(const struct fragment_scan *scan,
     const struct lsm_range range = scan_rest(scan, batch->arena);
     /* A scan that omits unexpired rows must not close the gaps in which they are. */
     const bool loads = !scan->is_long && !scan->omits_rows && range.expired.slot_number == 0;
+    const uint64_t work_before = scan->fragment->owner->copy_work;
     const uint32_t loaded_count = loads ? fragment_load_range(scan, &range, batch) : 0;
     const enum scan_result result = scan_merged(scan, &range, batch);
+    batch->chain_work += (uint32_t)(scan->fragment->owner->copy_work - work_before);
     /* The comparison of replicas would distort the hit rate. */
     if (!scan->has_parts) scan->fragment->owner->cache.miss_count += batch->cold_count;
     batch->cold_count = MIN(batch->row_count, batch->cold_count + loaded_count);

@@ -124,6 +124,10 @@ enum scan_stop position_scan_miss(struct position_scan *scan, enum status status
 
 enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_bytes) {
     const struct fragment_key key = fragment_key_of(key_bytes);
+    const struct shard *shard = scan->run->shard;
+    const uint64_t work_before = fragments_search_work(shard->fragments);
     const enum status status = fragment_load(scan->table->fragment, &key, MEMORY_SHRINK);
+    uint32_t *left = &shard->participants->work_left;
+    *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     return status == STATUS_OK ? SCAN_STOP_NONE : position_scan_miss(scan, status);
 }

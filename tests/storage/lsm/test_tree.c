@@ -415,3 +415,35 @@ Test(tree, a_few_tombstones_are_compacted_once_scans_have_wasted_as_much_work) {
     cr_assert_eq(lsm_space_size(world->tree, space).entry_count, STORED - DELETED);
     tree_world_close(world);
 }
+
+/* Scans three keys, and returns the number of their versions, or 0 if it must wait. */
+static uint32_t count_versions(struct tree_world *world, const struct lsm_range *range) {
+    struct lsm_cursor *cursor = lsm_cursor_open(world->tree, range, &world->step_arena);
+    struct lsm_history history;
+    for (uint32_t i = 0, count = 0;; i++, count += history.version_count) {
+        const enum status status = lsm_cursor_next(cursor, &history);
+        if (status == STATUS_NOT_CACHED) return 0;
+        cr_assert_eq(status, i < 3 ? STATUS_OK : STATUS_END);
+        if (status == STATUS_END) return count;
+        cr_assert_eq(load_be32(history.key.bytes.data), range->is_backward ? 2 - i : i);
+    }
+}
+
+Test(tree, a_scan_skips_a_long_history_that_no_snapshot_sees) {
+    struct tree_world *world = tree_world_open(1, MIB);
+    world->holds_compactions = true;
+    struct lsm_range range = {.space = lsm_space_create(world->tree),
+                              .upper.side = LSM_AFTER_PREFIX};
+    tree_world_put(world, range.space, 0, 8);
+    for (uint32_t i = 0; i < 2000; i++) tree_world_put(world, range.space, 1 + i % 2, 8);
+    const uint64_t newest = world->timestamp;
+    world->timestamp = 1; /* The GC horizon lags during the flush. */
+    settle(world);
+    world->timestamp = newest;
+    world->snapshot = newest - 20;
+    for (uint32_t i = 0, count; i < 2; i++, range.is_backward = true) {
+        while ((count = count_versions(world, &range)) == 0) tree_world_await_blocks(world);
+        cr_assert_eq(count, 3 + 20);
+    }
+    tree_world_close(world);
+}
