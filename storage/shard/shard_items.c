@@ -26,7 +26,9 @@
  *       to that moment.
  *   (SHARD-ITEMS-5) The files may have lost the tombstone of a row that the replay then inserts and
  *       deletes again. A replica that loads the items therefore refuses snapshots older than any
- *       commit in the files.
+ *       commit in the files. That delete is never one that SHARD-ITEMS-2 leaves out. Such a
+ *       transaction had all its locks before its first record (PARTICIPANT-COMMIT-2), so no
+ *       replayed change of its rows precedes its outcome.
  */
 #include "base/planted.h"
 #include "storage/feed/feed.h"
