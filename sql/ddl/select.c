@@ -11,6 +11,7 @@
  */
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "sql/catalog/monitor/resources.h"
 #include "sql/ddl/ddl.h"
 #include "sql/dml/fill.h"
 #include "sql/parse/ast_make.h"
@@ -174,7 +175,7 @@ static enum status insert_rows(struct ddl_table *table, const struct ast_create_
     struct session *session = table->session;
     const struct ast_name name = catalog_name_of(made->definition, table->arena);
     frame_push(session)->filled = create->is_temporary ? made : NULL;
-    struct dml_fill fill = {0};
+    struct dml_fill fill = {.measure = resources_transaction_bytes, .session = session};
     if (may_commit_pieces(session, made)) session->frame->fill = &fill;
     enum status status = query_run_tree(session, insert_of(table, create, &name));
     /* Creating a temporary table does not end the open transaction. */

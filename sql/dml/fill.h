@@ -8,24 +8,33 @@
  *   (DML-FILL-1) The statement is neither restarted nor retried once a piece may have committed.
  *   (DML-FILL-2) Either all rows are written in pieces, or none. A piece could otherwise wait for
  *       a key that the session's own transaction has locked.
+ *   (DML-FILL-3) A consumer of the binlog sees each piece. The first is therefore as large as is
+ *       safe, so that most statements have no other. Later ones are small, to spare the cache.
  */
 #ifndef SQL_DML_FILL_H
 #define SQL_DML_FILL_H
 
 #include "sql/exec/exec.h"
 
+struct dml_batch;
 struct execution;
+struct session;
 
 struct dml_fill {
-    struct txn *txn;           /* The open piece, or NULL before the first. */
-    uint64_t row_count, bytes; /* Its size so far. */
-    uint64_t floor;            /* The session's floor after the committed pieces (T4). */
-    bool has_committed;        /* DML-FILL-1 */
+    /* Returns the limit of the first piece. It asks other daemons, so it is called on demand. */
+    uint64_t (*measure)(struct session *session);
+    struct session *session;
+    uint64_t bytes_max; /* The limit of the open piece, or 0 before that call. */
+    struct txn *txn;    /* The open piece, or NULL before the first. */
+    uint64_t bytes;     /* The memory that it takes in the shards, by a high estimate. */
+    uint64_t floor;     /* The session's floor after the committed pieces (T4). */
+    bool has_committed; /* DML-FILL-1 */
 };
 
-/* Returns the transaction in which to write a batch of this size. */
-struct txn *dml_fill_add(const struct exec_context *context, uint32_t row_count, size_t bytes);
-bool dml_fill_is_due(const struct dml_fill *fill);
+/* Returns the transaction in which to write this batch. */
+struct txn *dml_fill_add(const struct exec_context *context, const struct dml_batch *batch);
+/* Returns whether the open piece is full. May suspend the fiber. */
+bool dml_fill_is_due(struct dml_fill *fill);
 /* Commits the open piece and opens the next. Errors go to the diagnostics. */
 MUST_USE enum status dml_fill_commit(struct execution *execution);
 /* Rolls back the open piece, if there is one. */

@@ -309,7 +309,7 @@ static enum status flush_part(struct insertion *insertion) {
     struct exec_context *context = insertion->execution->context;
     if (context->fill == NULL) return flush(insertion, WRITE_PART);
     struct txn *reader = context->txn;
-    context->txn = dml_fill_add(context, insertion->batch.count, insertion->batch.bytes);
+    context->txn = dml_fill_add(context, &insertion->batch);
     const enum status status = flush(insertion, WRITE_PART);
     context->txn = reader;
     if (status != STATUS_OK || !dml_fill_is_due(context->fill)) return status;

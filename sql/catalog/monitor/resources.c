@@ -5,6 +5,7 @@
  */
 #include "sql/catalog/monitor/resources.h"
 
+#include "cluster/binlog/budget.h"
 #include "cluster/cluster.h"
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/monitor/survey.h"
@@ -12,7 +13,8 @@
 
 #define PAGE_BYTES 16384 /* InnoDB's page, the unit in which tools expect memory. */
 /* Some drivers list all variables at each login, so innodb_buffer_pool_size may be this old. */
-#define LIMIT_KEEP_US 10000000
+#define LIMIT_KEEP_US     10000000
+#define TRANSACTION_SHARE 3u /* The rest is left to concurrent transactions. */
 
 /* Returns a member of the reply of a node in this role, or NULL. The nodes of an embedded server
  * all reply with the whole process, which must count only once. */
@@ -258,6 +260,33 @@ static enum status row_memory_refresh(struct session *session, struct row_reads 
     if (status == STATUS_OK && sum.limit_bytes == 0) return STATUS_UNAVAILABLE;
     if (status == STATUS_OK) session->server->row_memory = sum;
     return status;
+}
+
+static uint64_t transaction_bytes_of(const struct node_statuses *statuses, struct arena *arena) {
+    const struct cluster_configuration *configuration = statuses->configuration;
+    uint64_t bytes = UINT64_MAX;
+    for (uint32_t i = 0; i < configuration->node_count; i++) {
+        struct row_memory memory = {0};
+        struct row_reads reads = {0};
+        if (!node_status_is_wanted(&configuration->nodes[i], SURVEY_STORAGE)) continue;
+        if (!row_memory_add(&memory, &reads, statuses->texts[i], arena)) return 0;
+        bytes = MIN(bytes, memory.limit_bytes / TRANSACTION_SHARE);
+    }
+    if (!binlog_is_on(&configuration->binlog)) return bytes;
+    /* One shard may get most rows, and is charged as if each had as many. */
+    const uint32_t share = MAX(configuration->shard_count + 1, TRANSACTION_SHARE);
+    return MIN(bytes, binlog_budget_bytes(&configuration->binlog.limits) / share);
+}
+
+uint64_t resources_transaction_bytes(struct session *session) {
+    struct node_statuses statuses;
+    struct arena arena;
+    arena_open(&arena, session_source(session), 0);
+    const enum status status = cluster_node_statuses(session_cluster(session), session->waiter,
+                                                     SURVEY_STORAGE, &arena, &statuses);
+    const uint64_t bytes = status == STATUS_OK ? transaction_bytes_of(&statuses, &arena) : 0;
+    arena_close(&arena);
+    return bytes;
 }
 
 enum status resources_read_variable(struct session *session, enum ast_scope scope,

@@ -10,6 +10,10 @@
 MUST_USE enum status resources_read_variable(struct session *session, enum ast_scope scope,
                                              enum variable variable, struct value *value_out);
 
+/* Returns a size of a transaction that fits easily into each storage daemon and into the binlog's
+ * budget (S4c), or 0 if that is unknown. May suspend the fiber. */
+uint64_t resources_transaction_bytes(struct session *session);
+
 /* Whether the statement has already waited in vain for a storage daemon. */
 enum storage_health { STORAGE_MAY_ANSWER, STORAGE_IS_SILENT };
 /* Emits the rows of SHOW STATUS about InnoDB's buffer pool and MyISAM's key cache. It asks the

@@ -2,6 +2,8 @@
 import pytest
 
 from live import Cluster, wait_until
+from queries import error_of, run
+from replica import connect, value
 from test_metadata_locks import Session
 
 GATE = "GET_LOCK('arrived', 0) AND GET_LOCK('gate', 60)"
@@ -58,16 +60,27 @@ def test_a_killed_create_select_leaves_no_table_and_delays_no_other_ddl(sessions
     third.do("CREATE TABLE x (id INT)")
 
 
-def test_a_large_create_select_is_atomic_although_it_commits_in_pieces(sessions):
-    creator, other, *_ = sessions
-    creator.do("CREATE TABLE n WITH RECURSIVE r AS (SELECT 0 i UNION ALL SELECT i + 1 FROM r WHERE i < 99) TABLE r")
-    query = "SELECT (a.i * 100 + b.i) % 9000 id, a.i FROM n a, n b ORDER BY a.i, b.i"
-    assert creator.start(f"CREATE TABLE x (PRIMARY KEY (id)) {query}").result() == 1062
-    assert not other.rows("SHOW TABLES LIKE 'x'")
-    for word, largest in ("IGNORE", 89), ("REPLACE", 99):
-        creator.do(f"CREATE TABLE x (PRIMARY KEY (id)) {word} {query}")
-        assert other.rows("SELECT COUNT(*), MAX(i) FROM x")[0] == (9000, largest)
-        other.do("DROP TABLE x")
+def test_create_select_commits_in_pieces_only_if_it_is_large_and_is_atomic_even_then():
+    with Cluster("--embedded", "--memory", "128M", "--binlog") as small, connect(small.port) as connection:
+        small.mysql("CREATE DATABASE d; CREATE TABLE d.n WITH RECURSIVE r AS "
+                    "(SELECT 0 i UNION ALL SELECT i + 1 FROM r WHERE i < 99) TABLE r")
+
+        def create(word, width):
+            """Returns the error, and the number of transactions in the binlog."""
+            count = "SELECT SUBSTRING_INDEX(@@gtid_executed, '-', -1) + 0"
+            before = value(connection, count)
+            error = error_of(connection, f"CREATE TABLE d.x (PRIMARY KEY (id)) {word} SELECT *, REPEAT('x', {width}) v FROM "
+                             "(SELECT (a.i * 100 + b.i) % 9000 id, a.i FROM d.n a, d.n b ORDER BY a.i, b.i LIMIT 10000) q")
+            return error, value(connection, count) - before
+
+        assert create("", 300) == (1062, 2)
+        error, count = create("", 3000)
+        assert error == 1062 and count > 2
+        assert "DROP TABLE" in run(connection, "SHOW BINLOG EVENTS")[-1][-1]
+        for word, width, largest in ("IGNORE", 300, 89), ("IGNORE", 3000, 89), ("REPLACE", 3000, 99):
+            assert (create(word, width) == (None, 2)) == (width == 300)
+            assert run(connection, "SELECT COUNT(*), MAX(i) FROM d.x")[0] == (9000, largest)
+            run(connection, "DROP TABLE d.x")
 
 
 def test_create_select_and_alter_work_on_a_table_larger_than_memory():
