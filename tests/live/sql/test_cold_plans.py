@@ -73,6 +73,31 @@ def test_integers_come_from_the_index_alone(cluster, connection, index, query, i
     assert (block_uses(cluster) - uses < 1000) == is_index_only
 
 
+EXTREMES = {
+    "TINYINT": (-128, 127), "BIGINT": (-2**63, 2**63 - 1), "BIGINT UNSIGNED": (0, 2**64 - 1), "BIT(9)": (0, 511),
+    "YEAR": (0, 2155), "DATE": ("'1000-01-01'", "'9999-12-31'"), "TIME(6)": ("'-0:0:0.000001'", "'838:59:59'"),
+    "TIMESTAMP(2)": ("'1971-01-01'", "'2038-01-01 1:1:1.55'"), "ENUM('b', 'a')": (1, 2), "SET('b', 'a')": (0, 3),
+    "DECIMAL(18, 4)": ("-99999999999999.9999", 0.5)}
+
+
+def test_an_index_restores_the_extremes_of_each_integer_type(cluster, connection):
+    names = [f"c{i}" for i in range(len(EXTREMES))]
+    columns = ", ".join(f"{name} {kind}" for name, kind in zip(names, EXTREMES))
+    run(connection, f"CREATE TABLE x (id INT, k INT, s CHAR(3), {columns}, PRIMARY KEY (id DESC), "
+                    f"KEY up (k, s, {', '.join(names)}), KEY down (k, s DESC, {' DESC, '.join(names)} DESC))")
+    rows = [", ".join(map(str, row)) for row in (*zip(*EXTREMES.values()), ["NULL"] * len(names))]
+    run(connection, "INSERT INTO x VALUES " + ", ".join(f"({i}, 0, 'É', {rows[i % 3]})" for i in range(-900, 900)))
+    query = f"SELECT id, {', '.join(names)} FROM x {{}} WHERE k = 0"
+    expected = sorted(run(connection, query.format("USE INDEX ()")))
+
+    def is_index_only(index):
+        misses, uses = store_of(cluster)["row_cache"]["misses"], block_uses(cluster)
+        assert sorted(run(connection, query.format(f"FORCE INDEX ({index})"))) == expected
+        return store_of(cluster)["row_cache"]["misses"] - misses >= 1800 and block_uses(cluster) - uses < 1000
+
+    assert wait_until(lambda: is_index_only("up") and is_index_only("down"))
+
+
 def test_the_search_for_expired_rows_reads_only_the_files_that_have_some(cluster, connection):
     """Each change of a TTL first deletes the rows that have expired by the old one."""
     def uses_of_change(ttl):
