@@ -5,11 +5,11 @@
  *   (SORTED-FILES-1) The cache is direct-mapped by file number, and takes at most an eighth of the
  *       process's descriptors. A reader whose slot is busy with another file uses a descriptor of
  *       its own. No system call runs under the mutex.
- *   (SORTED-FILES-2) A file stays open from its first write to its sync, because the kernel may forget
- *       a write error of a closed file. It gets its name only after that sync. So the cached pages
- *       of a published file are on the disk, even after a failed fsync (io/distrust.h).
- *   (SORTED-FILES-3) A writer has about two WRITEBACK_BYTES outstanding. A sync of the redo log would
- *       otherwise wait until the device has written a whole file.
+ *   (SORTED-FILES-2) A file stays open from its first write to its sync, because the kernel may
+ *       forget a write error of a closed file. It gets its name only after that sync. So the cached
+ *       pages of a published file are on the disk, even after a failed fsync (io/distrust.h).
+ *   (SORTED-FILES-3) A writer has about two WRITEBACK_BYTES outstanding. A sync of the redo log
+ *       would otherwise wait until the device has written a whole file.
  */
 #include "io/sorted_files.h"
 
@@ -236,8 +236,8 @@ static _Noreturn void die_of_sync(const struct sorted_files *files, uint64_t num
                  (unsigned long)number);
 }
 
-/* Waits for the previous writeback, and begins the next (SORTED-FILES-3). An error is fatal, because
- * the kernel would not report it again to fdatasync. */
+/* Waits for the previous writeback, and begins the next (SORTED-FILES-3). An error is fatal,
+ * because the kernel would not report it again to fdatasync. */
 static void unpublished_write_back(const struct sorted_files *files, struct unpublished *file) {
     file->dirty_bytes = 0;
     if (sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)

@@ -246,6 +246,7 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
         if (index->distinct != MEMORY_NONE)
             sketch = memory_at(fragment_memory(fragment), index->distinct);
         buffer_append_varint(out, index->space);
+        buffer_append_byte(out, index->has_omitted_key);
         buffer_append_byte(out, (uint8_t)sketch->count);
         for (uint32_t k = 0; k < sketch->count; k++) buffer_append_le64(out, sketch->smallest[k]);
     }
@@ -257,6 +258,7 @@ enum status fragment_restore(struct fragment *fragment, struct slice saved) {
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         struct fragment_index *index = &fragment->indexes[i];
         index->space = reader_varint(&reader);
+        index->has_omitted_key = reader_u8(&reader) != 0;
         if (index->space != 0) lsm_space_restore(fragment->owner->tree, index->space);
         if (fragment->indexes[0].space != 0) {
             fragment->residency = RESIDENCY_PARTIAL;
