@@ -32,6 +32,9 @@ const char *ddl_table_obstacle(const struct table_definition *table);
 
 /* ---- replica_alter.c ---- */
 
+/* MySQL passes the defaults that ALTER TABLE and CREATE TABLE .. LIKE keep through their text. A
+ * replica of MySQL rounds them alike, and a source notes the obstacle. */
+void ddl_compare_float_defaults(struct ddl_table *table, const struct ast_alters *actions);
 /* Notes the obstacles of an ALTER TABLE. If the statement
  * comes from MySQL, it instead makes it follow MySQL, or fails if it cannot. It may read all rows,
  * after which the session may have a newer version of the dictionary. */

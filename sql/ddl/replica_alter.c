@@ -7,6 +7,7 @@
  *     no EXCHANGE after an instant      logs ALTER TABLE .. FORCE
  *     ADD COLUMN or DROP COLUMN         first
  *     CONVERT TO keeps members' bytes   warns                       keeps them too
+ *     a FLOAT default keeps six digits  warns                       rounds it too
  *     a setting is not in the binlog    warns                       writes a warning to the log
  *     MySQL refuses the combination     warns
  *
@@ -280,6 +281,38 @@ static enum status compare_generated(struct ddl_alter *alter,
     ddl_note_obstacle(session, "keep the values of a STORED column. It computes them again with "
                                "this session's time zone and locale, and gets other results");
     return STATUS_OK;
+}
+
+/* ---- FLOAT defaults ---- */
+
+static bool states_default(const struct ast_alters *actions, struct slice name) {
+    for (uint32_t i = 0; i < actions->count; i++) {
+        const struct ast_alter *action = &actions->items[i];
+        if (action->column != NULL && slice_equal_nocase(action->column->name, name)) return true;
+        if (action->kind == AST_ALTER_SET_DEFAULT && slice_equal_nocase(action->name, name))
+            return true;
+    }
+    return false;
+}
+
+void ddl_compare_float_defaults(struct ddl_table *table, const struct ast_alters *actions) {
+    struct session *session = table->session;
+    for (uint32_t i = 0; concerns_mysql(session) && i < table->column_count; i++) {
+        struct column_definition *column = &table->columns[i];
+        struct value *value = &column->default_value;
+        if (value->kind != VALUE_FLOAT || states_default(actions, column->name)) continue;
+        uint8_t text[VALUE_TEXT_BYTES_MAX];
+        const size_t size = float_to_text(value->d, value->scale, text);
+        double shown;
+        if (text_to_double(slice_of(text, size), &shown) != STATUS_OK ||
+            (float)shown == (float)value->d)
+            continue;
+        if (session->frame->repeats_mysql)
+            value->d = (float)shown;
+        else
+            ddl_note_obstacle(session, "keep more than six digits of a FLOAT column's default, "
+                                       "unless the statement sets that default again");
+    }
 }
 
 /* ---- combinations that MySQL refuses ---- */

@@ -14,6 +14,7 @@
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
+#include "sql/ddl/replica.h"
 
 #define TABLE_COMMENT_CHARS_MAX 2048
 
@@ -406,6 +407,7 @@ static enum status copy_definition(struct ddl_table *table, const struct ast_cre
     if (status != STATUS_OK) return status;
     const struct table_definition shown = table_without_pending(like->definition, table->arena);
     ddl_table_of(table, table->session, &shown);
+    ddl_compare_float_defaults(table, &(struct ast_alters){0});
     table->definition.database = database;
     table->definition.name = name;
     table->definition.id = table->definition.schema_version = table->definition.restore_id = 0;
