@@ -122,6 +122,21 @@ static void agent_on_action(struct store *store, const struct registered *regist
         machine_move(&agent->machine, AGENT_RECORDING);
 }
 
+static void agent_on_rebuild(struct store *store, const struct registered *registered,
+                             struct effects *out) {
+    /* Ignore a late order to delete the files if the daemon has been admitted since. */
+    if (store->directory.identity_position != 0) return;
+    if (store->directory.damage == NULL || damage_peers_are_verified(store)) {
+        agent_stop(store, STOP_REBUILD, registered->reason);
+        return;
+    }
+    struct registered wait = *registered;
+    wait.action = NODE_ACTION_WAIT;
+    wait.reason = SLICE_LITERAL("the directory is damaged. The daemon is rebuilt once another "
+                                "replica has checked its files and found them intact.");
+    agent_on_action(store, &wait, out);
+}
+
 static void agent_on_registered(struct store *store, const struct registered *registered,
                                 struct effects *out) {
     if (registered->nonce != store->common.options.registration_nonce) return;
@@ -129,11 +144,7 @@ static void agent_on_registered(struct store *store, const struct registered *re
     case NODE_ACTION_SERVE:
     case NODE_ACTION_RECORD:
     case NODE_ACTION_WAIT: agent_on_action(store, registered, out); return;
-    case NODE_ACTION_REBUILD:
-        /* Ignore a late order to delete the files if the daemon has been admitted since. */
-        if (store->directory.identity_position == 0)
-            agent_stop(store, STOP_REBUILD, registered->reason);
-        return;
+    case NODE_ACTION_REBUILD: agent_on_rebuild(store, registered, out); return;
     case NODE_ACTION_REFUSE: agent_stop(store, STOP_REFUSED, registered->reason); return;
     case NODE_ACTION_RESTART: agent_stop(store, STOP_RESTART, registered->reason); return;
     case NODE_ACTION_ERASE: agent_stop(store, STOP_ERASE, registered->reason); return;
@@ -151,10 +162,9 @@ struct agent_peer *agent_peer_find(struct agent *agent, uint16_t node) {
 
 /* Rebuilds the list of heartbeat peers, which are the other live nodes of this node group
  * (AGENT-4). */
-static void agent_take_peers(struct store *store) {
-    CHECK(store->agent.configuration != NULL);
+static void agent_take_peers(struct store *store,
+                             const struct cluster_configuration *configuration) {
     struct agent *agent = &store->agent;
-    const struct cluster_configuration *configuration = agent->configuration;
     const struct configuration_node *own =
         configuration_node_find(configuration, store->common.options.node);
     struct agent_peer peers[AGENT_PEERS_MAX];
@@ -182,9 +192,12 @@ static void agent_on_configuration(struct store *store, const struct message *me
         agent->wait_revision = message->configuration.revision;
         agent_register(store, out); /* the controller may admit the daemon now (AGENT-6) */
     }
-    if (agent->machine.state != AGENT_SERVING)
+    const bool is_damaged = store->directory.damage != NULL && store->common.incarnation != 0;
+    if (agent->machine.state != AGENT_SERVING && !is_damaged)
         return; /* the controller sends it again after registration (AGENT-5) */
-    if (message->configuration.revision <= agent->revision) return;
+    const struct cluster_configuration *seen = store->damage.configuration;
+    if (message->configuration.revision <= (seen != NULL ? seen->revision : agent->revision))
+        return;
     struct arena *arena = &agent->arenas[1 - agent->arena_used];
     struct cluster_configuration *configuration = NULL;
     arena_reset(arena);
@@ -202,12 +215,16 @@ static void agent_on_configuration(struct store *store, const struct message *me
     }
     if (own == NULL || own->incarnation < store->common.incarnation)
         return; /* the configuration predates our registration */
-    agent->configuration = configuration;
     agent->arena_used = 1 - agent->arena_used;
+    agent_take_peers(store, configuration);
+    if (is_damaged) {
+        store->damage.configuration = configuration; /* It only needs its peers (DAMAGE-3). */
+        return;
+    }
+    agent->configuration = configuration;
     agent->revision = message->configuration.revision;
     store->drain.has_controller = true;
     directory_log_configuration(store, &message->configuration, out);
-    agent_take_peers(store);
     unreached_on_configuration(&agent->unreached, store->common.now_us);
     store_on_configuration(store, configuration, out);
 }

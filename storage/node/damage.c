@@ -8,7 +8,8 @@
  *   (DAMAGE-2) It sets its files aside only after the controller has removed it from all in-sync
  *       sets. No such set is ever empty, so two damaged replicas cannot both be rebuilt.
  *   (DAMAGE-3) Damage may lie unnoticed for days. A daemon therefore checks all its files when a
- *       peer reports some, and that peer keeps its own files until the check has passed.
+ *       peer reports some, and that peer keeps its own files until the check has passed. That
+ *       also holds for a peer whose recovery has failed.
  */
 #include "storage/node/damage.h"
 
@@ -31,10 +32,10 @@ static bool is_recent(const struct store *store, uint64_t heard_us) {
 }
 
 /* Returns another in-sync replica of the shard on a healthy node, or NULL. */
-static const struct configuration_replica *healthy_replica(struct store *store,
-                                                           const struct shard *shard) {
-    for (uint32_t i = 0; i < shard->configured.replica_count; i++) {
-        const struct configuration_replica *replica = &shard->configured.replicas[i];
+static const struct configuration_replica *
+healthy_replica(struct store *store, const struct configuration_shard *shard) {
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct configuration_replica *replica = &shard->replicas[i];
         const struct agent_peer *peer = agent_peer_find(&store->agent, replica->node);
         if (peer == NULL || peer->incarnation != replica->incarnation ||
             !is_recent(store, peer->heard_us))
@@ -46,8 +47,10 @@ static const struct configuration_replica *healthy_replica(struct store *store,
     return NULL;
 }
 
-static bool shard_has_verified_replica(struct store *store, const struct shard *shard) {
+static bool shard_has_verified_replica(struct store *store,
+                                       const struct configuration_shard *shard) {
     const struct configuration_replica *replica = healthy_replica(store, shard);
+    if (replica == NULL) return false;
     const struct group_disk *disk =
         group_disk_find(&store->common.disks, replica->node, replica->incarnation);
     return disk != NULL && disk->is_verified;
@@ -56,7 +59,8 @@ static bool shard_has_verified_replica(struct store *store, const struct shard *
 static bool store_is_covered(struct store *store) {
     for (uint32_t i = 0; i < store->shard_count; i++) {
         const struct shard *shard = store->shards[i];
-        if (shard->role.state != SHARD_IDLE && healthy_replica(store, shard) == NULL) return false;
+        if (shard->role.state != SHARD_IDLE && healthy_replica(store, &shard->configured) == NULL)
+            return false;
     }
     return store->common.configuration != NULL;
 }
@@ -71,7 +75,7 @@ static bool shard_give_up(struct store *store, struct shard *shard, struct effec
     if (!hand_over_is_idle(shard)) return false;
     if (shard_leads(shard)) {
         const bool is_patient = store->damage.covered_beats < PATIENT_BEATS;
-        hand_over_begin(shard, healthy_replica(store, shard),
+        hand_over_begin(shard, healthy_replica(store, &shard->configured),
                         is_patient ? HAND_OVER_PATIENT : HAND_OVER_URGENT, out);
         return false;
     }
@@ -79,7 +83,7 @@ static bool shard_give_up(struct store *store, struct shard *shard, struct effec
     shard_message(shard, MESSAGE_RESIGN, shard->configured.primary, shard->id, out);
     if (configuration_replica_find(&shard->configured, store->common.options.node) != NULL)
         return false;
-    if (!shard_has_verified_replica(store, shard)) return false; /* DAMAGE-3 */
+    if (!shard_has_verified_replica(store, &shard->configured)) return false; /* DAMAGE-3 */
     /* A learner that still receives the log may be about to enter the in-sync set. */
     return !backup_replica_is_complete(shard) || !is_recent(store, shard->following->heard_us);
 }
@@ -126,6 +130,28 @@ void damage_on_beat(struct store *store, struct effects *out) {
                arena_printf(&common->store_arena,
                             "the file %s is damaged, and other replicas serve all shards",
                             file_name(damage, out->arena)));
+}
+
+bool damage_peers_are_verified(struct store *store) {
+    const struct cluster_configuration *configuration = store->damage.configuration;
+    if (configuration == NULL) return false;
+    const uint16_t group =
+        configuration_node_find(configuration, store->common.options.node)->group;
+    for (uint32_t i = 0; i < configuration->shard_count; i++) {
+        const struct configuration_shard *shard = &configuration->shards[i];
+        if (shard->group == group && shard->term != 0 && !shard_has_verified_replica(store, shard))
+            return false;
+    }
+    return true;
+}
+
+void damage_on_unrecovered_beat(struct store *store, struct effects *out) {
+    struct damage *damage = &store->damage;
+    store->common.disks.own.is_damaged = true;
+    disk_watch_report(store, out);
+    damage->covered_beats = damage_peers_are_verified(store) ? damage->covered_beats + 1 : 0;
+    /* Only a fresh reply of the controller permits the rebuild (DIRECTORY-CHECK-3). */
+    if (damage->covered_beats == 1) store->agent.register_us = store->common.now_us;
 }
 
 void damage_describe(const struct store *store, struct json_builder *json) {

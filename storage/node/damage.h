@@ -1,9 +1,10 @@
-/* storage/node/damage.h: what a running storage daemon does about a damaged sorted file (R13). */
+/* storage/node/damage.h: what a storage daemon does about a damaged sorted file (R13). */
 #ifndef STORAGE_NODE_DAMAGE_H
 #define STORAGE_NODE_DAMAGE_H
 
 #include "wire/step.h"
 
+struct cluster_configuration;
 struct json_builder;
 struct store;
 
@@ -12,9 +13,15 @@ struct damage {
     uint32_t covered_beats; /* for how long healthy peers have had all shards of this daemon */
     uint32_t unused_beats;  /* for how long it has also been outside all in-sync sets */
     bool is_peer_damaged;   /* whether another node of the group reports damage (DAMAGE-3) */
+    /* The newest configuration after a failed recovery, or NULL. The agent owns it. */
+    const struct cluster_configuration *configuration;
 };
 
 void damage_on_beat(struct store *store, struct effects *out);
+/* After a failed recovery, the first function has the peers check their files. The second returns
+ * whether an in-sync replica of each shard has passed that check (DAMAGE-3). */
+void damage_on_unrecovered_beat(struct store *store, struct effects *out);
+bool damage_peers_are_verified(struct store *store);
 void damage_describe(const struct store *store, struct json_builder *json);
 
 #endif

@@ -86,7 +86,7 @@ static uint8_t backlog_percent(const struct store *store) {
     return MAX((uint8_t)(100 * excess / harmless), lsm_backlog_percent(store->common.lsm));
 }
 
-static void report_send(struct store *store, struct effects *out) {
+void disk_watch_report(struct store *store, struct effects *out) {
     const struct group_disk *own = &store->common.disks.own;
     struct disk_watch *watch = &store->disk_watch;
     bool is_troubled = own->level != DISK_AMPLE || own->waited_beats >= SLOW_BEATS ||
@@ -123,7 +123,7 @@ void disk_watch_set_level(struct store *store, enum disk_level level, struct eff
     disks_sum_up(disks);
     disk_log(&disks->own, level == DISK_AMPLE ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR, texts[level],
              out);
-    report_send(store, out);
+    disk_watch_report(store, out);
 }
 
 /* Updates how many heartbeats the current disk operation has lasted. Returns whether the log was
@@ -195,7 +195,7 @@ void disk_watch_on_beat(struct store *store, struct effects *out) {
         if (++disk->silent_beats == FORGET_BEATS) other_forget(disks, disk);
     }
     if (probes) redo_want_probe(store->common.redo);
-    report_send(store, out);
+    disk_watch_report(store, out);
     shards_avoid_stalled(store, out);
 }
 

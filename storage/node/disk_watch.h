@@ -20,6 +20,8 @@ struct disk_watch {
 void disk_watch_open(struct store *store);
 /* Checks for stalled disks and reports this disk's state to the group, once per heartbeat. */
 void disk_watch_on_beat(struct store *store, struct effects *out);
+/* Only sends that report. */
+void disk_watch_report(struct store *store, struct effects *out);
 void disk_watch_on_report(struct store *store, const struct message *message, struct effects *out);
 /* Records how full this store's disk is, and tells the other nodes at once about a change. */
 void disk_watch_set_level(struct store *store, enum disk_level level, struct effects *out);

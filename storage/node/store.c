@@ -265,7 +265,10 @@ uint64_t store_data_bytes(const struct store *store) {
 }
 
 void store_on_beat(struct store *store, struct effects *out) {
-    if (!store->common.is_recovered) return; /* a store with damaged files sends heartbeats too */
+    if (!store->common.is_recovered) {
+        damage_on_unrecovered_beat(store, out);
+        return;
+    }
     schedule_enter_all(store);
     defragment_on_beat(store);
     damage_on_beat(store, out);

@@ -58,3 +58,16 @@ def test_the_only_replica_reports_its_damage_and_serves():
         assert checksum(cluster) == expected
         cluster.insert()
         assert cluster.has_all_rows() and not cluster.path("store1/discarded").exists()
+
+
+def test_damage_at_the_start_keeps_its_files_while_the_peer_is_damaged_too():
+    with Directories() as cluster:
+        fill(cluster)
+        assert wait_until(cluster.are_all_in_sync)
+        cluster.tool("stop", "store2")
+        shutil.rmtree(cluster.path("store2/sorted"))
+        overwrite_files(cluster.path("store1/sorted"))
+        with cluster.starting("store2"):
+            assert wait_until(lambda: "has checked its files" in (cluster.node("store2")["note"] or ""))
+            assert wait_until(lambda: "damaged_file_name" in store_of(cluster, "store1"))
+            assert not wait_until(cluster.path("store2/discarded").exists, 2)
