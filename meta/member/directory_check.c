@@ -231,6 +231,17 @@ static bool shard_is_lost(struct controller *controller, const struct configurat
     return true;
 }
 
+/* Returns whether all directories of a group are damaged, so that `tessera recover` cannot help. */
+static bool group_is_damaged(struct controller *controller, uint16_t group) {
+    const struct placement *placement = &controller->state.placement;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->group == group && directory_state_of(controller, node) != DIRECTORY_DAMAGED)
+            return false;
+    }
+    return true;
+}
+
 static const char *shard_lost_text(struct controller *controller,
                                    const struct configuration_shard *shard) {
     struct buffer text = buffer_of(controller->out->arena);
@@ -242,8 +253,13 @@ static const char *shard_lost_text(struct controller *controller,
                       (int)node->name.size, (const char *)node->name.data,
                       directory_state_text(directory_state_of(controller, node)));
     }
-    buffer_printf(&text, ". Put the newest files back if they exist. Otherwise run `tessera down` "
-                         "and `tessera recover`, which shows what is left, or restore a backup.");
+    const char *remedy = "Put the newest files back if they exist. Otherwise run `tessera down` "
+                         "and `tessera recover`, which shows what is left, or restore a backup.";
+    if (group_is_damaged(controller, shard->group))
+        remedy =
+            "Put an intact copy of the damaged file back, such as from a snapshot of the disk. "
+            "Otherwise create a new cluster, and load a backup with `tessera restore`.";
+    buffer_printf(&text, ". %s", remedy);
     return arena_text(text.arena, buffer_slice(&text));
 }
 

@@ -445,7 +445,7 @@ static enum status sink_catch_up(void *context) {
         } else if (status == STATUS_FULL) {
             lack = status;
         } else if (status != STATUS_OK) {
-            if (status == STATUS_DAMAGED) store->damaged_file = lsm_damaged_file(store->common.lsm);
+            if (status == STATUS_DAMAGED) store->damaged_file = lsm_failed_file(store->common.lsm);
             return status;
         }
     }

@@ -1,5 +1,6 @@
 """Tests the copy of sorted files to a new replica, and the handling of damaged ones (R12, R13)."""
 import contextlib
+import re
 import shutil
 
 from directories import Directories
@@ -71,3 +72,23 @@ def test_damage_at_the_start_keeps_its_files_while_the_peer_is_damaged_too():
             assert wait_until(lambda: "has checked its files" in (cluster.node("store2")["note"] or ""))
             assert wait_until(lambda: "damaged_file_name" in store_of(cluster, "store1"))
             assert not wait_until(cluster.path("store2/discarded").exists, 2)
+
+
+def test_the_only_replica_names_the_file_that_its_replay_needs():
+    with Directories("--replicas", "1", "--storage", "1", "--shards", "1") as cluster:
+        fill(cluster)
+        cluster.mysql("UPDATE d.t SET b = 'new'")
+        expected = checksum(cluster)
+        cluster.tool("kill", "store1")
+        cluster.tool("down")
+        snapshot = cluster.copy("store1/sorted")
+        for path in cluster.path("store1/sorted").glob("*.sorted"):
+            if (size := path.stat().st_size) > 5000:
+                with open(path, "r+b") as file:
+                    file.seek(size // 2)
+                    file.write(b"damage")
+        assert re.search(r"sorted/\d+\.sorted is damaged.*Put an intact copy", cluster.fails("up", "--background"))
+        cluster.tool("down", check=False)
+        shutil.copytree(snapshot, cluster.path("store1/sorted"), dirs_exist_ok=True)
+        cluster.up()
+        assert checksum(cluster) == expected
