@@ -216,6 +216,11 @@ uint64_t block_cache_ticket(struct block_cache *cache) {
     return MAX(cache->taken_ticket, 1);
 }
 
+uint64_t block_cache_oldest_ticket(const struct block_cache *cache) {
+    const struct block_read *oldest = oldest_read(cache);
+    return oldest == NULL ? 0 : oldest->ticket;
+}
+
 bool block_cache_is_served(const struct block_cache *cache, uint64_t ticket) {
     const struct block_read *oldest = oldest_read(cache);
     return oldest == NULL || oldest->ticket > ticket;

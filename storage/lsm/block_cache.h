@@ -49,6 +49,8 @@ MUST_USE enum status block_cache_report_damage(struct block_cache *cache, struct
 uint64_t block_cache_read_ahead_bytes(const struct block_cache *cache);
 bool block_cache_has_room(const struct block_cache *cache);
 uint64_t block_cache_ticket(struct block_cache *cache);
+/* Returns the ticket of the oldest unfinished read, or 0. */
+uint64_t block_cache_oldest_ticket(const struct block_cache *cache);
 bool block_cache_is_served(const struct block_cache *cache, uint64_t ticket);
 
 #endif

@@ -88,6 +88,7 @@ void job_start(struct lsm_job *job, enum task_queue queue, uint64_t input_bytes,
     uint64_t large_spaces = MIN(input_bytes / lsm->small_file_bytes, merge->space_count);
     merge->number_count =
         (uint32_t)(2 * (input_bytes / lsm->file_bytes + large_spaces)) + OUTPUTS_EXTRA;
+    job->input_bytes = input_bytes;
     merge->first_number = lsm->files.next_number;
     lsm->files.next_number += merge->number_count;
     uint64_t tag = lsm_tag(lsm, queue == TASK_FLUSH ? LSM_TAG_FLUSH : LSM_TAG_COMPACTION);

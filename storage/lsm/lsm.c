@@ -94,6 +94,14 @@ uint8_t lsm_backlog_percent(const struct lsm *lsm) {
     return MAX(of_buffers, of_runs);
 }
 
+struct lsm_awaited lsm_awaited_task(const struct lsm *lsm, enum task_queue queue) {
+    if (queue == TASK_READ) return (struct lsm_awaited){block_cache_oldest_ticket(lsm->cache), 0};
+    const struct lsm_job *job = queue == TASK_FLUSH ? lsm->flush : lsm->compaction;
+    if (job == NULL || (queue == TASK_COMPACTION && lsm->backlog_runs < RUNS_PRESSED))
+        return (struct lsm_awaited){0};
+    return (struct lsm_awaited){job->merge.first_number, job->input_bytes};
+}
+
 /* ---- disk space (D6) ---- */
 
 bool lsm_retry_is_due(struct lsm *lsm, struct lsm_retry *retry) {

@@ -17,7 +17,7 @@
 #define STORAGE_LSM_LSM_H
 
 #include "storage/lsm/entry.h"
-#include "wire/step.h"
+#include "wire/disk_task.h"
 
 struct json_builder;
 struct lsm;
@@ -56,6 +56,12 @@ enum lsm_pressure {
 enum lsm_pressure lsm_pressure(const struct lsm *lsm);
 /* Returns the backlog on a scale from 0, which needs no throttling, to 100, which stalls. */
 uint8_t lsm_backlog_percent(const struct lsm *lsm);
+/* The oldest unfinished task of a queue, if clients may be waiting for it (R10). */
+struct lsm_awaited {
+    uint64_t number; /* It identifies the task within its queue, and is 0 if there is none. */
+    uint64_t input_bytes;
+};
+struct lsm_awaited lsm_awaited_task(const struct lsm *lsm, enum task_queue queue);
 /* Returns the number of a file that a read has found damaged and that is still in use, or 0. */
 uint64_t lsm_damaged_file(const struct lsm *lsm);
 /* Begins to check all present files without pauses. The second function tells when that is done. */

@@ -92,6 +92,7 @@ struct lsm_job {
     struct merge_task merge;
     struct lsm_tree *tree; /* It is NULL if the tree was closed while the task ran. */
     struct arena task_arena, retention_arena;
+    uint64_t input_bytes;
     bool has_retention;          /* The horizon and the key spaces of `merge` are set. */
     uint64_t retention_removals; /* The tree's removal_count at that moment. */
     struct id_set spaces;        /* It includes all key spaces of the inputs. */

@@ -15,6 +15,9 @@
  *       its own, so that a disk which completes an operation now and then does not rejoin.
  *   (DISK-WATCH-4) Only a store whose own disk works acts on a stall. The last working replica of a
  *       shard is therefore never given up.
+ *   (DISK-WATCH-5) A read, flush or compaction counts as such an operation once it has exceeded an
+ *       allowance that grows with its input. Probes do not show that those tasks work, so a store
+ *       gives up no peer while one of its own has used half of its allowance.
  */
 #include "storage/node/disk_watch.h"
 
@@ -31,6 +34,9 @@
 #define PROBES_NEEDED 5
 #define SHARED_FACTOR 10
 #define FORGET_BEATS  10 /* a report that is not repeated for this long is forgotten */
+/* A task is allowed 5 s, and a second for every 2 MiB (DISK-WATCH-5). */
+#define TASK_BEATS          50
+#define TASK_BYTES_PER_BEAT (2 * MIB * AGENT_BEAT_US / 1000000)
 /* A backlog is lasting once the time with it exceeds the time without it by five minutes. The
  * excess has a limit, so that the verdict ends soon after the backlog. */
 #define LASTING_BEATS    (300 * 1000000 / AGENT_BEAT_US)
@@ -126,6 +132,28 @@ void disk_watch_set_level(struct store *store, enum disk_level level, struct eff
     disk_watch_report(store, out);
 }
 
+/* Makes an overdue task the disk's current operation, unless the log has waited for longer.
+ * Returns whether there is one. */
+static bool tasks_on_beat(struct store *store) {
+    struct group_disk *own = &store->common.disks.own;
+    struct disk_watch *watch = &store->disk_watch;
+    bool is_overdue = false;
+    watch->is_task_slow = false;
+    for (uint32_t queue = 0; queue < ARRAY_COUNT(watch->tasks); queue++) {
+        const struct lsm_awaited task = lsm_awaited_task(store->common.lsm, (enum task_queue)queue);
+        struct watched_wait *wait = &watch->tasks[queue];
+        wait->beats = task.number != 0 && task.number == wait->number ? wait->beats + 1 : 0;
+        wait->number = task.number;
+        const uint64_t allowed_beats = TASK_BEATS + task.input_bytes / TASK_BYTES_PER_BEAT;
+        watch->is_task_slow |= wait->beats > allowed_beats / 2;
+        if (wait->beats <= allowed_beats + own->waited_beats) continue;
+        own->waited_beats = (uint32_t)(wait->beats - allowed_beats);
+        own->wait_number = (uint64_t)(queue + 1) << 56 | task.number;
+        is_overdue = true;
+    }
+    return is_overdue;
+}
+
 /* Updates how many heartbeats the current disk operation has lasted. Returns whether the log was
  * synced since the previous heartbeat, which shows that this disk works. */
 static bool own_on_beat(struct store *store, struct effects *out) {
@@ -133,9 +161,13 @@ static bool own_on_beat(struct store *store, struct effects *out) {
     struct disk_watch *watch = &store->disk_watch;
     const struct redo_progress progress = redo_progress(store->common.redo);
     bool has_synced = progress.sync_count > watch->sync_count;
-    bool still_waits = progress.is_waiting && progress.done_count == own->wait_number;
-    own->waited_beats = still_waits ? own->waited_beats + 1 : 0;
-    own->wait_number = progress.done_count;
+    bool still_waits = progress.is_waiting && progress.done_count == watch->log.number;
+    own->waited_beats = watch->log.beats = still_waits ? watch->log.beats + 1 : 0;
+    own->wait_number = watch->log.number = progress.done_count;
+    const char *text =
+        tasks_on_beat(store)
+            ? "has not completed a read or write of a sorted file for seconds. Check the disk."
+            : "has not completed a write of the redo log for a second. Check the disk.";
     /* The backlog peaks before the end of each flush, so writers follow its moving average. */
     own->backlog_percent = (uint8_t)((3 * own->backlog_percent + backlog_percent(store)) / 4);
     if (own->backlog_percent > 0) {
@@ -145,11 +177,8 @@ static bool own_on_beat(struct store *store, struct effects *out) {
         watch->excess_beats -= watch->excess_beats > 0;
     }
     watch->sync_count = progress.sync_count;
-    if (own->waited_beats == STALL_BEATS) {
-        if (watch->recovery_probes == 0)
-            disk_log(own, LOG_LEVEL_WARNING,
-                     "has not completed a write of the redo log for a second. Check the disk.",
-                     out);
+    if (own->waited_beats >= STALL_BEATS) {
+        if (watch->recovery_probes == 0) disk_log(own, LOG_LEVEL_WARNING, text, out);
         watch->recovery_probes = PROBES_NEEDED;
     } else if (has_synced && watch->recovery_probes > 0 && --watch->recovery_probes == 0) {
         disk_log(own, LOG_LEVEL_INFO, "works again", out);
@@ -178,7 +207,8 @@ static void shards_avoid_stalled(struct store *store, struct effects *out) {
     const struct group_disks *disks = &store->common.disks;
     if (disks->other_count == 0) return;
     /* Act only if our own disk works, so the last working replica is kept (DISK-WATCH-4). */
-    bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0;
+    bool is_slow = disks->own.waited_beats >= SLOW_BEATS || store->disk_watch.recovery_probes > 0 ||
+                   store->disk_watch.is_task_slow;
     if (is_slow && !PLANTED(SKIP_PROBES)) return;
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++) replica_on_disks(store->shards[i], out);

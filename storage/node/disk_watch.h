@@ -3,12 +3,20 @@
 #ifndef STORAGE_NODE_DISK_WATCH_H
 #define STORAGE_NODE_DISK_WATCH_H
 
-#include "wire/step.h"
+#include "wire/disk_task.h"
 
 struct json_builder;
 struct store;
 
+/* An operation of the disk, and the heartbeats for which it has lasted. */
+struct watched_wait {
+    uint64_t number;
+    uint32_t beats;
+};
+
 struct disk_watch {
+    struct watched_wait log, tasks[TASK_COMPACTION + 1];
+    bool is_task_slow;   /* a task has used half of its allowance (DISK-WATCH-5) */
     uint64_t sync_count; /* the syncs of the redo log at the previous heartbeat */
     /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;

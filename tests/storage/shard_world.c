@@ -491,7 +491,7 @@ static void world_on_propose(struct shard_world *world, const struct message *me
         shard->version = 0;
         break;
     case PROPOSAL_SYNC: shard->durability = DURABILITY_SYNC; break;
-    case PROPOSAL_TAKE_OVER: UNREACHABLE(); /* the disks of this world never stall */
+    case PROPOSAL_TAKE_OVER: world_depose(world, shard->shard); return;
     }
     shard->version++;
     world_tell_all(world);

@@ -36,7 +36,7 @@ bool disk_note_is_damaged(const struct json *store) {
 
 const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_stalled(store))
-        return "has a stalled disk, which does not complete writes. Check that disk.";
+        return "has a stalled disk, which does not complete reads or writes. Check that disk.";
     if (disk_note_is_damaged(store))
         return arena_printf(arena,
                             "has the damaged file %s, and is rebuilt once healthy replicas have "

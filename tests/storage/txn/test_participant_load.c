@@ -372,3 +372,23 @@ Test(participant_load, a_backup_that_needs_a_damaged_block_leaves_the_in_sync_se
     cr_assert_eq(world_read(world, 1, 0, 0), 1);
     world_close(world);
 }
+
+/* DISK-WATCH-5 */
+Test(participant_load, a_primary_whose_reads_hang_is_replaced_only_by_one_whose_reads_work) {
+    struct shard_world *world = world_with_rows(2, 1);
+    for (uint32_t node = 0; node < 2; node++) evict_always(world, node);
+    for (uint32_t node = 0; node < 2; node++) hold_reads(world, node);
+    cr_assert_eq(world_read(world, 1, 2, 0), WORLD_NO_ANSWER);
+    world_run_for(world, 2 * SECOND_US);
+    fragment_prefetch(fragment_on(world, 1), world_key(world, 2));
+    world_run_for(world, 8 * SECOND_US);
+    cr_assert(world_primary(world, 1) == 0 && world->shards[0].replica_count == 2);
+    release_reads(world, 1);
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert(world_primary(world, 1) == 1 && world->shards[0].replica_count == 1);
+    cr_assert_eq(world_read(world, 1, 2, 0), 2);
+    release_reads(world, 0);
+    world_run_for(world, 3 * SECOND_US);
+    cr_assert_eq(world->shards[0].replica_count, 2);
+    world_close(world);
+}
