@@ -15,6 +15,9 @@
 #define RETRY_US_MIN         100000
 #define RETRY_US_MAX         30000000
 #define STEP_FREED_BYTES     (8 * MIB)
+/* During a backlog, bulk work may fill one in BULK_SHARE slices of the write buffers. */
+#define SLICES_PER_BUFFER 128
+#define BULK_SHARE        4
 
 void *lsm_take_zeroed(struct lsm *lsm, size_t size) {
     return memset(lsm->options.source->take(lsm->options.source, size), 0, size);
@@ -80,7 +83,9 @@ enum lsm_pressure lsm_pressure(const struct lsm *lsm) {
     uint64_t bytes = lsm->filling_bytes + lsm->frozen_bytes;
     if (bytes < pressed_bytes(lsm) && lsm->backlog_runs < RUNS_PRESSED) return LSM_RELAXED;
     bool is_full = bytes >= 2 * lsm->options.buffer_bytes || lsm->backlog_runs >= RUNS_STALLED;
-    return is_full ? LSM_STALLED : LSM_PRESSED;
+    if (is_full) return LSM_STALLED;
+    const uint64_t slice = bytes * SLICES_PER_BUFFER / lsm->options.buffer_bytes;
+    return slice % BULK_SHARE == BULK_SHARE / 2 ? LSM_SHARED : LSM_PRESSED;
 }
 
 static uint8_t percent_between(uint64_t value, uint64_t low, uint64_t high) {

@@ -46,10 +46,11 @@ void lsm_on_disk_done(struct lsm *lsm, const struct disk_done *done, struct effe
 void lsm_end_step(struct lsm *lsm, uint64_t now_us, struct effects *out);
 
 /* How far flushes and compactions have fallen behind (L9). An append never fails, so its callers
- * bound the write buffers by pausing. If the pressure falls outside lsm_on_disk_done,
+ * bound the write buffers by pausing. If the backlog falls outside lsm_on_disk_done,
  * lsm_end_step asks for a deadline at once. */
 enum lsm_pressure {
     LSM_RELAXED,
+    LSM_SHARED,  /* There is a backlog, but bulk work has its turn, so that it cannot starve. */
     LSM_PRESSED, /* Bulk work pauses, such as a backfill or the stamping of a large commit. */
     LSM_STALLED, /* Both buffers are full, so all work pauses that would append. */
 };

@@ -80,8 +80,8 @@ static enum status shard_log_apply_bytes(struct shard *shard, struct slice bytes
     if (status == STATUS_FULL) status = shard->store->make_room(shard);
     if (status == STATUS_END || status == STATUS_NOT_CACHED) return status;
     /* A purge or a commit that would free memory may be waiting for the write buffer. */
-    return fragments_await_room(shard->fragments, LSM_PRESSED) == STATUS_OK ? status
-                                                                            : STATUS_NOT_CACHED;
+    return fragments_await_room(shard->fragments, LSM_SHARED) == STATUS_OK ? status
+                                                                           : STATUS_NOT_CACHED;
 }
 
 /* Applies the record at the next position and notifies its waiter. Returns the status of

@@ -277,6 +277,22 @@ Test(tree, pressure_rises_gradually_while_compactions_lag) {
     tree_world_close(world);
 }
 
+Test(tree, bulk_work_gets_turns_during_a_lasting_backlog) {
+    struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
+    const uint64_t space = load(world, 1000);
+    uint32_t counts[LSM_STALLED + 1] = {0};
+    world->holds_compactions = true;
+    while (counts[LSM_STALLED] == 0) {
+        commit(world, space, draw(world, 1000), ROW_BYTES);
+        counts[lsm_pressure(world->lsm)]++;
+    }
+    cr_assert_gt(6 * counts[LSM_SHARED], counts[LSM_PRESSED]);
+    cr_assert_lt(counts[LSM_SHARED], counts[LSM_PRESSED]);
+    world->holds_compactions = false;
+    tree_world_run(world, 0);
+    tree_world_close(world);
+}
+
 Test(tree, an_unmeasured_disk_gets_only_the_compactions_that_writers_need) {
     struct tree_world *world = tree_world_open(1, BUFFER_BYTES);
     const uint64_t space = load(world, 1000), count = lsm_counters(world->lsm)->compaction_count;
