@@ -553,6 +553,8 @@ static void on_message(struct controller *controller, const struct message *mess
         if (!dictionary_store_on_reply(controller, message))
             dictionary_on_done(controller, message);
         return;
+    case MESSAGE_DISK_FULL:
+    case MESSAGE_READ_FAILED: dictionary_on_explanation(controller, message); return;
     case MESSAGE_DICTIONARY_ROWS: (void)dictionary_store_on_reply(controller, message); return;
     case MESSAGE_BEAT: on_beat(controller, message); return;
     case MESSAGE_STATUS_REQUEST: on_status_request(controller, message); return;

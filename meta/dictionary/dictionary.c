@@ -272,6 +272,18 @@ void dictionary_on_done(struct controller *controller, const struct message *mes
     (void)run_on_done(controller, &ddl_state->drop_run, message);
 }
 
+void dictionary_on_explanation(struct controller *controller, const struct message *message) {
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        const struct running_job *running = &controller->ddl_state->jobs[slot];
+        if (running->job.kind == 0 || !running->run.is_active) continue;
+        struct message *passed = controller_message(
+            controller, (enum message_kind)message->header.kind, running->job.node);
+        const struct message_header header = passed->header;
+        *passed = *message_copy(controller->out->arena, message);
+        passed->header = header;
+    }
+}
+
 static bool kind_is_job(uint8_t kind) {
     return kind == DDL_CREATE_TABLE || kind == DDL_ALTER_TABLE || kind == DDL_TRUNCATE_TABLE ||
            kind == DDL_REBUILD_TABLE || kind == DDL_EXCHANGE_PARTITION;

@@ -190,7 +190,8 @@ uint64_t run_deadline(const struct schema_run *run) {
 static bool status_is_final(enum status status) {
     return status == STATUS_DUPLICATE || status == STATUS_NOT_FOUND || status == STATUS_INVALID ||
            status == STATUS_CORRUPT || status == STATUS_FULL || status == STATUS_TOO_LARGE ||
-           status == STATUS_UNSUPPORTED || status == STATUS_DAMAGED || status == STATUS_TRUNCATED;
+           status == STATUS_UNSUPPORTED || status == STATUS_DAMAGED || status == STATUS_TRUNCATED ||
+           status == STATUS_DISK_FULL;
 }
 
 bool run_on_done(struct controller *controller, struct schema_run *run,

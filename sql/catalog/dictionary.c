@@ -161,6 +161,11 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     session->schema = schema_hold(session_cluster(session));
     change->excess_out = NULL;
     if (excess != DDL_EXCEEDS_NOTHING) return quota_refuse_dictionary(session, excess);
+    if (status == STATUS_FULL)
+        (void)!diagnostics_error_text(
+            session->frame->diagnostics, ER_RECORD_FILE_FULL,
+            "A storage daemon has no memory for this change; keep less in tables with STORAGE "
+            "MEMORY, drop tables, or add memory");
     return note_outcome(session, status);
 }
 

@@ -266,14 +266,16 @@ static void schema_waits_check(struct shard *shard, struct effects *out) {
         const struct shard_table *table = schema_peek(&shard->schema, wait->change.table_id);
         bool is_open = list_holds(&wait->waiter.link);
         if (is_open) continue;
-        if (table != NULL && fragment_has_omitted_key(table->fragment, wait->change.index_id))
+        if (table != NULL && fragment_has_omitted_key(table->fragment, wait->change.index_id)) {
             schema_wait_end(shard, wait, STATUS_TRUNCATED, out);
-        else if (table == NULL || table->backfill_index_id != wait->change.index_id)
+        } else if (table == NULL || table->backfill_index_id != wait->change.index_id) {
             schema_wait_end(shard, wait, STATUS_OK, out);
-        else if (table->is_backfill_damaged)
+        } else if (table->is_backfill_damaged) {
+            request_explain_damage(shard, &(struct message){.header = wait->header}, out);
             schema_wait_end(shard, wait, STATUS_DAMAGED, out);
-        else if (replica_disk_level(shard) != DISK_AMPLE)
-            schema_wait_end(shard, wait, STATUS_FULL, out);
+        } else if (replica_check_disks(shard, DISK_SHORT, &wait->header, out) != STATUS_OK) {
+            schema_wait_end(shard, wait, STATUS_DISK_FULL, out);
+        }
     }
 }
 

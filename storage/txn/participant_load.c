@@ -47,23 +47,24 @@ void request_explain_stall(struct shard *shard, const struct request *request,
     explain(shard, request->message, text, out);
 }
 
-static void explain_damage(const struct run *run) {
-    const struct store_common *store = run->shard->store;
+void request_explain_damage(struct shard *shard, const struct message *request,
+                            struct effects *out) {
+    const struct store_common *store = shard->store;
     const char *remedy =
-        run->shard->configured.replica_count > 1
+        shard->configured.replica_count > 1
             ? "try again when another replica has taken over"
             : "restore these rows from a backup, because no other replica is in sync";
     const char *text = arena_printf(
-        run->out->arena, "The file sorted/%020lu.sorted of %s is damaged; check that disk, and %s",
+        out->arena, "The file sorted/%020lu.sorted of %s is damaged; check that disk, and %s",
         (unsigned long)lsm_failed_file(store->lsm), store->disks.own.description, remedy);
-    explain(run->shard, run->message, text, run->out);
+    explain(shard, request, text, out);
 }
 
 struct run_end run_wait_after(const struct run *run, enum status status) {
     if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
     if (status == STATUS_FULL && txn_may_wait_for_memory(run))
         return (struct run_end){RUN_WAIT_MEMORY, WRITER_NONE};
-    if (status == STATUS_DAMAGED) explain_damage(run);
+    if (status == STATUS_DAMAGED) request_explain_damage(run->shard, run->message, run->out);
     return run_done();
 }
 

@@ -208,6 +208,9 @@ void run_pin_rows(const struct run *run, struct request *request);
 void request_await_blocks(struct shard *shard, struct list *list, struct request *request);
 /* Returns the first request of such a list if its ticket is served, and otherwise NULL. */
 struct request *request_first_served(struct shard *shard, const struct list *list);
+/* Names the file that has just caused STATUS_DAMAGED to the sender of a request. */
+void request_explain_damage(struct shard *shard, const struct message *request,
+                            struct effects *out);
 /* Sends the explanation for a request that has waited for TXN_DISK_WAIT_US. */
 void request_explain_stall(struct shard *shard, const struct request *request, struct effects *out);
 

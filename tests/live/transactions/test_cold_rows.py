@@ -109,6 +109,11 @@ def test_a_damaged_block_names_its_file_and_spares_other_rows():
             return error_of(connection, "SELECT SUM(v) FROM t") == 1024
 
         assert wait_until(is_damaged)
+        cluster.tool("stop", "sql1")  # It has learnt the name of the file.
+        cluster.tool("start", "sql1")
+        connection = connect(cluster)
+        with pytest.raises(pymysql.Error, match=r"1024.*sorted/\d+\.sorted of store1"):
+            run(connection, "CREATE INDEX v ON t (v)")
         with pytest.raises(pymysql.Error, match=r"1024.*sorted/\d+\.sorted of store1 .* from a backup"):
             run(connection, "UPDATE t SET v = 1")
         errors = [error_of(connection, f"UPDATE t SET v = 2 WHERE id = {i}") for i in range(0, 400, 4)]

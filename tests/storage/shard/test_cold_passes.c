@@ -156,6 +156,16 @@ Test(cold_passes, a_backfill_that_meets_damage_fails_and_is_rolled_back) {
     world_close(test.world);
 }
 
+Test(cold_passes, a_backfill_blames_the_full_disk_of_a_backup) {
+    struct move_world test;
+    cold_world_open(&test);
+    test.world->nodes[1].store->common.disks.own.level = DISK_SHORT;
+    move_run_for(&test, SECOND_US / 2);
+    cr_assert_eq(alter(&test, SCHEMA_ALTER, 2, INDEX_WRITE_ONLY), STATUS_OK);
+    cr_assert_eq(alter(&test, SCHEMA_BACKFILL, 2, INDEX_WRITE_ONLY), STATUS_DISK_FULL);
+    world_close(test.world);
+}
+
 /* ---- comparisons ---- */
 
 struct tally {
