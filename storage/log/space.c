@@ -84,6 +84,7 @@ struct space {
     uint64_t published_count;
     uint64_t checkpoint_us; /* when the last checkpoint began */
     uint64_t free_bytes, reserved_bytes;
+    bool is_measured;
     /* The rows' memory when the latest checkpoint began, if its purpose was to free disk space.
      * Otherwise NEVER_CLEANED. It shows whether another one would free more (SPACE-3). */
     uint64_t cleaned_memory_bytes;
@@ -290,6 +291,7 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
     if (space->options.redo->removals_begun != space->removals_begun) return;
     space->free_bytes = event->disk_done.free_bytes;
     space->reserved_bytes = event->disk_done.reserved_bytes;
+    space->is_measured = true;
     space->level = level_of(space);
     redo_on_free_space(space->options.redo, space->free_bytes);
     uint64_t tight_bytes = space->needed_bytes + 3 * reserve;
@@ -317,12 +319,13 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
 }
 
 uint64_t space_free_bytes(const struct space *space) {
-    return space->free_bytes + space->reserved_bytes == 0 ? MIB * GIB : available_bytes(space);
+    /* The controller would take a capacity of 0 for an unknown one. */
+    return space->is_measured ? MAX(available_bytes(space), (uint64_t)1) : MIB * GIB;
 }
 
 uint64_t space_binlog_bytes_max(const struct space *space) {
     if (space->cleaned_memory_bytes != NEVER_CLEANED) return 0;
-    if (space->free_bytes + space->reserved_bytes == 0) return UINT64_MAX; /* not measured */
+    if (!space->is_measured) return UINT64_MAX;
     uint64_t bytes = available_bytes(space) + space->usage.replay_bytes;
     return (bytes - MIN(bytes, space->needed_bytes)) / 2;
 }
@@ -334,7 +337,7 @@ bool space_is_low(const struct space *space) {
 }
 
 uint64_t space_spare_bytes(const struct space *space) {
-    if (space->free_bytes + space->reserved_bytes == 0) return UINT64_MAX; /* not measured */
+    if (!space->is_measured) return UINT64_MAX;
     const uint64_t bytes = available_bytes(space);
     return bytes - MIN(bytes, space->needed_bytes + 3 * space->options.reserve_bytes);
 }

@@ -3,6 +3,7 @@
  * The sizes are scaled down to 8 MiB of memory and rows of several kilobytes.
  */
 #include "storage/inspect.h"
+#include "storage/log/space.h"
 #include "storage/system/private.h"
 #include "tests/storage/shard_world.h"
 
@@ -372,6 +373,15 @@ Test(restart, a_damaged_sorted_file_is_named) {
     cr_assert_eq(lsm_damaged_file(world->nodes[0].store->common.lsm), 1);
     world_run_for(world, 3000000);
     cr_assert_eq(world_read(world, 1, 1, 0), WORLD_REFUSED);
+    world_close(world);
+}
+
+Test(restart, a_disk_without_any_space_offers_none) {
+    struct shard_world *world = world_open(1, 1);
+    struct store *store = world->nodes[0].store;
+    struct effects effects = {.arena = &world->arena};
+    space_on_measured(store->space, &(struct event){.now_us = world->now_us}, &effects);
+    cr_assert(space_free_bytes(store->space) < KIB && space_spare_bytes(store->space) == 0);
     world_close(world);
 }
 
