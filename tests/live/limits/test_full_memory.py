@@ -87,3 +87,18 @@ def test_disk_tables_leave_first_and_pinning_brings_a_table_back(server):
     server("ALTER TABLE early STORAGE MEMORY, ALGORITHM = INPLACE, LOCK = NONE")
     assert wait_until(lambda: server.cache()["pinned_bytes"] > 10000000 and not server.cache()["is_warming"])
     assert server.misses_of("early") == 0
+
+
+def test_the_table_of_a_unique_key_is_pinned_with_its_table(server):
+    def pinned_by(*statements):
+        before = server.cache()["pinned_bytes"]
+        for statement in statements:
+            server(statement)
+        return server.cache()["pinned_bytes"] - before
+
+    server("CREATE TABLE u (a INT PRIMARY KEY, b BINARY(200)) STORAGE MEMORY")
+    rows = pinned_by("INSERT INTO u VALUES " + ", ".join(f"({i}, RANDOM_BYTES(200))" for i in range(2000)))
+    entries = pinned_by("ALTER TABLE u ADD UNIQUE (b)")
+    assert min(rows, entries) > 400000
+    assert -pinned_by("ALTER TABLE u STORAGE DEFAULT") > 0.9 * (rows + entries)
+    assert pinned_by("ALTER TABLE u STORAGE MEMORY") > 0.9 * (rows + entries)

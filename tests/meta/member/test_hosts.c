@@ -323,6 +323,30 @@ Test(hosts, storage_numbers_continue_in_the_high_range_up_to_the_limit) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.3", 3)), "numbers left"));
 }
 
+/* Sends a heartbeat of each node. The members of groups have disks of 1 GiB. */
+static void disks_report(uint64_t data_bytes, uint64_t spare_capacity_bytes) {
+    for (uint16_t i = 0; i < world.configuration->node_count; i++) {
+        const struct configuration_node *node = &world.configuration->nodes[i];
+        if (!node->is_live || node->role == ROLE_META) continue;
+        struct message beat = {.header = {.kind = MESSAGE_BEAT,
+                                          .from_node = node->node,
+                                          .from_incarnation = node->incarnation}};
+        beat.beat = (struct beat){.answer = 1,
+                                  .capacity_bytes = node->group == 0 ? spare_capacity_bytes : GIB,
+                                  .data_bytes = node->group == 0 ? 0 : data_bytes};
+        meta_world_send(&world, &beat);
+    }
+}
+
+Test(hosts, more_replicas_are_refused_until_the_spares_have_the_disk_space) {
+    for (uint32_t key = 0; key < 2; key++) host_start(host_add(key, 1, 1));
+    disks_report(600 * MIB, 700 * MIB);
+    cr_assert(is_refused(command(ADMIN_REPLICAS, 3, SLICE_EMPTY), "disk space"));
+    cr_assert_eq(world.configuration->replicas_wanted, 2);
+    disks_report(600 * MIB, 800 * MIB);
+    cr_assert_eq(command(ADMIN_REPLICAS, 3, SLICE_EMPTY)->status, STATUS_OK);
+}
+
 /* Lets a host lose power, and removes it. */
 static void host_remove(const struct host_record *host) {
     meta_world_peer(&world, host->nodes.storage_first, PEER_DEAD);
@@ -331,15 +355,7 @@ static void host_remove(const struct host_record *host) {
     message.admin = (struct admin){.command = ADMIN_LEAVE, .name = host->name};
     for (uint32_t second = 0; !world.configuration->hosts[host->number - 1].is_removed; second++) {
         cr_assert_lt(second, 10, "host %u stays", host->serial);
-        for (uint16_t i = 0; i < world.configuration->node_count; i++) {
-            const struct configuration_node *node = &world.configuration->nodes[i];
-            if (!node->is_live || node->role == ROLE_META) continue;
-            struct message beat = {.header = {.kind = MESSAGE_BEAT,
-                                              .from_node = node->node,
-                                              .from_incarnation = node->incarnation}};
-            beat.beat = (struct beat){.answer = 1, .capacity_bytes = GIB};
-            meta_world_send(&world, &beat);
-        }
+        disks_report(0, GIB);
         meta_world_send(&world, &message);
         meta_world_pass(&world, 900000);
     }

@@ -149,6 +149,23 @@ Test(evict, a_backup_has_the_rows_that_are_only_read) {
     world_close(world);
 }
 
+Test(evict, an_idle_store_frees_the_tombstones_of_a_partly_cold_table) {
+    struct shard_world *world = small_world(1);
+    for (uint32_t id = 0; id < ROW_COUNT; id++) put(world, id, 1);
+    const struct world_write write = {.shard = 1, .kind = WRITE_DELETE, .mode = COMMIT_AFTER};
+    cr_assert_eq(write_patiently(world, &write), STATUS_OK);
+    struct shard *shard = world_shard(world, 0, 1);
+    cr_assert(
+        shard_take_horizon(shard, &(struct horizon){.complete_below = world_snapshot(world) + 1}));
+    shard_want_collect(shard);
+    world_run_for(world, 200000);
+    cr_assert(fragments_have_parked_tombstones(shard->fragments));
+    world_run_for(world, 5200000);
+    cr_assert_not(fragments_have_parked_tombstones(shard->fragments));
+    cr_assert_eq(world_read(world, 1, 0, 0), WORLD_ABSENT);
+    world_close(world);
+}
+
 static void hand_over_request(struct shard_world *world, uint32_t node) {
     struct message *message = world_request(world, MESSAGE_HAND_OVER, 1);
     message->header.from_node = WORLD_META;
