@@ -239,7 +239,7 @@ enum status chain_apply(struct shard *shard, struct chain *chain, uint64_t times
     if (chain->space != 0) {
         backup_replica_on_long_commit(shard, chain->applied_count, chain->part_count);
         if (shard->store->now_us < chain->applied_us + YIELD_US &&
-            fragments_await_room(shard->fragments, LSM_PRESSED) != STATUS_OK)
+            fragments_await_room(shard->fragments, LSM_SHARED) != STATUS_OK)
             return STATUS_NOT_CACHED;
     }
     struct slice ops;

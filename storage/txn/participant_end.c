@@ -97,7 +97,7 @@ bool slot_may_stamp(struct shard *shard, uint32_t slot) {
      * because their log soon makes the checkpoint late that waits for it. */
     const bool yields = writer->write_count > shard->store->options.step_rows &&
                         !checkpoint_is_late(shard->store->checkpoint);
-    return fragments_await_room(shard->fragments, yields ? LSM_PRESSED : LSM_STALLED) == STATUS_OK;
+    return fragments_await_room(shard->fragments, yields ? LSM_SHARED : LSM_STALLED) == STATUS_OK;
 }
 
 bool participant_has_stamped(const struct shard *shard, uint64_t position) {
