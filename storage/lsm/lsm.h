@@ -50,8 +50,8 @@ void lsm_end_step(struct lsm *lsm, uint64_t now_us, struct effects *out);
  * lsm_end_step asks for a deadline at once. */
 enum lsm_pressure {
     LSM_RELAXED,
-    LSM_SHARED,  /* There is a backlog, but bulk work has its turn, so that it cannot starve. */
-    LSM_PRESSED, /* Bulk work pauses, such as a backfill or the stamping of a large commit. */
+    LSM_SHARED,  /* Large commits pause, but other bulk work has a turn, so it cannot starve. */
+    LSM_PRESSED, /* All bulk work pauses, such as a backfill or a purge. */
     LSM_STALLED, /* Both buffers are full, so all work pauses that would append. */
 };
 enum lsm_pressure lsm_pressure(const struct lsm *lsm);

@@ -27,8 +27,6 @@ static const struct group_disk *fullest_disk(const struct shard *shard) {
     return fullest;
 }
 
-enum disk_level replica_disk_level(const struct shard *shard) { return fullest_disk(shard)->level; }
-
 enum status replica_check_disks(struct shard *shard, enum disk_level refusing,
                                 const struct message_header *request, struct effects *out) {
     const struct group_disk *disk = fullest_disk(shard);

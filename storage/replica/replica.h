@@ -187,8 +187,6 @@ void replica_announce_soon(struct shard *shard);
 
 /* ---- disks.c: full and stalled disks ---- */
 
-/* Returns the level of the fullest disk among this replica and those that its commits wait for. */
-enum disk_level replica_disk_level(const struct shard *shard);
 /* Returns DISK_FULL if the disk of a replica that commits wait for has reached the level
  * `refusing`, and tells the sender of `request` which disk that is. Returns OK otherwise (D6). */
 MUST_USE enum status replica_check_disks(struct shard *shard, enum disk_level refusing,
