@@ -98,10 +98,11 @@ void lock_fetch(const struct lock_table *table, struct lock_name name);
 void lock_fetch_first(const struct lock_table *table, struct lock_name name);
 /* Returns the mode in which the owner holds the lock, or LOCK_NONE. */
 enum lock_mode lock_held(const struct lock_table *table, struct lock_name name, uint32_t owner);
-/* lock_blockers stores up to LOCK_BLOCKERS_MAX other owners that hold or wait for the lock in
- * owners_out. It returns their number, or LOCK_BLOCKERS_MAX + 1 if there are more. */
+/* For a request that cannot be granted, lock_blockers stores up to LOCK_BLOCKERS_MAX other owners
+ * that hold or await the lock in a conflicting mode. It returns their number, or
+ * LOCK_BLOCKERS_MAX + 1 if there are more. */
 #define LOCK_BLOCKERS_MAX 16
-uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
+uint32_t lock_blockers(const struct lock_table *table, const struct lock_request *request,
                        uint32_t *owners_out);
 /* Like lock_blockers, for the lock that `waiter` waits for, but reports only the other holders and
  * not the waiters. */

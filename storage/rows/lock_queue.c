@@ -178,29 +178,30 @@ uint32_t lock_wait_count(const struct lock_table *table) { return table->waiting
 
 /* ---- the owners that a request waits for ---- */
 
-static uint32_t blockers_add(const struct lock_table *table, uint32_t first, uint32_t owner,
-                             uint32_t *owners, uint32_t count) {
+static uint32_t blockers_add(const struct lock_table *table, uint32_t first,
+                             const struct lock_request *request, uint32_t *owners, uint32_t count) {
     for (uint32_t at = first; at != MEMORY_NONE && count <= LOCK_BLOCKERS_MAX;
          at = lock_entry_at(table, at)->next) {
-        uint32_t other = lock_entry_at(table, at)->holding.owner;
-        if (other == owner) continue;
-        if (count < LOCK_BLOCKERS_MAX) owners[count] = other;
+        const struct lock_holding *other = &lock_entry_at(table, at)->holding;
+        if (other->owner == request->owner) continue;
+        if (other->mode == LOCK_SHARED && request->mode == LOCK_SHARED) continue;
+        if (count < LOCK_BLOCKERS_MAX) owners[count] = other->owner;
         count++;
     }
     return count;
 }
 
-uint32_t lock_blockers(const struct lock_table *table, struct lock_name name, uint32_t owner,
+uint32_t lock_blockers(const struct lock_table *table, const struct lock_request *request,
                        uint32_t *owners_out) {
-    uint32_t handle = lock_find(table, name);
+    uint32_t handle = lock_find(table, request->name);
     if (handle == MEMORY_NONE) return 0;
     const struct lock *lock = lock_at(table, handle);
     if (lock->holding.is_inline) {
         owners_out[0] = lock->holding.owner;
-        return lock->holding.owner != owner;
+        return lock->holding.owner != request->owner;
     }
-    uint32_t count = blockers_add(table, lock->granted_first, owner, owners_out, 0);
-    return blockers_add(table, lock->waiting_first, owner, owners_out, count);
+    uint32_t count = blockers_add(table, lock->granted_first, request, owners_out, 0);
+    return blockers_add(table, lock->waiting_first, request, owners_out, count);
 }
 
 uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
@@ -208,7 +209,8 @@ uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
     uint32_t entry = owner_at(table, waiter)->waiting;
     if (entry == MEMORY_NONE) return 0;
     const struct lock *lock = lock_at(table, lock_entry_at(table, entry)->lock);
-    return blockers_add(table, lock->granted_first, waiter, owners_out, 0);
+    const struct lock_request any = {.owner = waiter, .mode = LOCK_EXCLUSIVE};
+    return blockers_add(table, lock->granted_first, &any, owners_out, 0);
 }
 
 bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {

@@ -170,7 +170,7 @@ void participant_on_freed(struct shard *shard) {
  * for its full lock wait timeout. */
 static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_request *request) {
     uint32_t owners[LOCK_BLOCKERS_MAX];
-    uint32_t count = lock_blockers(shard->locks, request->name, request->owner, owners);
+    uint32_t count = lock_blockers(shard->locks, request, owners);
     uint64_t wait_us = request->deadline_us - request->now_us;
     if (count > LOCK_BLOCKERS_MAX) return 0;
     for (uint32_t i = 0; i < count; i++) {
