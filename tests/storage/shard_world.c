@@ -82,7 +82,12 @@ static void world_step(struct shard_world *world, struct world_node *node, struc
 void world_start(struct shard_world *world, uint32_t node_index) {
     struct world_node *node = &world->nodes[node_index];
     CHECK(node->store == NULL);
-    row_memory_zero(node->memory, WORLD_MEMORY);
+    if (world->memory_bytes > node->region_bytes) {
+        row_memory_close(node->memory, node->region_bytes);
+        node->region_bytes = world->memory_bytes;
+        node->memory = row_memory_open(node->region_bytes);
+    }
+    row_memory_zero(node->memory, node->region_bytes);
     struct arena arena;
     struct effects effects;
     arena_open(&arena, &world->chunks, 0);
@@ -93,6 +98,7 @@ void world_start(struct shard_world *world, uint32_t node_index) {
                                     .registration_nonce = ++world->nonce,
                                     .memory = node->memory,
                                     .memory_bytes = world->memory_bytes,
+                                    .write_buffer_bytes = world->write_buffer_bytes,
                                     .memory_spare_bytes = world->memory_spare_bytes,
                                     .source = &world->chunks,
                                     .log_segment_bytes = world->log_segment_bytes,
@@ -133,6 +139,7 @@ static struct shard_world *world_new(uint32_t node_count, uint32_t shard_count,
         world->nodes[i].disk = fake_disk_open(i + 1);
         world->nodes[i].disk->in_order = true;
         world->nodes[i].memory = row_memory_open(WORLD_MEMORY);
+        world->nodes[i].region_bytes = WORLD_MEMORY;
         world_start(world, i);
     }
     world_run(world);
@@ -162,7 +169,7 @@ void world_close(struct shard_world *world) {
     for (uint32_t i = 0; i < world->node_count; i++) {
         if (world->nodes[i].store != NULL) store_close(world->nodes[i].store);
         fake_disk_close(world->nodes[i].disk);
-        row_memory_close(world->nodes[i].memory, WORLD_MEMORY);
+        row_memory_close(world->nodes[i].memory, world->nodes[i].region_bytes);
     }
     arena_close(&world->arena);
     free(world);

@@ -27,6 +27,7 @@ struct world_node {
     struct store *store; /* NULL while the node is down */
     struct fake_disk *disk;
     void *memory;
+    size_t region_bytes; /* of `memory` */
     uint32_t incarnation;
     uint64_t deadline_us;
     uint64_t touched_max; /* the most allocations and frees of row memory in one step */
@@ -66,7 +67,8 @@ struct shard_world {
     bool (*drops)(struct shard_world *world, const struct message *message);
     void *drops_argument;
     uint32_t log_segment_bytes;
-    size_t memory_bytes, memory_spare_bytes;       /* take effect at a node's next start */
+    size_t memory_bytes, memory_spare_bytes,
+        write_buffer_bytes;                        /* take effect at a node's next start */
     uint32_t table_count, transaction_count;       /* take effect at a node's next start */
     void (*adjust)(struct store_options *options); /* optional; runs at each start of a node */
     struct row_layout *row;

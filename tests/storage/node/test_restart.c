@@ -332,6 +332,9 @@ static void commit_wide_rows(struct shard_world *world, uint32_t rows) {
 Test(restart, a_commit_of_wide_rows_enters_the_write_buffer_in_portions) {
     struct shard_world *world = world_open_logged(1, 16 * MIB);
     world_create_table(world);
+    world->memory_bytes = 256 * MIB; /* The PART records must stay in memory (L10). */
+    world->write_buffer_bytes = 256 * KIB;
+    restart(world);
     world->nodes[0].disk->is_full = true;
     commit_wide_rows(world, 100);
     cr_assert_lt(lsm_disk_usage(world->nodes[0].store->common.lsm).buffered_bytes, MIB);
