@@ -272,10 +272,12 @@ static uint64_t unneeded_bytes(const struct garbage *garbage) {
 
 bool inspect_store(const struct store *store, struct inspect_store *store_out) {
     if (!store->common.is_recovered) return false;
-    *store_out = (struct inspect_store){.now_us = store->common.now_us,
-                                        .touched = store->common.memory.touch_count,
-                                        .memory_bytes = store->common.options.memory_bytes,
-                                        .used_bytes = store->common.memory.used_bytes};
+    *store_out =
+        (struct inspect_store){.now_us = store->common.now_us,
+                               .touched = store->common.memory.touch_count,
+                               .memory_bytes = store->common.options.memory_bytes,
+                               .buffered_bytes = lsm_disk_usage(store->common.lsm).buffered_bytes,
+                               .used_bytes = store->common.memory.used_bytes};
     for (uint32_t i = 0; i < store->shard_count; i++) {
         store_out->garbage_bytes += unneeded_bytes(&store->shards[i]->fragments->garbage);
         store_out->cold_reads += fragments_cache_totals(store->shards[i]->fragments).miss_count;

@@ -87,11 +87,12 @@ struct inspect_store {
     uint64_t now_us;  /* the time of the last step */
     uint64_t touched; /* allocations and frees of row memory so far, as a measure of work */
     uint64_t memory_bytes, used_bytes;
-    uint64_t garbage_bytes; /* bytes in superseded row versions that no snapshot holds */
-    uint64_t cold_reads;    /* rows that its present replicas have taken from the files */
-    uint64_t backup_reads;  /* reads that this store has served as a backup replica (T11) */
-    uint64_t pieces_read;   /* reads of the log on disk for replicas that were catching up */
-    uint64_t commits_held;  /* times that commits were delayed to let a new replica catch up */
+    uint64_t garbage_bytes;  /* bytes in superseded row versions that no snapshot holds */
+    uint64_t buffered_bytes; /* in the write buffers */
+    uint64_t cold_reads;     /* rows that its present replicas have taken from the files */
+    uint64_t backup_reads;   /* reads that this store has served as a backup replica (T11) */
+    uint64_t pieces_read;    /* reads of the log on disk for replicas that were catching up */
+    uint64_t commits_held;   /* times that commits were delayed to let a new replica catch up */
 };
 /* Fills *store_out. Returns false while the store is still recovering. */
 bool inspect_store(const struct store *store, struct inspect_store *store_out);

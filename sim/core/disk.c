@@ -57,7 +57,7 @@ struct sim_disk {
     struct disk_listed *listed;
     uint64_t free_bytes, reserved_bytes;
     enum sim_room room;
-    bool is_stalled;
+    bool is_stalled, are_flushes_stalled;
     struct dirty *dirty; /* For each file, the bytes submitted since its last sync. */
     uint32_t dirty_count, dirty_capacity;
     /* For each queue of disk operations (enum lane), the time at which it becomes empty. */
@@ -397,6 +397,7 @@ static void task_run(struct sim_disk *disk, const struct sim_event *event) {
 }
 
 static bool op_is_stalled(const struct sim_disk *disk, const struct disk_op *op) {
+    if (disk->are_flushes_stalled && lane_of(op) == LANE_FLUSH) return true;
     return disk->is_stalled && lane_of(op) != LANE_READS;
 }
 
@@ -516,7 +517,11 @@ void sim_disk_set_room(struct sim_disk *disk, enum sim_room room) {
 
 void sim_disk_stall(struct sim_disk *disk) { disk->is_stalled = true; }
 
-void sim_disk_resume(struct sim_disk *disk) { disk->is_stalled = false; }
+void sim_disk_stall_flushes(struct sim_disk *disk) { disk->are_flushes_stalled = true; }
+
+void sim_disk_resume(struct sim_disk *disk) {
+    disk->is_stalled = disk->are_flushes_stalled = false;
+}
 
 void sim_disk_wipe(struct sim_disk *disk) {
     for (uint32_t i = 0; i < disk->count; i++) file_free(disk->files[i]);

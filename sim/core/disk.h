@@ -30,6 +30,7 @@ enum sim_room { SIM_ROOM, SIM_FULL, SIM_KEPT_FULL };
 void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
 enum sim_room sim_disk_room(const struct sim_disk *disk);
 void sim_disk_stall(struct sim_disk *disk);
+void sim_disk_stall_flushes(struct sim_disk *disk);
 void sim_disk_resume(struct sim_disk *disk);
 /* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);

@@ -10,16 +10,20 @@
  *   (DISK-TROUBLE-3) Within STALL_LIMIT_US after a disk has stalled, no commit waits for it any
  *       longer (R10).
  *   (DISK-TROUBLE-4) While all disks are slow alike, no node proposes to give up a replica (R10).
+ *   (DISK-TROUBLE-5) While only the flushes of a node hang, its full write buffers do not grow (L9),
+ *       and after HANG_LIMIT_US no commit waits for it any longer (R10).
  *
  * At the end of the seed, all replicas must be in sync again (OUTAGE-3).
  */
 #include "sim/fault/disk_trouble.h"
 
+#include "sim/core/disk.h"
 #include "sim/fault/outage.h"
 
 #define FULL_US        1500000
 #define RESTART_US     3000000
 #define STALL_LIMIT_US 2000000
+#define HANG_LIMIT_US  7000000
 #define SLOW_US        1400000
 #define SKEW_US_MAX    120000 /* Disks that are slow alike begin to stall this far apart. */
 #define POLL_US        50000
@@ -124,6 +128,31 @@ static void slow_all(struct trouble *trouble) {
         report(trouble, "a replica was to be given up although all disks were slow alike");
 }
 
+static uint64_t buffered_bytes(const struct trouble *trouble) {
+    const struct store *machine =
+        sim_machine_of(trouble->sim, (uint16_t)(NODE_STORAGE_FIRST + trouble->victim));
+    struct inspect_store store;
+    return machine != NULL && inspect_store(machine, &store) ? store.buffered_bytes : 0;
+}
+
+static void hang_flushes(struct trouble *trouble) {
+    const struct sim_cluster_options *options = sim_cluster_options(trouble->sim_cluster);
+    const uint64_t end_us = sim_now(trouble->sim) + SLOW_US;
+    sim_disk_stall_flushes(sim_disk_of(trouble->sim, process_of(trouble, trouble->victim)));
+    while (buffered_bytes(trouble) < 2 * (uint64_t)options->write_buffer_bytes)
+        if (!sim_step(trouble->sim, end_us)) return;
+    const uint64_t full_bytes = buffered_bytes(trouble);
+    sim_run_for(trouble->sim, SLOW_US);
+    if (buffered_bytes(trouble) > 2 * full_bytes) {
+        report(trouble, "the write buffers grow although they are full");
+        return;
+    }
+    if (options->replica_count == 1) return;
+    sim_run_for(trouble->sim, HANG_LIMIT_US - SLOW_US);
+    if (!sim_cluster_can_spare(trouble->sim_cluster, trouble->victim))
+        report(trouble, "commits still wait for a node whose flushes have hung for 7 s");
+}
+
 void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct trouble trouble = {.sim_cluster = sim_cluster,
@@ -142,6 +171,12 @@ void disk_trouble_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     default: slow_all(&trouble); break;
     }
     inject_all(&trouble, SIM_DISK_HAS_ROOM);
+    inject_all(&trouble, SIM_DISK_RESUMES);
+    sim_run_for(trouble.sim, RECOVERY_US);
+    if (options->write_buffer_bytes == 0 || !random_chance(&trouble.random, 0.5) ||
+        !outage_await_in_sync(sim_cluster))
+        return;
+    hang_flushes(&trouble);
     inject_all(&trouble, SIM_DISK_RESUMES);
     sim_run_for(trouble.sim, RECOVERY_US);
 }

@@ -1,5 +1,6 @@
 /* lsm.c: the events, deadlines, pressure and metrics of a daemon's LSM trees. */
 #include "base/backoff.h"
+#include "base/planted.h"
 #include "row/json/json_build.h"
 #include "storage/lsm/private.h"
 #include "storage/lsm/view.h"
@@ -83,7 +84,7 @@ enum lsm_pressure lsm_pressure(const struct lsm *lsm) {
     uint64_t bytes = lsm->filling_bytes + lsm->frozen_bytes;
     if (bytes < pressed_bytes(lsm) && lsm->backlog_runs < RUNS_PRESSED) return LSM_RELAXED;
     bool is_full = bytes >= 2 * lsm->options.buffer_bytes || lsm->backlog_runs >= RUNS_STALLED;
-    if (is_full) return LSM_STALLED;
+    if (is_full && !PLANTED(IGNORE_BACKLOG)) return LSM_STALLED;
     const uint64_t slice = bytes * SLICES_PER_BUFFER / lsm->options.buffer_bytes;
     return slice % BULK_SHARE == BULK_SHARE / 2 ? LSM_SHARED : LSM_PRESSED;
 }
