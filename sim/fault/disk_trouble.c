@@ -10,8 +10,8 @@
  *   (DISK-TROUBLE-3) Within STALL_LIMIT_US after a disk has stalled, no commit waits for it any
  *       longer (R10).
  *   (DISK-TROUBLE-4) While all disks are slow alike, no node proposes to give up a replica (R10).
- *   (DISK-TROUBLE-5) While only the flushes of a node hang, its full write buffers do not grow (L9),
- *       and after HANG_LIMIT_US no commit waits for it any longer (R10).
+ *   (DISK-TROUBLE-5) While only the flushes of a node hang, its full write buffers do not grow
+ *       (L9), and after HANG_LIMIT_US no commit waits for it any longer (R10).
  *
  * At the end of the seed, all replicas must be in sync again (OUTAGE-3).
  */
