@@ -75,7 +75,7 @@ def test_rows_count_neither_index_entries_nor_the_dictionary(cluster):
     cluster.mysql(f"""CREATE DATABASE d; USE d; CREATE TABLE t (id INT PRIMARY KEY, u INT UNIQUE); INSERT INTO t VALUES {values};
                       CREATE TABLE p (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 3; INSERT INTO p SELECT id FROM t WHERE id < 7""")
     size = r"[\d.]+[KMGT]"
-    becomes(cluster.at, HEALTHY, rf"(?s).*\nstore2 +507 +0 +{size} of 1\d\dM +{size} +{size}, {size} free +\w+s +\d+\.\d+\.\d+\n")
+    becomes(cluster.at, HEALTHY, rf"(?s).*\nstore2 +507 +0 +{size} of 1\d\dM +[\d.]+% +{size} +{size}, {size} free +{size} +\w+s +\d+\.\d+\.\d+\n")
 
 
 def test_a_replica_that_cannot_rejoin_shows_its_lag(cluster):

@@ -43,8 +43,11 @@ def test_damaged_replicas_are_rebuilt_in_turn():
         for name, damage in (("store2", shutil.rmtree), ("store1", overwrite_files)):
             cluster.down_in_sync()
             damage(cluster.path(f"{name}/sorted"))
+            shutil.rmtree(cluster.path(f"{name}/discarded"), ignore_errors=True)
+            earlier = len(cluster.log(name))
             cluster.up()
-            assert ".sorted is damaged or missing" in cluster.log(name)
+            assert wait_until(cluster.path(f"{name}/discarded").is_dir, 60)  # The warm-up may be the first to read a file.
+            assert "is damaged or missing" in cluster.log(name)[earlier:]
             assert checksum(cluster) == expected
 
 
