@@ -21,6 +21,7 @@
 #include "base/planted.h"
 #include "storage/rows/memory_compact.h"
 
+#define MEMORY_RETRY_US 1000   /* the shortest backoff of a request that lacks memory */
 #define LOCK_ENDING_US  500000 /* how long NOWAIT waits for a lock holder that is committing */
 #define VICTIMS_AT_ONCE 4
 #define RUNS_AT_ONCE    64
@@ -153,6 +154,7 @@ bool txn_may_wait_for_memory(const struct run *run) {
 void participant_on_freed(struct shard *shard) {
     struct participants *participants = shard->participants;
     if (list_is_empty(&participants->memory_waiting)) return;
+    if (shard->store->now_us < participants->memory_retry_us) return;
     fragments_free_retired(shard->fragments);
     const struct memory *memory = &shard->store->memory;
     if (memory->used_bytes >= participants->memory_used_bytes &&
@@ -490,6 +492,28 @@ static void run_wait_for_disk(const struct run *run, struct request *request) {
                        run->shard->store->now_us + TXN_DISK_WAIT_US);
 }
 
+/* Each attempt may write and undo many rows, so a request that fails again backs off. */
+static void run_wait_for_memory(struct run *run, struct request *request) {
+    struct participants *participants = run->shard->participants;
+    const struct store_common *store = run->shard->store;
+    uint64_t retry_us = 0;
+    if (request->since_us == 0) {
+        request->since_us = store->now_us;
+        request->eviction_turn = store->memory.eviction.turn;
+    } else {
+        retry_us = store->now_us + MEMORY_RETRY_US + (store->now_us - request->since_us) / 4;
+    }
+    if (list_is_empty(&participants->memory_waiting) || retry_us < participants->memory_retry_us)
+        participants->memory_retry_us = retry_us;
+    request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
+    run_pin_rows(run, request);
+    /* Free the memory of the request's own undone writes before the used memory is noted.
+     * Otherwise freeing it later would wake the request for nothing. */
+    fragments_free_retired(run->shard->fragments);
+    participants->memory_used_bytes = store->memory.used_bytes;
+    participants->memory_room_count = store->memory.compaction.room_count;
+}
+
 static const enum listed_wait_kind wait_kinds[] = {
     [RUN_WAIT_LOCK] = LISTED_WAIT_HOLDER,
     [RUN_WAIT_OUTCOME] = LISTED_WAIT_OUTCOME,
@@ -537,18 +561,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         request->queued_slot = other->slot;
         request_wait_in(&other->queued, request, REQUEST_TRANSACTION);
         return;
-    case RUN_WAIT_MEMORY:
-        if (request->since_us == 0) {
-            request->since_us = run->shard->store->now_us;
-            request->eviction_turn = run->shard->store->memory.eviction.turn;
-        }
-        request_wait_in(&participants->memory_waiting, request, REQUEST_MEMORY);
-        /* Free the memory of the request's own undone writes before the used memory is noted.
-         * Otherwise freeing it later would wake the request for nothing. */
-        fragments_free_retired(run->shard->fragments);
-        participants->memory_used_bytes = run->shard->store->memory.used_bytes;
-        participants->memory_room_count = run->shard->store->memory.compaction.room_count;
-        return;
+    case RUN_WAIT_MEMORY: run_wait_for_memory(run, request); return;
     case RUN_WAIT_DISK: run_wait_for_disk(run, request); return;
     case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;

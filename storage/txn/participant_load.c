@@ -7,6 +7,8 @@
  *   (PARTICIPANT-LOAD-3) A scan that takes no locks starts again after its first few waits, which
  *       saves round trips and keeps a newest read in one step (T8). Any other scan that has made
  *       progress returns it, so the work of a request stays linear.
+ *   (PARTICIPANT-LOAD-4) A request that has lacked memory pins the rows that it loads. Otherwise
+ *       their eviction would count as progress after each attempt, and it would never be refused.
  */
 #include "storage/lsm/cursor.h"
 #include "storage/state/rows.h"
@@ -101,12 +103,21 @@ void run_pin_rows(const struct run *run, struct request *request) {
     }
     if (message->header.kind != MESSAGE_WRITE || request->pins.names.size > 0) return;
     const struct shard_table *table = schema_peek(schema, message->write.table_id);
+    if (table == NULL) return;
     struct reader ops = reader_of(message->write.ops);
     for (struct pack_op op; unpack_op(&ops, &op);)
         fragment_pin(table->fragment, op.key, &request->pins);
 }
 
 /* ---- scans ---- */
+
+void position_scan_pin_loaded(const struct position_scan *scan, struct slice key,
+                              uint64_t resident_count) {
+    struct request *request = scan->run->request;
+    if (request == NULL || request->since_us == 0) return;
+    if (fragment_resident_count(scan->table->fragment) > resident_count)
+        fragment_pin(scan->table->fragment, key, &request->pins);
+}
 
 bool position_scan_may_repeat(const struct position_scan *scan) {
     const struct request *request = scan->run->request;
@@ -127,7 +138,9 @@ enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_b
     const struct fragment_key key = fragment_key_of(key_bytes);
     const struct shard *shard = scan->run->shard;
     const uint64_t work_before = fragments_search_work(shard->fragments);
+    const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
     const enum status status = fragment_load(scan->table->fragment, &key, MEMORY_SHRINK);
+    position_scan_pin_loaded(scan, key_bytes, resident_count);
     uint32_t *left = &shard->participants->work_left;
     *left -= (uint32_t)MIN((uint64_t)*left, fragments_search_work(shard->fragments) - work_before);
     return status == STATUS_OK ? SCAN_STOP_NONE : position_scan_miss(scan, status);

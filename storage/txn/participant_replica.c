@@ -533,6 +533,10 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     participant_expire_locks(shard, out);
     participant_expire_outcomes(shard, out);
     inherited_range_on_deadline(shard, out);
+    if (participants->memory_retry_us != 0 && participants->memory_retry_us <= now_us) {
+        participants->memory_retry_us = 0;
+        store_want_turn_end(shard->store);
+    }
     while (memory_deadline(participants) <= now_us) {
         struct request *request =
             CONTAINER_OF(list_first(&participants->memory_waiting), struct request, link);
@@ -562,6 +566,8 @@ uint64_t participant_deadline(const struct shard *shard) {
     uint64_t earliest = deadline_min(lock_deadline_next(shard->locks),
                                      deadline_earliest_us(&participants->finish_deadlines));
     earliest = deadline_min(earliest, memory_deadline(participants));
+    if (participants->memory_retry_us != 0)
+        earliest = deadline_min(earliest, participants->memory_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     if (participants->floor_requested_us != 0)

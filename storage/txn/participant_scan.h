@@ -116,6 +116,9 @@ MUST_USE enum status position_scan_lock_range(struct position_scan *scan,
 /* These three are defined in participant_load.c. The first loads a row, and the second handles the
  * failure of a load. The third returns whether the scan may still discard work in order to wait. */
 enum scan_stop position_scan_load(struct position_scan *scan, struct slice key_bytes);
+/* Applies PARTICIPANT-LOAD-4 to `key`. The fragment had `resident_count` rows before the load. */
+void position_scan_pin_loaded(const struct position_scan *scan, struct slice key,
+                              uint64_t resident_count);
 enum scan_stop position_scan_miss(struct position_scan *scan, enum status status);
 bool position_scan_may_repeat(const struct position_scan *scan);
 /* Returns the number of examined rows for a reply. */

@@ -445,7 +445,9 @@ static enum scan_stop change_meet_stub(struct position_scan *scan, const struct 
         return change_refuse(scan);
     bool is_spent = scan->run->shard->participants->work_left == 0 && scan->has_progress;
     if (is_spent) return SCAN_STOP_FULL;
+    const uint64_t resident_count = fragment_resident_count(scan->table->fragment);
     const enum status status = fragment_load_parts(scan->table->fragment, key, MEMORY_SHRINK);
+    position_scan_pin_loaded(scan, key->bytes, resident_count);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
     scan->run->stub_key = key->bytes;
     return position_scan_miss(scan, status);
