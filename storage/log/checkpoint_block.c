@@ -12,6 +12,7 @@
 #define BLOCK_MAGIC        0x6b6f6c62 /* "blok" */
 #define BLOCK_LEVEL        1          /* a zstd level that keeps up with the disk */
 #define BLOCK_CHECKED_FROM 8
+#define PACKED_BYTES_MIN   4096 /* Less than a page is not worth the setup of zstd. */
 
 static_assert(BLOCK_HEADER_BYTES == 4 + 4 + 8 + 4 + 4 + 4 + 1 + 1 + 2, "disk format");
 
@@ -32,8 +33,8 @@ size_t block_seal(struct block *block, struct compressor *compressor, struct sli
                                .out = stored,
                                .out_size = items.size};
     block->codec = BLOCK_ZSTD;
-    if (compressor_pack(compressor, &job, &stored_bytes) !=
-        STATUS_OK) { /* incompressible, so store it raw */
+    if (items.size < PACKED_BYTES_MIN ||
+        compressor_pack(compressor, &job, &stored_bytes) != STATUS_OK) {
         memcpy(stored, items.data, items.size);
         stored_bytes = items.size;
         block->codec = BLOCK_RAW;
