@@ -7,6 +7,7 @@
 #define IDLE_US_MAX  600000
 /* The most times that a client doubles the rows of its private table heap<n>. */
 #define HEAP_ROWS_MAX    12
+#define HEAP_BYTES_MAX   (2 * MIB) /* It is not doubled again, as eviction would set no limit. */
 #define HEAP_PIECE_ROWS  200u
 #define HEAP_PIECE_BYTES (128u << 10)
 #define DDL_BURST        12
@@ -299,11 +300,11 @@ static void prize_try(struct bulk_client *client) {
 /* Doubles the rows of the client's table until an INSERT fails or the table is large. Returns the
  * number of rows. */
 static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *answer) {
+    const uint32_t row_bytes = body_bytes(client->heap, client->value_bytes_max);
     uint64_t rows = 1;
-    if (!sql_run(answer, "INSERT INTO heap%u VALUES (0, REPEAT('h', %u))", client->heap,
-                 body_bytes(client->heap, client->value_bytes_max)))
+    if (!sql_run(answer, "INSERT INTO heap%u VALUES (0, REPEAT('h', %u))", client->heap, row_bytes))
         return 0;
-    for (uint32_t i = 0; i < HEAP_ROWS_MAX; i++, rows *= 2) {
+    for (uint32_t i = 0; i < HEAP_ROWS_MAX && rows * row_bytes < HEAP_BYTES_MAX; i++, rows *= 2) {
         if (!sql_run(answer, "INSERT INTO heap%u SELECT id + %lu, body FROM heap%u", client->heap,
                      (unsigned long)rows, client->heap))
             break;

@@ -219,10 +219,20 @@ static bool goal_update(struct store *store) {
     return false;
 }
 
+static bool is_in_use(struct store *store) {
+    struct evict *own = &store->evict;
+    const struct store_common *common = &store->common;
+    const uint64_t lsn = redo_appended_lsn(common->redo);
+    if (lsn != own->test_lsn) own->test_logged_us = common->now_us;
+    own->test_lsn = lsn;
+    return common->now_us < MAX(own->test_logged_us, common->client_rows_us) + RANDOM_PERIOD_US;
+}
+
 static void evict_at_random(struct store *store) {
     struct evict *own = &store->evict;
     const uint64_t period = store->common.now_us / RANDOM_PERIOD_US + store->common.options.seed;
     if (period % 3 == 0 || random_below(&own->random, RANDOM_STEPS) != 0) return;
+    if (!is_in_use(store)) return; /* The warm-up would load the same rows again and again. */
     /* Flushes are rare, so that the hand meets many unflushed rows. */
     own->test.poor_count = random_below(&own->random, RANDOM_STEPS) == 0 ? POOR_TURNS_MAX : 0;
     (void)hand_advance(store, &own->test,

@@ -23,7 +23,8 @@ struct evict {
     struct evict_hand main, low; /* The second visits only tables with STORAGE DISK. */
     struct evict_hand test;      /* for the modes of tests */
     struct random random;
-    uint64_t test_touch_count; /* the allocator's, when that hand last ran */
+    uint64_t test_touch_count;         /* the allocator's, when that hand last ran */
+    uint64_t test_lsn, test_logged_us; /* the end of the log, and when that hand saw it grow */
     /* The hands run until this many pages are attainable. It is 0 while they stand still. */
     uint32_t goal_page_count;
     /* The allocator's counters when the hands last ran, or were found not to be needed. */
