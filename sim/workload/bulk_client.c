@@ -11,6 +11,9 @@
 #define HEAP_PIECE_ROWS  200u
 #define HEAP_PIECE_BYTES (128u << 10)
 #define DDL_BURST        12
+/* Simulated steps take no time, so a client rests in proportion to the work that it has caused. */
+#define REST_ROW_US       60u
+#define REST_BYTES_PER_US 8u
 
 static struct bulk_client *bulk_client_of(struct sql_client *sql_client) {
     return CONTAINER_OF(sql_client, struct bulk_client, sql_client);
@@ -225,6 +228,7 @@ static void crowd_move(struct bulk_client *client) {
     struct random *random = &client->sql_client.random;
     int64_t wave;
     if (!client->has_crowd && (!crowd_look(client, &answer, &wave) || !client->has_crowd)) return;
+    sql_client_sleep(&client->sql_client, (uint64_t)client->crowd_rows * REST_ROW_US);
     bool is_whole =
         sql_run(&answer, "BEGIN") && sql_run(&answer, "UPDATE crowd SET wave = wave + 1");
     if (is_whole && random_chance(random, 0.3)) is_whole = crowd_undo_half(client, &answer);
@@ -353,7 +357,9 @@ static void heap_use(struct bulk_client *client) {
         heap_make(client, &answer);
         return;
     }
-    (void)heap_fill(client, &answer);
+    const uint64_t rows = heap_fill(client, &answer);
+    const uint64_t bytes = rows * body_bytes(client->heap, client->value_bytes_max);
+    sql_client_sleep(&client->sql_client, MAX(rows * REST_ROW_US, bytes / REST_BYTES_PER_US));
     heap_empty(client, &answer);
     if (!random_chance(&client->sql_client.random, 0.3)) return;
     if (sql_run(&answer, "DROP TABLE heap%u", client->heap)) client->heap = 0;
