@@ -64,7 +64,7 @@ static const struct {
      "Write a consistent backup to a directory or S3, or list or verify backups."},
     {"restore", tool_restore, COPY,
      "Load a backup, or one database or table of it, into the cluster."},
-    {"import", tool_import, COPY, "Move a running MySQL server into the cluster."},
+    {"import", tool_import, COPY, "Load a dump or a CSV file, or move a running MySQL server in."},
     {"compare", tool_compare, COPY,
      "Compare the cluster with a MySQL server, a standby or a backup."},
     {"binlog", tool_binlog, COPY, "Turn the cluster's MySQL binlog on or off, or show its state."},

@@ -356,7 +356,8 @@ enum setting_outcome setting_read(struct program_options *program, int argument_
         } else if (strncmp(arguments[at], "--", 2) == 0) {
             char *next = at + 1 < argument_count ? arguments[at + 1] : NULL;
             outcome = argument_read(program, arguments[at], next, &used);
-        } else if (program->word_count < program->word_count_max && arguments[at][0] != '-') {
+        } else if (program->word_count < program->word_count_max &&
+                   (arguments[at][0] != '-' || arguments[at][1] == '\0')) {
             program->words[program->word_count++] = arguments[at];
         } else {
             outcome = refuse(program, "", "unexpected argument ", arguments[at]);

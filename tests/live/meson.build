@@ -17,6 +17,7 @@ live_tests = {
     'clients/bench': [],
     'clients/drivers': ['extended'],
     'clients/frameworks': ['extended'],
+    'clients/import_files': ['extended'],
     'clients/interfaces': [],
     'clients/libtessera': [],
     'clients/migration': ['extended'],

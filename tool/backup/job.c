@@ -64,7 +64,7 @@ void job_move_on(struct job *job) {
     job->server = (job->server + 1) % job->access->servers->count;
 }
 
-static bool failure_may_pass(const struct sql_link *link, enum status status) {
+bool job_failure_may_pass(const struct sql_link *link, enum status status) {
     if (status != STATUS_ABORTED) return status == STATUS_UNAVAILABLE;
     switch (link->error_number) {
     case ER_LOCK_DEADLOCK:
@@ -88,7 +88,7 @@ enum status job_run(struct job *job, job_work *work, void *context) {
         enum status status = job_connect(job);
         if (status == STATUS_OK) status = work(job, context);
         arena_release(&job->arena, &mark);
-        if (!failure_may_pass(&job->link, status)) return status;
+        if (!job_failure_may_pass(&job->link, status)) return status;
         job_move_on(job);
         if (until_us == 0) until_us = clock_monotonic_us() + JOB_RETRY_US;
         /* A daemon that was silent for the whole timeout must not use up the others' chance. */

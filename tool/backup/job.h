@@ -1,4 +1,4 @@
-/* tool/backup/job.h: one thread of a backup or a restore, with its connection and its store.
+/* tool/backup/job.h: one thread of a backup, a restore or a load, with its connection and store.
  *
  * A job repeats a piece of work after a failure that may pass, each time on a new connection to the
  * next SQL daemon. The work must therefore be idempotent.
@@ -39,6 +39,8 @@ bool job_is_cancelled(const struct job *job);
 typedef enum status job_work(struct job *job, void *context);
 /* Returns OK, INVALID, or the last status of the link, whose error job_report can print. */
 MUST_USE enum status job_run(struct job *job, job_work *work, void *context);
+/* Returns whether job_run repeats work that has ended with this status. */
+bool job_failure_may_pass(const struct sql_link *link, enum status status);
 /* Runs one statement as a piece of work. */
 MUST_USE enum status job_run_statement(struct job *job, struct slice statement);
 /* Does so for a list of statements with varint sizes. Returns false after a message. */

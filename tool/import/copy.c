@@ -21,6 +21,8 @@
 #define BATCH_BYTES (512 * KIB)
 /* An event with a long row is cut into statements of this size, whatever max_allowed_packet is. */
 #define PIECE_BYTES (3 * MIB)
+/* A narrow row takes far more memory in a transaction than in a batch. */
+#define BATCH_ROWS_MAX ((uint64_t)4000)
 enum { SEND_ATTEMPTS_MAX = 20 };
 
 struct copy {
@@ -78,7 +80,7 @@ static enum status batch_fill(struct batch *batch) {
             log_error("cannot copy a row of %s: %s", batch->scan.table->title, status_text(status));
             return status;
         }
-    } while (++batch->row_count < batch->thread->crew->options.chunk_rows &&
+    } while (++batch->row_count < MIN(batch->thread->crew->options.chunk_rows, BATCH_ROWS_MAX) &&
              batch->events.size < BATCH_BYTES);
     return STATUS_OK;
 }

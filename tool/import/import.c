@@ -1,4 +1,4 @@
-/* import.c: `tessera import`, which moves a live MySQL into Tessera.
+/* import.c: `tessera import`, which moves a live MySQL into Tessera. For files, see load.h.
  *
  *     not begun --check--> defining --> copying --> following --cut-over--> not begun
  *                             ^            |         (compares at each run)
@@ -24,14 +24,18 @@
 #include "io/loop.h"
 #include "io/memory.h"
 #include "tool/import/import.h"
+#include "tool/import/load.h"
 #include "tool/tool.h"
 
 static const char usage[] =
-    "tessera import mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE,...] [options]\n\n"
+    "tessera import mysql://USER[:PASSWORD]@HOST[:PORT][/DATABASE,...] [options]\n"
+    "       tessera import FILE [--database NAME] [--table NAME] [options]\n\n"
     "Moves a MySQL 8 server into the cluster while it serves. The command lists what Tessera does\n"
     "not support, copies all tables at one position, starts replication, and compares all rows.\n"
     "Without a database it moves all of them, and the accounts. Run it again to resume, or to\n"
-    "compare again. MySQL's password may also be given in the environment variable MYSQL_PWD.";
+    "compare again. MySQL's password may also be given in the environment variable MYSQL_PWD.\n\n"
+    "With a FILE, or - for standard input, it loads a dump, or a CSV file into an existing table.\n"
+    "The file may be compressed with gzip or zstd. After a failure, run it again to resume.";
 
 enum { SNAPSHOT_ATTEMPTS_MAX = 3, CATCH_UP_ROUNDS_MAX = 20, CUT_OVER_LOCK_WAIT_S = 5 };
 /* The cut-over begins only when the target has caught up within this time. */
@@ -42,6 +46,8 @@ struct import_options {
     char *source_ca_file;
     uint64_t thread_count, chunk_rows, pause_ms_max, source_tls;
     bool only_checks, cuts_over, omits_accounts;
+    struct load_options file;
+    bool has_server_option, has_file_option;
 };
 
 /* ---- the address ---- */
@@ -353,7 +359,6 @@ static bool import_main(const struct import_options *options, const char *url) {
     arena_open(&arena, &heap.source, 0);
     struct importer *import = arena_new(&arena, struct importer);
     import->arena = &arena;
-    setvbuf(stdout, NULL, _IOLBF, 0);
     const bool is_done = import_begin(import, options, url) && import_run_stages(import, options);
     sql_link_close(&import->source.link);
     sql_link_close(&import->target.link);
@@ -362,12 +367,63 @@ static bool import_main(const struct import_options *options, const char *url) {
     return is_done;
 }
 
+static bool import_dispatch(struct import_options *options, const char *source) {
+    const bool is_server = strstr(source, "://") != NULL;
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (source[0] == '\0') {
+        log_error("name a file, or a server as mysql://USER@HOST. See `tessera import --help`.");
+        return false;
+    }
+    if (is_server ? options->has_file_option : options->has_server_option) {
+        log_error("one of the options applies only to the import of a %s.",
+                  is_server ? "file" : "server (mysql://USER@HOST)");
+        return false;
+    }
+    options->file.thread_count = options->thread_count;
+    return is_server ? import_main(options, source)
+                     : load_file(source, &options->file, &options->target);
+}
+
+enum { FILE_SETTING_COUNT = 11 };
+static void file_settings(struct import_options *options, struct setting *settings_out) {
+    struct load_options *file = &options->file;
+    const struct setting settings[FILE_SETTING_COUNT] = {
+        {.name = "format",
+         .kind = SETTING_CHOICE,
+         .value = &file->format,
+         .choices = "auto|sql|csv|tsv|outfile",
+         .help = "The file's format. outfile is that of SELECT .. INTO OUTFILE."},
+        tool_text_setting("database", &file->database, "NAME",
+                          "The default database for the file."),
+        tool_text_setting("table", &file->table, "[DATABASE.]NAME", "CSV: the table to load."),
+        tool_flag_setting("header", &file->has_header, "CSV: the first row names the columns."),
+        tool_text_setting("columns", &file->columns, "NAME,..", "CSV: the columns of the fields."),
+        tool_text_setting("separator", &file->separator, "TEXT", "CSV: the text between fields."),
+        tool_text_setting("quote", &file->quote, "CHARACTER", "CSV: the quote, or '' for none."),
+        tool_text_setting("null", &file->null_marker, "TEXT",
+                          "CSV: the unquoted field that means NULL. The default is \\N."),
+        {.name = "charset",
+         .kind = SETTING_CHOICE,
+         .value = &file->is_latin1,
+         .choices = "utf8mb4|latin1",
+         .help = "CSV: the file's character set."},
+        tool_flag_setting("allow-warnings", &file->allows_warnings,
+                          "Print each value of the file that is changed to fit, and go on."),
+        tool_flag_setting("restart", &file->restarts,
+                          "Forget an unfinished import of a file. Its rows stay."),
+    };
+    for (size_t i = 0; i < FILE_SETTING_COUNT; i++) {
+        settings_out[i] = settings[i];
+        settings_out[i].was_given = &options->has_file_option;
+    }
+}
+
 int tool_import(int argument_count, char **arguments) {
     enum { OWN_SETTING_COUNT = 8 };
     struct import_options options = {.thread_count = CREW_THREADS_DEFAULT,
                                      .chunk_rows = CHUNK_ROWS_DEFAULT,
                                      .pause_ms_max = PAUSE_MS_DEFAULT};
-    struct setting settings[OWN_SETTING_COUNT + SQL_SETTING_COUNT] = {
+    struct setting settings[OWN_SETTING_COUNT + FILE_SETTING_COUNT + SQL_SETTING_COUNT] = {
         tool_flag_setting("check", &options.only_checks, "Only list the obstacles to the import."),
         tool_flag_setting("cut-over", &options.cuts_over,
                           "After the comparison, make MySQL read-only, apply its last "
@@ -380,7 +436,7 @@ int tool_import(int argument_count, char **arguments) {
          .least = 1,
          .greatest = CREW_THREADS_MAX,
          .what = "NUMBER",
-         .help = "Copy and compare with this many connections."},
+         .help = "Load, copy and compare with this many connections."},
         crew_chunk_setting(&options.chunk_rows),
         pause_setting(&options.pause_ms_max),
         {.name = "source-ssl",
@@ -393,7 +449,11 @@ int tool_import(int argument_count, char **arguments) {
             "Verify MySQL's certificate with this CA. Every SQL daemon must be able to read "
             "the file."),
     };
-    sql_options_settings(&options.target, settings + OWN_SETTING_COUNT);
+    for (size_t i = 0; i < OWN_SETTING_COUNT; i++)
+        if (settings[i].value != &options.thread_count)
+            settings[i].was_given = &options.has_server_option;
+    file_settings(&options, settings + OWN_SETTING_COUNT);
+    sql_options_settings(&options.target, settings + OWN_SETTING_COUNT + FILE_SETTING_COUNT);
     const char *url = "";
     struct program_options program = {.name = "tessera import",
                                       .group = "import",
@@ -404,7 +464,7 @@ int tool_import(int argument_count, char **arguments) {
                                       .word_count_max = 1};
     const enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     const bool is_done =
-        outcome == SETTING_RUN ? import_main(&options, url) : outcome == SETTING_SHOWN;
+        outcome == SETTING_RUN ? import_dispatch(&options, url) : outcome == SETTING_SHOWN;
     setting_close(&program);
     return is_done ? 0 : 1;
 }

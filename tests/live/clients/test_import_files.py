@@ -1,0 +1,143 @@
+"""Tests `tessera import` with dumps and CSV files."""
+import csv
+import gzip
+import io
+import os
+import random
+import subprocess
+
+import pytest
+
+from database_contents import Server, expect_same
+from live import PROGRAMS, REPLICATED, TOOL, Cluster, wait_until
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(*REPLICATED, "--sql", "2") as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def sql(cluster):
+    server = Server(cluster.port)
+    server.make("d")
+    for name in server.sql("SHOW DATABASES LIKE 'tessera_import%'").split():
+        server.sql(f"DROP DATABASE {name}")
+    return lambda text: server.sql(text, "d").split()
+
+
+def command(cluster, *options):
+    return [TOOL, "import", "-", "--data", cluster.data, "--database", "d", *options]
+
+
+def load(cluster, data, *options, status=0):
+    run = subprocess.run(command(cluster, *options), input=data.encode() if isinstance(data, str) else data,
+                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
+    said = run.stdout.decode(errors="replace")
+    assert run.returncode == status, said
+    return said
+
+
+def numbers(first, end):
+    return "".join(f"{i}\n" for i in range(first, end))
+
+
+def zstd_frame(data):
+    """Returns a frame with one raw block (RFC 8878)."""
+    return b"\x28\xb5\x2f\xfd\x20" + bytes([len(data)]) + (len(data) << 3 | 1).to_bytes(3, "little") + data
+
+
+def test_a_dump_brings_back_rows_and_stored_programs(cluster, sql):
+    server = Server(cluster.port)
+    with open(os.path.join(PROGRAMS, "shop.sql"), encoding="utf-8") as file:
+        sql(file.read())
+    sql(f"CREATE TABLE bytes (b BLOB); INSERT INTO bytes VALUES (x'{bytes(range(256)).hex()}')")
+    before = server.contents("d")
+    dump = subprocess.check_output(["mariadb-dump", *server.options, "--routines", "--events", "--no-autocommit", "d"])
+    server.make("d")
+    assert "truncated" in load(cluster, dump[:dump.index(b"UNLOCK TABLES")], status=1)
+    assert "Resuming" in load(cluster, gzip.compress(dump))
+    expect_same(before, server.contents("d"))
+    assert sql("SHOW DATABASES LIKE 'tessera_import%'") == []
+
+
+def test_the_session_decides_how_strings_are_read(cluster, sql):
+    load(cluster, b"""CREATE TABLE t (i INT, s TEXT); SET NAMES latin1; INSERT INTO t VALUES (1, '\xe9;'); # it's
+        SET NAMES sjis; INSERT INTO t VALUES (2, '\x95\\'); SET NAMES utf8mb4, @a = 3; /*!99999 ' */;
+        SET sql_mode = 'NO_AUTO_CREATE_USER,NO_BACKSLASH_ESCAPES'; INSERT INTO t VALUES (@a, '\\'), (4, CONCAT('),', '('));""")
+    assert sql("SELECT s FROM t ORDER BY i") == ["é;", "表", "\\\\", "),("]
+
+
+def test_a_long_insert_is_split_and_its_warning_has_a_line(cluster, sql):
+    rows = ",\n".join(f"({i}, '{'x' * (1001 if i == 2500 else 1000)}')" for i in range(2, 2600))
+    dump = f"SET sql_mode = ''; CREATE TABLE t (i INT, s VARCHAR(1000)); INSERT INTO t VALUES\n{rows};"
+    said = load(cluster, dump, status=1)
+    assert "input:2500: " in said and f"first {sql('SELECT COUNT(*) FROM t')[0]} rows" in said
+    assert "warning: standard input:2500: " in load(cluster, dump, "--allow-warnings")
+    assert sql("SELECT COUNT(*), COUNT(DISTINCT i) FROM t") == ["2598", "2598"]
+
+
+def test_the_last_replace_wins(cluster, sql):
+    load(cluster, "CREATE TABLE t (i INT PRIMARY KEY, v INT);" + "".join(f"REPLACE t VALUES ({i % 2000}, {i});" for i in range(4100)))
+    assert sql("SELECT MIN(v), MAX(v) FROM t") == ["2100", "4099"]
+
+
+def test_failed_ddl_fails_again(cluster, sql):
+    sql("CREATE TABLE t (i INT)")
+    for _ in range(2):
+        assert "(1050)" in load(cluster, "CREATE TABLE t (i INT);", status=1)
+
+
+def test_a_dump_cannot_reach_the_host_or_rely_on_one_connection(cluster, sql):
+    for text in ("\\! id", "system id", "source /etc/passwd", "/*!50000 LOAD DATA LOCAL INFILE '/etc/passwd' INTO TABLE t */",
+                 "SET @a = 1, GLOBAL local_infile = 1", "ROLLBACK", "INSERT INTO t VALUES (LAST_INSERT_ID())"):
+        assert "input:2: an import does not run" in load(cluster, f"\n{text};", status=1)
+
+
+def test_random_csv_fields_arrive_unchanged(cluster, sql, seed):
+    chance, text = random.Random(seed), io.StringIO()
+    values = ["".join(chance.choices("a,\"'\\\r\n\t é😀", k=chance.randrange(1, 9))) for _ in range(500)]
+    csv.writer(text).writerows([("s", "i"), *zip(values, range(500))])
+    sql("CREATE TABLE t (i INT AUTO_INCREMENT PRIMARY KEY, s TEXT)")
+    load(cluster, "\ufeff" + text.getvalue(), "--table", "t", "--header")
+    assert sql("SELECT HEX(s) FROM t ORDER BY i") == [value.encode().hex().upper() for value in values]
+
+
+def test_formats_and_compression(cluster, sql):
+    sql("CREATE TABLE t (i INT, b BLOB)")
+    load(cluster, b"1\t\\N\n2\t\\\\N\n3\t\xff\\0\\\n\\\t\r\n", "--table", "t", "--format", "outfile")
+    load(cluster, zstd_frame(b"4||\n5|") + zstd_frame(b'|""'), "--table", "t", "--separator", "||", "--null", "")
+    assert sql("SELECT CONCAT('x', HEX(b)) FROM t ORDER BY i") == ["NULL", "x5C4E", "xFF000A090D", "NULL", "x"]
+    for packed in (gzip.compress(b"6,abc")[:-3], zstd_frame(b"6,abc")[:-1]):
+        assert "truncated" in load(cluster, packed, "--table", "t", status=1)
+
+
+def test_no_field_is_changed_silently(cluster, sql):
+    sql("CREATE TABLE t (i INT NOT NULL, s VARCHAR(2), d DECIMAL(3, 1))")
+    for row in (b"1.5,a,1", b"15e-1,a,1", b",a,1", b"\\N,a,1", b"1,abc,1", b"1,\xff,1", b"1,a,1.25", b"1,a", b"1,a,1,1", b'1,"a', b'1,"a"b,1'):
+        assert "input:2: " in load(cluster, b"\n" + row, "--table", "t", status=1), row
+    assert sql("SELECT COUNT(*) FROM t") == ["0"]
+
+
+def test_a_repaired_file_resumes_and_another_is_refused(cluster, sql):
+    sql("CREATE TABLE t (i INT PRIMARY KEY)")
+    assert "input:2011: Duplicate" in load(cluster, numbers(0, 2010) + "7\n" + numbers(2011, 5000), "--table", "t", status=1)
+    assert sql("SELECT COUNT(*) FROM t") == ["2000"]
+    assert "--restart" in load(cluster, numbers(1, 5000), "--table", "t", status=1)
+    assert "Loaded 5000 rows" in load(cluster, numbers(0, 5000), "--table", "t")
+
+
+def test_crashes_neither_lose_nor_double_rows(cluster, sql):
+    sql("CREATE TABLE t (i INT)")
+    storage = next(node for node in cluster.nodes() if node.startswith("stor"))
+    with subprocess.Popen(command(cluster, "--table", "t"), stdin=subprocess.PIPE, bufsize=0) as run:
+        for i, node in enumerate((storage, "sql1")):
+            run.stdin.write(numbers(i * 10000, (i + 1) * 10000).encode())
+            assert wait_until(lambda: int(sql("SELECT COUNT(*) FROM t")[0]) > i * 10000)
+            cluster.tool("kill", node)
+        run.stdin.write(numbers(20000, 30000).encode())
+        assert wait_until(lambda: int(sql("SELECT COUNT(*) FROM t")[0]) > 20000)
+        run.kill()
+    load(cluster, numbers(0, 31000), "--table", "t")
+    assert sql("SELECT COUNT(*), COUNT(DISTINCT i) FROM t") == ["31000", "31000"]

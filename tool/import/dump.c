@@ -1,0 +1,306 @@
+/* dump.c: turns the statements of a dump into the items of a load.
+ *
+ *   (IMPORT-DUMP-1) The load chooses its own transactions and connections. It leaves out the dump's
+ *       locks and commits, and refuses statements whose meaning depends on either.
+ *   (IMPORT-DUMP-2) After each SET or USE, the reader's connection is asked for the values of all
+ *       variables that the dump has assigned. Other connections take on those values, so the state
+ *       does not grow with the length of the dump.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/text.h"
+#include "tool/import/load.h"
+
+enum { VARIABLES_MAX = 256 };
+
+struct dump {
+    struct file_load *load;
+    struct splitter splitter;
+    struct dialect dialect;
+    /* Such as "@a" and "@@sql_mode", in the order of their last assignments. */
+    const char *variables[VARIABLES_MAX];
+    uint32_t variable_count;
+    struct buffer name;
+    bool is_in_system_database;
+};
+
+enum action { ACTION_REFUSE, ACTION_OMIT, ACTION_SET, ACTION_USE, ACTION_CHANGE, ACTION_DEFINE };
+/* The first entry that matches the start of a statement applies. */
+static const struct {
+    const char *words;
+    enum action action;
+} actions[] = {
+    {"INSERT", ACTION_CHANGE},
+    {"REPLACE", ACTION_CHANGE},
+    {"UPDATE", ACTION_CHANGE},
+    {"DELETE", ACTION_CHANGE},
+    {"SET @@GLOBAL.GTID_PURGED", ACTION_DEFINE},
+    {"SET GLOBAL GTID_PURGED", ACTION_DEFINE},
+    {"SET DEFAULT ROLE", ACTION_DEFINE},
+    /* mysqldump puts these two around the database `mysql`. */
+    {"SET GLOBAL INNODB_STATS_AUTO_RECALC", ACTION_OMIT},
+    {"SET @OLD_INNODB_STATS_AUTO_RECALC", ACTION_OMIT},
+    {"SET", ACTION_SET},
+    {"USE", ACTION_USE},
+    {"LOCK", ACTION_OMIT},
+    {"UNLOCK", ACTION_OMIT},
+    {"BEGIN", ACTION_OMIT},
+    {"START TRANSACTION", ACTION_OMIT},
+    {"COMMIT", ACTION_OMIT},
+    {"CREATE TEMPORARY", ACTION_REFUSE},
+    {"CREATE", ACTION_DEFINE},
+    {"ALTER", ACTION_DEFINE},
+    {"DROP", ACTION_DEFINE},
+    {"TRUNCATE", ACTION_DEFINE},
+    {"GRANT", ACTION_DEFINE},
+    {"ANALYZE", ACTION_DEFINE},
+    {"FLUSH PRIVILEGES", ACTION_OMIT},
+    {"CHANGE", ACTION_DEFINE},
+};
+
+static bool dump_refuse(struct dump *dump, struct slice what) {
+    struct arena *arena = dump->load->arena;
+    return infile_fail(
+        &dump->load->input,
+        arena_printf(
+            arena,
+            "an import does not run \"%s\". Run a script that is not a dump with `tessera sql`.",
+            arena_text(arena, slice_part(what, 0, 40))));
+}
+
+/* Returns the text that a part of the code stands for. */
+static struct slice text_of(const struct dump *dump, struct slice code) {
+    if (code.size == 0) return code;
+    return slice_of(dump->splitter.text.data + (code.data - dump->splitter.code.data), code.size);
+}
+
+/* IMPORT-DUMP-1 */
+static bool depends_on_connection(struct slice code) {
+    return code_contains(code, "LAST_INSERT_ID(") || code_contains(code, "ROW_COUNT(");
+}
+
+/* ---- the session (IMPORT-DUMP-2) ---- */
+
+static bool variable_add(struct dump *dump, struct slice name) {
+    uint32_t at = 0;
+    while (at < dump->variable_count && !slice_is_word(name, dump->variables[at])) at++;
+    if (at == VARIABLES_MAX)
+        return infile_fail(&dump->load->input, "the dump sets too many variables");
+    if (at == dump->variable_count)
+        dump->variables[dump->variable_count++] = arena_text(dump->load->arena, name);
+    const char *kept = dump->variables[at];
+    for (; at + 1 < dump->variable_count; at++) dump->variables[at] = dump->variables[at + 1];
+    dump->variables[at] = kept;
+    return true;
+}
+
+static bool assignment_note(struct dump *dump, struct slice assignment) {
+    struct slice code = assignment;
+    if (code_skip(&code, "NAMES") || code_skip(&code, "CHARACTER SET") ||
+        code_skip(&code, "CHARSET"))
+        return variable_add(dump, SLICE_LITERAL("@@character_set_client")) &&
+               variable_add(dump, SLICE_LITERAL("@@collation_connection"));
+    const bool is_system = code_skip(&code, "@@") || !code_skip(&code, "@");
+    if (is_system && (code_skip(&code, "SESSION") || code_skip(&code, "LOCAL")))
+        code_skip(&code, ".");
+    const struct slice name = code_take(&code);
+    const bool is_special = slice_is_word(name, "insert_id") || slice_is_word(name, "gtid_next") ||
+                            slice_is_word(name, "password");
+    if (!(code_skip(&code, "=") || code_skip(&code, ":=")) || (is_system && is_special) ||
+        code_contains(code, "SELECT") || code_contains(code, ":=") || depends_on_connection(code))
+        return dump_refuse(dump, assignment);
+    buffer_replace(&dump->name, slice_of_text(is_system ? "@@" : "@"));
+    buffer_append(&dump->name, name);
+    return variable_add(dump, buffer_slice(&dump->name));
+}
+
+static struct dialect dialect_of(struct slice mode, struct slice charset) {
+    struct dialect dialect = {.has_no_escapes = text_mentions(mode, "NO_BACKSLASH_ESCAPES"),
+                              .has_ansi_quotes = text_mentions(mode, "ANSI_QUOTES")};
+    if (slice_is_word(charset, "sjis") || slice_is_word(charset, "cp932"))
+        dialect.pairs = PAIRS_SJIS;
+    if (text_mentions(charset, "gb") || slice_is_word(charset, "big5")) dialect.pairs = PAIRS_GBK;
+    return dialect;
+}
+
+static enum status session_capture(struct dump *dump, struct job *job) {
+    enum { DATABASE, MODE, CHARSET, FIXED_COUNT };
+    struct load_session *session = &dump->load->session;
+    const uint32_t count = FIXED_COUNT + 2 * dump->variable_count;
+    struct slice *fields = arena_array(&job->arena, struct slice, count);
+    struct buffer query = buffer_of(&job->arena), *out = &session->assignments;
+    buffer_append_text(&query,
+                       "SELECT CAST(DATABASE() AS BINARY), @@sql_mode, @@character_set_client");
+    for (uint32_t i = 0; i < dump->variable_count; i++) {
+        const char *name = dump->variables[i];
+        buffer_printf(&query, ", %s, CONCAT('_', CHARSET(%s), ' x''', HEX(%s), '''')", name, name,
+                      name);
+    }
+    buffer_append_text(&query, " LIMIT 1"); /* This overrides sql_select_limit. */
+    enum status status = sql_link_query(&job->link, buffer_slice(&query));
+    if (status == STATUS_OK) status = sql_link_next(&job->link, fields, count);
+    if (status != STATUS_OK) return status;
+    dump->dialect = dialect_of(fields[MODE], fields[CHARSET]);
+    buffer_replace(&session->database, fields[DATABASE]);
+    session->version++;
+    out->size = 0;
+    for (uint32_t i = 0, at = FIXED_COUNT; i < dump->variable_count; i++, at += 2) {
+        const struct slice value = fields[sql_link_column(&job->link, at).is_number ? at : at + 1];
+        buffer_printf(out, "%s = %s, ", dump->variables[i],
+                      value.data == NULL ? "NULL" : arena_text(&job->arena, value));
+    }
+    /* The statement has taken effect, so it must not be repeated even if the link fails now. */
+    if (sql_link_finish(&job->link) != STATUS_OK) load_link_reset(&dump->load->link);
+    return STATUS_OK;
+}
+
+static enum status setting_work(struct job *job, void *context) {
+    struct dump *dump = context;
+    enum status status = load_link_adopt(&dump->load->link, &dump->load->session);
+    if (status == STATUS_OK) status = sql_link_run(&job->link, buffer_slice(&dump->splitter.text));
+    if (status == STATUS_OK) status = session_capture(dump, job);
+    if (status != STATUS_OK) load_link_reset(&dump->load->link);
+    return status;
+}
+
+/* MariaDB and MySQL 5.7 record this mode with stored programs. MySQL 8 always behaves so, and
+ * rejects the name. */
+static void obsolete_mode_remove(struct buffer *text) {
+    size_t size = strlen("NO_AUTO_CREATE_USER");
+    uint8_t *at = memmem(text->data, text->size, "NO_AUTO_CREATE_USER", size);
+    const uint8_t *end = text->data + text->size;
+    if (at == NULL || at + size == end) return;
+    if (at[size] == ',') {
+        size++;
+    } else if (at[-1] == ',') {
+        at--;
+        size++;
+    }
+    memmove(at, at + size, (size_t)(end - at) - size);
+    text->size -= size;
+}
+
+static bool set_add(struct dump *dump, struct slice code) {
+    if (code_contains(code, "sql_mode")) obsolete_mode_remove(&dump->splitter.text);
+    while (code.size > 0)
+        if (!assignment_note(dump, code_take_element(&code))) return false;
+    return load_add_setting(dump->load, buffer_slice(&dump->splitter.text), setting_work, dump);
+}
+
+static bool use_add(struct dump *dump) {
+    struct file_load *load = dump->load;
+    if (!load_add_setting(load, buffer_slice(&dump->splitter.text), setting_work, dump))
+        return false;
+    dump->is_in_system_database =
+        slice_equal(buffer_slice(&load->session.database), SLICE_LITERAL("mysql"));
+    if (dump->is_in_system_database)
+        printf("  note: %s:%" PRIu64 ": the database `mysql` is left out, with its accounts\n",
+               load->input.name, load->line);
+    return true;
+}
+
+/* ---- rows ---- */
+
+/* Returns whether the code is only a list of rows, and has no subquery, function or variable. */
+static bool rows_are_constant(struct slice code) {
+    uint8_t expected = '(';
+    for (size_t i = 0; i < code.size; i++) {
+        const uint8_t byte = code.data[i];
+        if (byte == expected)
+            expected = byte == '(' ? ')' : byte == ')' ? ',' : '(';
+        else if (expected == ')' ? byte == '(' || byte == '@' : byte != ' ')
+            return false;
+    }
+    return expected == ',';
+}
+
+/* Returns whether the code is only a list of rows that read no table. */
+static bool rows_are_independent(struct slice code) {
+    if (code_contains(code, "SELECT") || code_contains(code, "TABLE") ||
+        code_contains(code, "UPDATE"))
+        return false;
+    code = slice_trim_end(code);
+    return code.size > 0 && code.data[code.size - 1] == ')' && !code_contains(code, ") AS") &&
+           code_skip(&code, "(");
+}
+
+static bool rows_add(struct dump *dump, struct slice code) {
+    const struct splitter *splitter = &dump->splitter;
+    const struct slice head = slice_of(splitter->text.data, splitter->head_size);
+    const uint8_t *counted = head.data + (splitter->is_continuation ? head.size : 0);
+    while (code.size > 0) {
+        const struct slice row = text_of(dump, code_take_element(&code));
+        if (row.size == 0)
+            return infile_fail(&dump->load->input, "a row is missing between two commas");
+        for (; counted < row.data; counted++) dump->load->line += *counted == '\n';
+        if (!load_add_row(dump->load, head, row)) return false;
+    }
+    return true;
+}
+
+static bool change_add(struct dump *dump) {
+    const struct splitter *splitter = &dump->splitter;
+    const struct slice code =
+        slice_part(buffer_slice(&splitter->code), splitter->head_size, splitter->code.size);
+    if (splitter->head_size > 0 && rows_are_constant(code)) return rows_add(dump, code);
+    if (depends_on_connection(code) || code_contains(code, ":="))
+        return dump_refuse(dump, SLICE_LITERAL("LAST_INSERT_ID(), ROW_COUNT() or :="));
+    if (splitter->head_size > 0 && rows_are_independent(code)) return rows_add(dump, code);
+    if (splitter->is_cut || splitter->is_continuation)
+        return infile_fail(&dump->load->input,
+                           "an INSERT of more than 2 MiB must be a plain list of rows");
+    return load_add_statement(dump->load, STEP_CHANGE, buffer_slice(&splitter->text));
+}
+
+/* ---- statements ---- */
+
+/* Recognizes ALTER TABLE .. DISABLE KEYS and its opposite, which do nothing. */
+static bool only_switches_keys(struct slice code) {
+    return code_skip(&code, "ALTER TABLE") && !code_contains(code, ",") &&
+           (code_contains(code, "DISABLE KEYS") || code_contains(code, "ENABLE KEYS"));
+}
+
+static bool statement_add(struct dump *dump) {
+    const struct slice whole = slice_trim_end(buffer_slice(&dump->splitter.code));
+    struct slice code = whole;
+    size_t i = 0;
+    if (code.size == 0 || only_switches_keys(code)) return true;
+    while (i < ARRAY_COUNT(actions) && !code_skip(&code, actions[i].words)) i++;
+    switch (i < ARRAY_COUNT(actions) ? actions[i].action : ACTION_REFUSE) {
+    case ACTION_REFUSE: return dump_refuse(dump, whole);
+    case ACTION_OMIT: return true;
+    case ACTION_SET: return set_add(dump, code);
+    case ACTION_USE: return use_add(dump);
+    case ACTION_CHANGE: return dump->is_in_system_database || change_add(dump);
+    case ACTION_DEFINE: break;
+    }
+    if (code_contains(whole, "GTID_PURGED =") && code_contains(code, ","))
+        return dump_refuse(dump, whole);
+    if (dump->is_in_system_database &&
+        (code_skip(&code, "TABLE") || code_contains(code, "VIEW") ||
+         code_contains(code, "PROCEDURE") || code_contains(code, "FUNCTION")))
+        return true;
+    return load_add_statement(dump->load, STEP_DEFINITION, buffer_slice(&dump->splitter.text));
+}
+
+bool dump_read(struct file_load *load) {
+    struct dump *dump = arena_new(load->arena, struct dump);
+    const struct buffer empty = buffer_of(load->arena);
+    dump->load = load;
+    dump->name = empty;
+    dump->splitter = (struct splitter){.input = &load->input,
+                                       .dialect = &dump->dialect,
+                                       .delimiter = ";",
+                                       .text = empty,
+                                       .code = empty};
+    /* The server's default sql_mode decides the dialect until the dump sets its own. */
+    buffer_append_text(&dump->splitter.text, "DO 0");
+    if (!load_add_setting(load, SLICE_EMPTY, setting_work, dump)) return false;
+    for (;;) {
+        const bool has_statement = splitter_next(&dump->splitter);
+        load->line = dump->splitter.line;
+        if (!has_statement) return load->input.error == NULL;
+        if (!statement_add(dump)) return false;
+    }
+}

@@ -1,0 +1,419 @@
+/* load.c: loads the items of a file on several connections, and commits them in the file's order.
+ *
+ * One thread reads the file and gathers its rows into steps, which the workers take from a ring.
+ * The scheme is that of MariaDB's optimistic parallel replication.
+ *
+ *   (IMPORT-LOAD-1) A step commits only after all earlier ones, so the cluster always has a prefix
+ *       of the file. A later run skips that prefix, and goes on only if its hash is the same.
+ *   (IMPORT-LOAD-2) A step may run before its turn. If it fails then, it runs again in its turn,
+ *       because it may depend on an earlier row.
+ *   (IMPORT-LOAD-3) A step that waits for its turn may hold locks or memory that the oldest step
+ *       needs, and the server cannot see that deadlock. Waiting steps therefore roll back when the
+ *       oldest one stalls or fails.
+ *   (IMPORT-LOAD-4) Any other statement runs alone, after all steps before it have committed.
+ */
+#include "tool/import/load.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/hash.h"
+#include "io/log.h"
+#include "io/loop.h"
+#include "io/parallel.h"
+#include "tool/link/progress_link.h"
+
+#define LOAD_BYTES (256 * KIB)
+enum {
+    TICK_MS = 500,
+    STALL_TICKS = 2,
+    PRINT_TICKS = 4,
+    ROWS_TIMEOUT_S = 120,
+    DDL_TIMEOUT_S = 7 * 86400
+};
+
+struct load_queue {
+    struct backup_access access;
+    struct parallel *parallel; /* For the reader. */
+    struct load_step *steps;   /* The ring. The reader fills the step at added_count. */
+    uint32_t step_count;
+    bool is_filling, is_read;
+    /* Only the main thread uses these three. */
+    struct progress_link progress;
+    struct job ticker;
+    uint64_t tick_count;
+    /* The mutex guards the rest. */
+    uint64_t added_count, taken_count, committed_count;
+    uint32_t early_count, stalled_ticks; /* The first counts the attempts of IMPORT-LOAD-2. */
+    bool has_ended, has_failed;
+    struct load_mark loaded;
+    uint64_t loaded_line, position, duplicate_count;
+    uint64_t began_us, began_position; /* The end of the skipped prefix, for the rate. */
+};
+
+/* The caller holds the mutex. */
+static void step_finish(struct load_queue *queue, struct load_link *link, enum status status) {
+    const struct load_step *step = link->step;
+    if (status != STATUS_OK) {
+        log_error("%s:%" PRIu64 ": %s", link->load->input.name, link->line, link->job.link.error);
+        queue->has_failed = true;
+        return;
+    }
+    queue->loaded = step->to;
+    queue->loaded_line = step->row_count > 0 ? step->rows[step->row_count - 1].line : step->line;
+    queue->position = step->position;
+    queue->duplicate_count += link->duplicate_count;
+    queue->stalled_ticks = 0;
+    link->duplicate_count = 0;
+}
+
+/* ---- the workers, which hold the mutex except while they talk to the server ---- */
+
+/* Returns whether the step has committed (IMPORT-LOAD-2). */
+static bool worker_try_early(struct parallel *parallel, struct load_link *link, uint64_t turn) {
+    struct load_queue *queue = link->load->queue;
+    if (queue->stalled_ticks >= STALL_TICKS) return false;
+    queue->early_count++;
+    parallel_unlock(parallel);
+    bool is_sound = job_connect(&link->job) == STATUS_OK && load_step_begin(link) == STATUS_OK;
+    parallel_lock(parallel);
+    while (is_sound && queue->committed_count < turn) {
+        is_sound = !queue->has_failed && queue->stalled_ticks < STALL_TICKS; /* IMPORT-LOAD-3 */
+        if (is_sound) parallel_wait(parallel);
+    }
+    parallel_unlock(parallel);
+    is_sound = is_sound && sql_link_run(&link->job.link, SLICE_LITERAL("COMMIT")) == STATUS_OK;
+    if (!is_sound) load_link_reset(link);
+    parallel_lock(parallel);
+    queue->early_count--;
+    parallel_wake(parallel);
+    return is_sound;
+}
+
+static enum status worker_run_in_turn(struct parallel *parallel, struct load_link *link) {
+    struct load_queue *queue = link->load->queue;
+    parallel_unlock(parallel);
+    enum status status = load_step_run(link);
+    parallel_lock(parallel);
+    if (status == STATUS_OK || job_failure_may_pass(&link->job.link, status)) return status;
+    queue->stalled_ticks = STALL_TICKS; /* IMPORT-LOAD-3 */
+    parallel_wake(parallel);
+    while (queue->early_count > 0) parallel_wait(parallel);
+    parallel_unlock(parallel);
+    link->goes_by_row = true;
+    status = load_step_run(link);
+    link->goes_by_row = false;
+    parallel_lock(parallel);
+    return status;
+}
+
+static void worker_run(struct parallel *parallel, const struct file_load *load, uint32_t index) {
+    struct load_queue *queue = load->queue;
+    struct load_link link = {.load = load};
+    backup_job_open(&link.job, &queue->access, index, ROWS_TIMEOUT_S);
+    link.job.has_connected = true; /* The command has, so a failure to connect may pass. */
+    parallel_lock(parallel);
+    while (!queue->has_failed && !queue->has_ended) {
+        if (queue->taken_count == queue->added_count) {
+            parallel_wait(parallel);
+            continue;
+        }
+        const uint64_t turn = queue->taken_count++;
+        enum status status = STATUS_OK;
+        link.step = &queue->steps[turn % queue->step_count];
+        if (!worker_try_early(parallel, &link, turn)) {
+            while (!queue->has_failed && queue->committed_count < turn) parallel_wait(parallel);
+            if (queue->has_failed) break;
+            status = worker_run_in_turn(parallel, &link);
+        }
+        step_finish(queue, &link, status);
+        queue->committed_count += status == STATUS_OK;
+        arena_reset(&link.job.arena);
+        parallel_wake(parallel);
+    }
+    parallel_unlock(parallel);
+    job_close(&link.job);
+}
+
+/* ---- the reader ---- */
+
+/* Hands the gathered rows to the workers, and waits until at most pending_max steps are left. */
+static bool queue_flush(struct load_queue *queue, uint32_t pending_max) {
+    parallel_lock(queue->parallel);
+    if (queue->is_filling) {
+        queue->is_filling = false;
+        queue->added_count++;
+        parallel_wake(queue->parallel);
+    }
+    while (!queue->has_failed && queue->added_count - queue->committed_count > pending_max)
+        parallel_wait(queue->parallel);
+    const bool goes_on = !queue->has_failed;
+    parallel_unlock(queue->parallel);
+    return goes_on;
+}
+
+static struct load_step *step_current(const struct load_queue *queue) {
+    return &queue->steps[queue->added_count % queue->step_count];
+}
+
+static struct load_step *step_start(struct file_load *load, enum step_kind kind,
+                                    struct slice text) {
+    struct load_step *step = step_current(load->queue);
+    step->kind = kind;
+    step->from = load->read;
+    step->line = load->line;
+    step->head_size = text.size;
+    step->row_count = 0;
+    step->session.version = load->session.version;
+    buffer_replace(&step->session.database, buffer_slice(&load->session.database));
+    buffer_replace(&step->session.assignments, buffer_slice(&load->session.assignments));
+    buffer_replace(&step->text, text);
+    return step;
+}
+
+static bool load_is_skipping(const struct file_load *load) {
+    return load->read.item_count < load->resumed.item_count;
+}
+
+static bool load_refuse_other_file(struct file_load *load) {
+    return infile_fail(&load->input,
+                       "an unfinished import has loaded something else up to here. "
+                       "Finish it with its own file and options, or forget it with --restart.");
+}
+
+static void item_count(struct file_load *load, struct slice head, struct slice row) {
+    load->read.item_count++;
+    load->read.row_count += row.size > 0;
+    load->read.hash = hash_bytes_seeded(row, hash_bytes_seeded(head, load->read.hash));
+}
+
+/* Passes over an item that an earlier run has loaded (IMPORT-LOAD-1). */
+static bool item_skip(struct file_load *load, struct slice head, struct slice row) {
+    struct load_queue *queue = load->queue;
+    item_count(load, head, row);
+    const bool is_last = !load_is_skipping(load);
+    if (is_last && load->read.hash != load->resumed.hash) return load_refuse_other_file(load);
+    if (!is_last && load->read.item_count % LOAD_ROWS_MAX != 0) return true;
+    parallel_lock(queue->parallel);
+    queue->position = queue->began_position = infile_position(&load->input);
+    queue->began_us = clock_monotonic_us();
+    if (is_last) queue->loaded_line = load->line;
+    const bool goes_on = !queue->has_failed;
+    parallel_unlock(queue->parallel);
+    return goes_on;
+}
+
+bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
+    struct load_queue *queue = load->queue;
+    struct load_step *step = step_current(queue);
+    if (load_is_skipping(load)) return item_skip(load, head, row);
+    if (queue->is_filling && step->row_count < LOAD_ROWS_MAX &&
+        step->text.size + row.size < LOAD_BYTES &&
+        slice_equal(head, slice_of(step->text.data, step->head_size))) {
+        buffer_append_byte(&step->text, ',');
+    } else {
+        if (!queue_flush(queue, queue->step_count - 1)) return false;
+        step = step_start(load, STEP_ROWS, head);
+        queue->is_filling = true;
+    }
+    item_count(load, head, row);
+    buffer_append(&step->text, row);
+    step->rows[step->row_count].end = step->text.size;
+    step->rows[step->row_count++].line = load->line;
+    step->to = load->read;
+    step->position = infile_position(&load->input);
+    return true;
+}
+
+bool load_add_statement(struct file_load *load, enum step_kind kind, struct slice text) {
+    struct load_queue *queue = load->queue;
+    if (load_is_skipping(load)) return item_skip(load, text, SLICE_EMPTY);
+    if (!queue_flush(queue, 0)) return false; /* IMPORT-LOAD-4 */
+    struct load_step *step = step_start(load, kind, text);
+    item_count(load, text, SLICE_EMPTY);
+    step->to = load->read;
+    step->position = infile_position(&load->input);
+    load->link.step = step;
+    const enum status status = load_step_run(&load->link);
+    parallel_lock(queue->parallel);
+    step_finish(queue, &load->link, status);
+    parallel_unlock(queue->parallel);
+    return status == STATUS_OK;
+}
+
+bool load_add_setting(struct file_load *load, struct slice text, job_work *work, void *context) {
+    struct job *job = &load->link.job;
+    if (!queue_flush(load->queue, load->queue->step_count - 1)) return false;
+    load->read.hash = hash_bytes_seeded(text, load->read.hash);
+    return job_run(job, work, context) == STATUS_OK || infile_fail(&load->input, job->link.error);
+}
+
+static void reader_run(struct parallel *parallel, struct file_load *load) {
+    struct load_queue *queue = load->queue;
+    queue->parallel = parallel;
+    queue->is_read = (load->options.format == LOAD_SQL ? dump_read(load) : csv_read(load)) &&
+                     (!load_is_skipping(load) || load_refuse_other_file(load));
+    if (queue_flush(queue, 0) && load->input.error != NULL)
+        log_error("%s:%" PRIu64 ": %s", load->input.name, load->line, load->input.error);
+    parallel_lock(parallel);
+    queue->has_ended = true;
+    parallel_wake(parallel);
+    parallel_unlock(parallel);
+}
+
+/* ---- the command ---- */
+
+static void thread_run(struct parallel *parallel, void *context, uint32_t index) {
+    if (index == 0)
+        reader_run(parallel, context);
+    else
+        worker_run(parallel, context, index);
+}
+
+static void progress_print(const struct load_queue *queue, uint64_t total, struct arena *arena) {
+    struct buffer line = buffer_of(arena);
+    buffer_printf(&line, "  loading: %s", size_text_of(queue->position).text);
+    if (total > 0) buffer_printf(&line, " of %s", size_text_of(total).text);
+    buffer_printf(&line, ", %" PRIu64 " rows", queue->loaded.row_count);
+    if (total > queue->position && queue->position > queue->began_position) {
+        const double spent_s = (double)(clock_monotonic_us() - queue->began_us) / 1e6;
+        const double left_s = spent_s * (double)(total - queue->position) /
+                              (double)(queue->position - queue->began_position);
+        buffer_printf(&line, ", about %.0f %s left", left_s < 120 ? left_s : left_s / 60,
+                      left_s < 120 ? "s" : "min");
+    }
+    puts(arena_text(arena, buffer_slice(&line)));
+}
+
+static void load_on_tick(struct parallel *parallel, void *context) {
+    const struct file_load *load = context;
+    struct load_queue *queue = load->queue;
+    struct arena *arena = &queue->ticker.arena;
+    const bool reports = ++queue->tick_count % PRINT_TICKS == 0;
+    arena_reset(arena);
+    parallel_lock(parallel);
+    queue->stalled_ticks += queue->committed_count < queue->taken_count;
+    if (reports && !queue->has_failed) progress_print(queue, load->input.file_bytes, arena);
+    const uint64_t position = queue->position;
+    queue->progress.began_us = queue->began_us;
+    queue->progress.done_before = queue->began_position;
+    parallel_wake(parallel);
+    parallel_unlock(parallel);
+    if (!reports || progress_link_report(&queue->progress, position, load->input.file_bytes, arena))
+        return;
+    parallel_lock(parallel);
+    queue->has_failed = true;
+    parallel_unlock(parallel);
+}
+
+static bool load_conclude(struct file_load *load) {
+    const struct load_queue *queue = load->queue;
+    const uint64_t row_count =
+        queue->loaded.row_count - MIN(queue->duplicate_count, queue->loaded.row_count);
+    if (queue->duplicate_count > 0)
+        printf("  note: INSERT IGNORE has left out %" PRIu64 " duplicate rows\n",
+               queue->duplicate_count);
+    if (queue->is_read && !queue->has_failed) {
+        printf("Loaded %" PRIu64 " rows from %s.\n", row_count, load->input.name);
+        return load_record_remove(load);
+    }
+    if (queue->loaded_line > 0)
+        log_error("the first %" PRIu64 " rows are loaded, up to line %" PRIu64
+                  ". Remove the cause, and run the command again to resume.",
+                  queue->loaded.row_count, queue->loaded_line);
+    else
+        log_error("this run has loaded nothing.");
+    /* After a failed step the record stays, because the step's commit may be in doubt. */
+    if (queue->loaded.item_count == 0 && !queue->has_failed) load_record_remove(load);
+    return false;
+}
+
+static bool load_run(struct file_load *load) {
+    struct load_queue *queue = load->queue;
+    const struct buffer empty = buffer_of(load->arena);
+    load->session = (struct load_session){empty, empty, 1};
+    queue->step_count = (uint32_t)load->options.thread_count + 1;
+    queue->steps = arena_array(load->arena, struct load_step, queue->step_count);
+    for (uint32_t i = 0; i < queue->step_count; i++) {
+        queue->steps[i].session = load->session;
+        queue->steps[i].text = empty;
+    }
+    if (load->options.database != NULL)
+        buffer_append_text(&load->session.database, load->options.database);
+    queue->loaded = load->resumed;
+    queue->began_us = clock_monotonic_us();
+    queue->progress = (struct progress_link){.servers = queue->access.servers,
+                                             .kind = "import",
+                                             .target = load->input.name,
+                                             .step = "loading",
+                                             .unit = "bytes"};
+    if (load_is_skipping(load))
+        printf("Resuming after the %" PRIu64 " rows that %s records\n", load->resumed.row_count,
+               load->record);
+    backup_job_open(&queue->ticker, &queue->access, 0, 0);
+    parallel_run(
+        &(struct parallel_work){queue->step_count, thread_run, load_on_tick, TICK_MS, load});
+    job_close(&queue->ticker);
+    progress_link_close(&queue->progress);
+    return load_conclude(load);
+}
+
+static bool load_connect_and_run(struct file_load *load, const struct sql_options *target) {
+    struct sql_servers *servers = arena_new(load->arena, struct sql_servers);
+    struct load_queue *queue = load->queue = arena_new(load->arena, struct load_queue);
+    if (!sql_servers_find(target, servers)) return false;
+    queue->access.servers = servers;
+    load->control =
+        (struct query_link){.servers = servers, .name = "Tessera", .arena = load->arena};
+    load->link = (struct load_link){.load = load, .goes_by_row = true};
+    backup_job_open(&load->link.job, &queue->access, 0, DDL_TIMEOUT_S);
+    load->link.job.has_connected = true;
+    const bool is_done = query_open(&load->control, 0) && load_record_open(load) && load_run(load);
+    job_close(&load->link.job);
+    sql_link_close(&load->control.link);
+    return is_done;
+}
+
+static bool options_complete(struct load_options *options, const char *path, struct arena *arena) {
+    char *dot = options->table != NULL ? strchr(options->table, '.') : NULL;
+    if (dot != NULL && options->database == NULL) {
+        options->database =
+            arena_text(arena, slice_of(options->table, (size_t)(dot - options->table)));
+        options->table = dot + 1;
+    }
+    const bool has_csv_option = options->table != NULL || options->columns != NULL ||
+                                options->separator != NULL || options->quote != NULL ||
+                                options->null_marker != NULL || options->has_header ||
+                                options->is_latin1;
+    if (options->format == LOAD_BY_NAME) {
+        options->format =
+            has_csv_option || strcasestr(basename(path), ".csv") != NULL ? LOAD_CSV : LOAD_SQL;
+        if (strcasestr(basename(path), ".tsv") != NULL) options->format = LOAD_TSV;
+    }
+    if (options->format == LOAD_SQL ? !has_csv_option
+                                    : options->table != NULL && options->database != NULL)
+        return true;
+    log_error("a CSV file needs --table DATABASE.TABLE, and a dump takes no options for CSV.");
+    return false;
+}
+
+bool load_file(const char *path, const struct load_options *options,
+               const struct sql_options *target) {
+    struct heap heap;
+    struct arena arena;
+    bool is_done = false;
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    struct file_load *load = arena_new(&arena, struct file_load);
+    load->options = *options;
+    load->arena = &arena;
+    load->line = 1;
+    /* The file is opened first, because sql_servers_find may change the user of the process. */
+    if (options_complete(&load->options, path, &arena) && infile_open(&load->input, path, &arena)) {
+        is_done = load_connect_and_run(load, target);
+        infile_close(&load->input);
+    }
+    arena_close(&arena);
+    heap_close(&heap);
+    return is_done;
+}

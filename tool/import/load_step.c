@@ -1,0 +1,253 @@
+/* load_step.c: runs each step of a file exactly once.
+ *
+ *   (IMPORT-STEP-1) A transaction first inserts its step into the table `steps`. A duplicate key
+ *       there proves that an attempt with an unknown outcome has committed, as in RESTORE-2.
+ *   (IMPORT-STEP-2) DDL cannot share a transaction with its record, so an intent is recorded before
+ *       it. An error such as "table exists" counts as success only after an earlier intent.
+ *   (IMPORT-STEP-3) A warning fails a transaction, because a dump turns the strict mode off.
+ *
+ * The record is in the binlog, because it shares transactions with rows that are.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "io/log.h"
+#include "row/mysql_error.h"
+#include "tool/compare/listing.h"
+#include "tool/import/load.h"
+
+enum record_kind { RECORD_INTENT, RECORD_DONE };
+enum { WARNING_WITHOUT_REPLACEMENT = 1681 }; /* ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT */
+
+static enum status link_run(struct load_link *link, const char *statement) {
+    return sql_link_run(&link->job.link, slice_of_text(statement));
+}
+
+static enum status link_refuse(struct load_link *link, const char *error) {
+    link->job.link.error_number = 0;
+    snprintf(link->job.link.error, sizeof link->job.link.error, "%s", error);
+    return STATUS_ABORTED;
+}
+
+void load_link_reset(struct load_link *link) {
+    sql_link_close(&link->job.link);
+    link->session_version = 0;
+}
+
+enum status load_link_adopt(struct load_link *link, const struct load_session *session) {
+    struct arena *arena = &link->job.arena;
+    if (link->session_version == session->version) return STATUS_OK;
+    link->session_version = session->version;
+    enum status status = link_run(link, "SET NAMES utf8mb4, restrict_fk_on_non_standard_key = 0");
+    if (status == STATUS_OK && session->database.size > 0)
+        status = sql_link_use(&link->job.link, arena_text(arena, buffer_slice(&session->database)));
+    if (status != STATUS_OK) return status;
+    return link_run(link, arena_printf(arena,
+                                       "SET %s autocommit = 1, sql_notes = 1, max_error_count = "
+                                       "%d, character_set_results = utf8mb4",
+                                       arena_text(arena, buffer_slice(&session->assignments)),
+                                       UINT16_MAX));
+}
+
+/* ---- the record ---- */
+
+bool load_record_remove(struct file_load *load) {
+    const char *drop = arena_printf(load->arena, "DROP DATABASE IF EXISTS %s", load->record);
+    load_link_reset(&load->link); /* The dump may have set sql_log_bin. */
+    return job_report(&load->link.job, job_run_statement(&load->link.job, slice_of_text(drop)),
+                      drop);
+}
+
+/* The record is named after the target, so that a renamed or repaired file finds it too. */
+bool load_record_open(struct file_load *load) {
+    const struct load_options *options = &load->options;
+    struct query_link *link = &load->control;
+    struct query_result last = {.column_count = 3};
+    const char *is_locked;
+    const char *target =
+        query_full_name(load->arena, options->database != NULL ? options->database : "",
+                        options->table != NULL ? options->table : "");
+    load->record = arena_printf(load->arena, IMPORT_DATABASE "_%016" PRIx64,
+                                hash_bytes(slice_of_text(target)));
+    if (!query_value(link, &is_locked, "SELECT GET_LOCK('%s', 5)", load->record)) return false;
+    if (strcmp(is_locked, "1") != 0) {
+        log_error("another `tessera import` is running with the same --database and --table");
+        return false;
+    }
+    if ((options->restarts && !load_record_remove(load)) ||
+        !query_execute(link, "CREATE DATABASE IF NOT EXISTS %s", load->record) ||
+        !query_execute(
+            link,
+            "CREATE TABLE IF NOT EXISTS %s.steps (is_done BOOL, item BIGINT, "
+            "items BIGINT, hash BIGINT UNSIGNED, row_total BIGINT, PRIMARY KEY (is_done, item))",
+            load->record) ||
+        !query_fetch(link, &last,
+                     "SELECT items, hash, row_total FROM %s.steps WHERE is_done = 1 "
+                     "ORDER BY item DESC LIMIT 1",
+                     load->record))
+        return false;
+    if (last.count > 0)
+        load->resumed =
+            (struct load_mark){strtoull(last.cells[0], NULL, 10), strtoull(last.cells[1], NULL, 10),
+                               strtoull(last.cells[2], NULL, 10)};
+    return true;
+}
+
+static const char *record_clauses(struct load_link *link, enum record_kind kind) {
+    return arena_printf(&link->job.arena, "FROM %s.steps WHERE is_done = %d AND item = %" PRIu64,
+                        link->load->record, (int)kind, link->step->from.item_count);
+}
+
+static enum status record_insert(struct load_link *link, enum record_kind kind, bool *existed_out) {
+    const struct load_step *step = link->step;
+    struct job *job = &link->job;
+    uint64_t hash;
+    enum status status =
+        link_run(link, arena_printf(&job->arena,
+                                    "INSERT INTO %s.steps VALUES (%d, %" PRIu64 ", %" PRIu64
+                                    ", %" PRIu64 ", %" PRIu64 ")",
+                                    link->load->record, (int)kind, step->from.item_count,
+                                    step->to.item_count, step->to.hash, step->to.row_count));
+    *existed_out = status == STATUS_ABORTED && job->link.error_number == ER_DUP_ENTRY;
+    if (!*existed_out) return status;
+    const char *query =
+        arena_printf(&job->arena, "SELECT hash %s FOR UPDATE", record_clauses(link, kind));
+    status = job_query_number(job, slice_of_text(query), &hash);
+    if (status != STATUS_OK || hash == step->to.hash) return status;
+    return link_refuse(link, "another run has loaded something else at this place; see --restart");
+}
+
+/* ---- warnings ---- */
+
+static bool warning_is_harmless(uint64_t number) {
+    switch (number) {
+    case ER_WARN_DEPRECATED_SYNTAX:
+    case WARNING_WITHOUT_REPLACEMENT:
+    case ER_DUP_ENTRY:                /* The file says INSERT IGNORE. */
+    case ER_INVALID_CHARACTER_STRING: /* A BLOB's literal. A text column adds its own warning. */
+    case ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN: return true; /* MariaDB dumps such values. */
+    }
+    return false;
+}
+
+/* IMPORT-STEP-3 */
+static enum status statement_run(struct load_link *link, struct slice text) {
+    enum { LEVEL, NUMBER, MESSAGE, FIELD_COUNT };
+    struct sql_link *sql = &link->job.link;
+    struct slice fields[FIELD_COUNT];
+    const bool is_definition = link->step->kind == STEP_DEFINITION;
+    const bool only_prints =
+        is_definition || (link->goes_by_row && link->load->options.allows_warnings);
+    enum status status = sql_link_run(sql, text);
+    if (status != STATUS_OK || sql_link_warning_count(sql) == 0) return status;
+    const uint32_t count = sql_link_warning_count(sql);
+    uint32_t seen_count = 0;
+    status = sql_link_query(sql, SLICE_LITERAL("SHOW WARNINGS"));
+    while (status == STATUS_OK && (status = sql_link_next(sql, fields, FIELD_COUNT)) == STATUS_OK) {
+        uint64_t number;
+        if (text_parse_u64(fields[NUMBER], &number) != STATUS_OK) number = 0;
+        seen_count++;
+        link->duplicate_count += number == ER_DUP_ENTRY;
+        if (warning_is_harmless(number) || (is_definition && slice_is_word(fields[LEVEL], "Note")))
+            continue;
+        const char *message = arena_text(&link->job.arena, fields[MESSAGE]);
+        if (!only_prints)
+            return link_refuse(link, arena_printf(&link->job.arena,
+                                                  "%s (%" PRIu64
+                                                  "). --allow-warnings accepts the changed value.",
+                                                  message, number));
+        printf("  warning: %s:%" PRIu64 ": %s (%" PRIu64 ")\n", link->load->input.name, link->line,
+               message, number);
+    }
+    if (status != STATUS_END) return status;
+    if (only_prints || (seen_count >= count && count < UINT16_MAX)) return STATUS_OK;
+    return link_refuse(link, "the statement has too many warnings to check; see --allow-warnings");
+}
+
+/* ---- steps ---- */
+
+static enum status rows_run_singly(struct load_link *link) {
+    const struct load_step *step = link->step;
+    struct buffer text = buffer_of(&link->job.arena);
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < step->row_count && status == STATUS_OK; i++) {
+        const size_t start = i == 0 ? step->head_size : step->rows[i - 1].end + 1;
+        buffer_replace(&text, slice_of(step->text.data, step->head_size));
+        buffer_append(&text, slice_of(step->text.data + start, step->rows[i].end - start));
+        link->line = step->rows[i].line;
+        status = statement_run(link, buffer_slice(&text));
+    }
+    return status;
+}
+
+enum status load_step_begin(struct load_link *link) {
+    const struct load_step *step = link->step;
+    bool is_done = false;
+    enum status status = load_link_adopt(link, &step->session);
+    if (status == STATUS_OK) status = link_run(link, "BEGIN");
+    if (status == STATUS_OK) status = record_insert(link, RECORD_DONE, &is_done);
+    if (status != STATUS_OK || is_done) return status; /* IMPORT-STEP-1 */
+    link->duplicate_count = 0;
+    return link->goes_by_row && step->kind == STEP_ROWS
+               ? rows_run_singly(link)
+               : statement_run(link, buffer_slice(&step->text));
+}
+
+static bool error_is_of_repetition(uint32_t number) {
+    static const uint32_t numbers[] = {ER_DB_CREATE_EXISTS,
+                                       ER_DB_DROP_EXISTS,
+                                       ER_TABLE_EXISTS_ERROR,
+                                       ER_BAD_TABLE_ERROR,
+                                       ER_SP_ALREADY_EXISTS,
+                                       ER_SP_DOES_NOT_EXIST,
+                                       ER_TRG_ALREADY_EXISTS,
+                                       ER_TRG_DOES_NOT_EXIST,
+                                       ER_EVENT_ALREADY_EXISTS,
+                                       ER_EVENT_DOES_NOT_EXIST,
+                                       ER_DUP_FIELDNAME,
+                                       ER_DUP_KEYNAME,
+                                       ER_MULTIPLE_PRI_KEY,
+                                       ER_FK_DUP_NAME,
+                                       ER_CHECK_CONSTRAINT_DUP_NAME,
+                                       ER_CANT_DROP_FIELD_OR_KEY,
+                                       ER_CANNOT_USER,
+                                       ER_CANT_SET_GTID_PURGED_DUE_SETS_CONSTRAINTS};
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        if (numbers[i] == number) return true;
+    return false;
+}
+
+/* IMPORT-STEP-2 */
+static enum status definition_run(struct load_link *link) {
+    const struct sql_link *sql = &link->job.link;
+    bool is_repeated = false;
+    enum status status = load_link_adopt(link, &link->step->session);
+    if (status == STATUS_OK) status = record_insert(link, RECORD_INTENT, &is_repeated);
+    if (status != STATUS_OK) return status;
+    status = statement_run(link, buffer_slice(&link->step->text));
+    if (job_failure_may_pass(sql, status)) return status;
+    if (status == STATUS_OK || (is_repeated && error_is_of_repetition(sql->error_number)))
+        return record_insert(link, RECORD_DONE, &is_repeated);
+    /* A statement that succeeds leaves the link's error as it is. */
+    status = link_run(
+        link, arena_printf(&link->job.arena, "DELETE %s", record_clauses(link, RECORD_INTENT)));
+    return status == STATUS_OK ? STATUS_ABORTED : status;
+}
+
+static enum status step_work(struct job *job, void *context) {
+    struct load_link *link = context;
+    const bool is_definition = link->step->kind == STEP_DEFINITION;
+    enum status status = is_definition ? definition_run(link) : load_step_begin(link);
+    if (status == STATUS_OK && !is_definition)
+        status = sql_link_run(&job->link, SLICE_LITERAL("COMMIT"));
+    if (status != STATUS_OK) load_link_reset(link);
+    return status;
+}
+
+enum status load_step_run(struct load_link *link) {
+    link->line = link->step->line;
+    return job_run(&link->job, step_work, link);
+}
