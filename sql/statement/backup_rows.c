@@ -23,6 +23,9 @@
 #include "sql/statement/backup.h"
 
 #define BLOCK_BYTES (256 * KIB)
+/* A restore loads a file in one transaction, which needs about this much memory for each index
+ * entry besides the values. It counts toward bytes_max, so that a file of narrow rows fits too. */
+#define ENTRY_OVERHEAD_BYTES ((uint64_t)256)
 /* A read waits this long for the outcome of a prepared transaction (T7). */
 #define PREPARE_WAIT_MS 50000
 
@@ -88,7 +91,7 @@ static enum status reader_add(struct table_reader *reader, struct slice row) {
     store_le32(size, (uint32_t)row.size);
     reader->row_count++;
     reader->checksum += hash_bytes(row);
-    reader->bytes += sizeof size + row.size;
+    reader->bytes += row.size + ENTRY_OVERHEAD_BYTES * reader->table->definition->index_count;
     if (reader->block.arena != NULL) status = reader_send(reader, slice_of(size, sizeof size));
     if (reader->block.arena != NULL && status == STATUS_OK) status = reader_send(reader, row);
     arena_release(reader->row_arena, &mark);
