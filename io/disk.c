@@ -42,6 +42,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/codec/digest.h"
+#include "io/data_file.h"
 #include "io/distrust.h"
 #include "io/file.h"
 #include "io/ownership.h"
@@ -222,11 +224,21 @@ static struct open_file *disk_file(struct disk *disk, const char *name,
     return file;
 }
 
+/* The id of a file comes from its published name, so that it outlasts DISK_JOB_PUBLISH. */
+static struct data_file data_file_of(int fd, const struct disk_job *job) {
+    if (!data_file_is_encrypted()) return (struct data_file){.fd = fd};
+    uint8_t digest[DIGEST_SHA256_BYTES];
+    struct slice name = slice_of_text(job->name);
+    if (name.size >= 4 && strcmp(job->name + name.size - 4, ".new") == 0) name.size -= 4;
+    digest_sha256(&name, 1, digest);
+    return (struct data_file){.fd = fd, .id = load_le64(digest), .is_read_while_written = true};
+}
+
 /* Writes the job's bytes from *at on, and advances *at. Returns false with errno set on failure. */
 static bool disk_write_bytes(int fd, const struct disk_job *job, size_t *at) {
     while (*at < job->bytes.size) {
-        ssize_t written =
-            pwrite(fd, job->bytes.data + *at, job->bytes.size - *at, (off_t)(job->offset + *at));
+        ssize_t written = data_file_write(data_file_of(fd, job), job->offset + *at,
+                                          slice_part(job->bytes, *at, job->bytes.size));
         if (written < 0 && errno == EINTR) continue;
         if (written <= 0) return false;
         *at += (size_t)written;
@@ -260,13 +272,13 @@ static enum status disk_write(struct disk *disk, struct disk_job *job) {
 static enum status disk_read_at(int fd, struct disk_job *job) {
     struct stat stat_buffer;
     if (fstat(fd, &stat_buffer) != 0) return STATUS_CORRUPT;
-    uint64_t size = (uint64_t)stat_buffer.st_size;
+    uint64_t size = data_file_size((uint64_t)stat_buffer.st_size);
     uint64_t wanted = job->offset >= size ? 0 : MIN(job->size, size - job->offset);
     job->read_bytes = malloc(wanted + 1);
     if (job->read_bytes == NULL) die_no_memory("a disk read");
     while (job->size_read < wanted) {
-        ssize_t got = pread(fd, job->read_bytes + job->size_read, wanted - job->size_read,
-                            (off_t)(job->offset + job->size_read));
+        ssize_t got = data_file_read(data_file_of(fd, job), job->offset + job->size_read,
+                                     job->read_bytes + job->size_read, wanted - job->size_read);
         if (got < 0 && errno == EINTR) continue;
         if (got < 0) return STATUS_CORRUPT;
         if (got == 0) break;
@@ -378,7 +390,8 @@ static enum status disk_list_below(struct disk *disk, struct disk_job *job, cons
         snprintf(path, sizeof path, "%s%s", prefix, entry->d_name);
         if (!name_is_listed(path)) continue;
         if (fstatat(disk->directory_fd, path, &stat_buffer, AT_SYMLINK_NOFOLLOW) != 0) continue;
-        if (S_ISREG(stat_buffer.st_mode)) disk_list_add(job, path, (uint64_t)stat_buffer.st_size);
+        if (S_ISREG(stat_buffer.st_mode))
+            disk_list_add(job, path, data_file_size((uint64_t)stat_buffer.st_size));
     }
     closedir(directory);
     return STATUS_OK;
@@ -476,7 +489,7 @@ bool disk_write_inline(struct disk *disk, const struct disk_job *job) {
     if (begin_us < inline_writes->rest_until_us) return false;
     if (inline_writes->fd < 0)
         inline_writes->fd =
-            ownership_open_at(disk->directory_fd, disk->directory, job->name, O_WRONLY);
+            ownership_open_at(disk->directory_fd, disk->directory, job->name, O_RDWR);
     if (inline_writes->fd < 0) return false;
     size_t at = 0;
     /* On a full disk, the disk thread repeats the write (IO-DISK-4). */

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "base/list.h"
+#include "io/data_file.h"
 #include "io/disk.h"
 #include "io/distrust.h"
 #include "io/file.h"
@@ -186,7 +187,8 @@ enum status sorted_files_read(struct sorted_files *files, uint64_t number, uint6
     if (fd < 0) return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_CORRUPT;
     ssize_t got = 0;
     while (*size_io < size) {
-        got = pread(fd, bytes_out + *size_io, size - *size_io, (off_t)(offset + *size_io));
+        got = data_file_read((struct data_file){.fd = fd, .id = number}, offset + *size_io,
+                             bytes_out + *size_io, size - *size_io);
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0) break;
         *size_io += (size_t)got;
@@ -210,7 +212,7 @@ static struct unpublished *unpublished_find(struct sorted_files *files, uint64_t
 
 /* Returns NULL with errno set on failure. */
 static struct unpublished *unpublished_create(struct sorted_files *files, uint64_t number) {
-    const int fd = name_open(files, name_of(number, UNPUBLISHED_SUFFIX), O_WRONLY | O_CREAT);
+    const int fd = name_open(files, name_of(number, UNPUBLISHED_SUFFIX), O_RDWR | O_CREAT);
     if (fd < 0) return NULL;
     struct unpublished *file = malloc(sizeof *file);
     if (file == NULL) die_no_memory("a sorted file");
@@ -253,7 +255,8 @@ enum status sorted_files_write(struct sorted_files *files, uint64_t number, uint
         if (!write_may_repeat(files, number, reserve_kept_bytes)) return STATUS_FULL;
     for (size_t at = 0; at < bytes.size;) {
         const size_t size = MIN(bytes.size - at, WRITEBACK_BYTES);
-        const ssize_t written = pwrite(file->fd, bytes.data + at, size, (off_t)(offset + at));
+        const ssize_t written = data_file_write((struct data_file){.fd = file->fd, .id = number},
+                                                offset + at, slice_of(bytes.data + at, size));
         if (written <= 0 && !write_may_repeat(files, number, reserve_kept_bytes))
             return STATUS_FULL;
         if (written <= 0) continue;

@@ -4,6 +4,7 @@ io_tests = [
     'cgroup',
     'channel',
     'config_store',
+    'data_file',
     'disk',
     'distrust',
     'file',
