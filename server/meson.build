@@ -53,6 +53,7 @@ server_sources = files(
     'front/zone.c',
     'process/daemon.c',
     'process/deployment.c',
+    'process/directory_key.c',
     'process/directory_level.c',
     'process/etcd_options.c',
     'process/layout.c',

@@ -334,6 +334,7 @@ static void sqld_open_front(struct sqld *sqld, const int fds[SHARED_LISTENER_SOC
         {"max_connections", sqld->connections_text},
         {"connect_timeout", sqld->timeout_text},
         {"skip_networking", sqld->skip_networking ? "ON" : "OFF"},
+        {"default_table_encryption", sqld->options.master_key != NULL ? "ON" : "OFF"},
         {"ssl_cert", "server-cert.pem"},
         {"ssl_key", "server-key.pem"},
         {"event_scheduler",

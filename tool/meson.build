@@ -2,6 +2,7 @@
 archive_sources = files(
     'backup/archive/archive.c',
     'backup/archive/directory_store.c',
+    'backup/archive/key_ring.c',
     'backup/archive/retention.c',
     'backup/archive/s3_client.c',
     'backup/archive/s3_settings.c',
@@ -79,6 +80,7 @@ tool_sources = files(
     'host/temporary_server.c',
     'host/up.c',
     'host/up_clients.c',
+    'host/up_key.c',
     'host/up_options.c',
     'host/up_ports.c',
     'host/up_run.c',
@@ -113,6 +115,7 @@ tool_sources = files(
     'members/move_watch.c',
     'members/recover.c',
     'members/rolling.c',
+    'members/rotate_key.c',
     'members/scale.c',
     'members/scale_embedded.c',
     'members/scale_nodes.c',

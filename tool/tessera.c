@@ -60,6 +60,8 @@ static const struct {
     {"zone", tool_zone, CHANGE, "Put a host into a zone, or choose the zone of the primaries."},
     {"upgrade", tool_upgrade, CHANGE,
      "Restart the daemons into the installed programs, while the cluster serves."},
+    {"rotate-key", tool_rotate_key, CHANGE,
+     "Change the master key of the encryption, while the cluster serves."},
     {"backup", tool_backup, COPY,
      "Write a consistent backup to a directory or S3, or list or verify backups."},
     {"restore", tool_restore, COPY,

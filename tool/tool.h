@@ -31,6 +31,7 @@ int tool_scale(int argument_count, char **arguments);
 int tool_leave(int argument_count, char **arguments);
 int tool_import(int argument_count, char **arguments);
 int tool_compare(int argument_count, char **arguments);
+int tool_rotate_key(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
 int tool_binlog(int argument_count, char **arguments);
 int tool_switchover(int argument_count, char **arguments);

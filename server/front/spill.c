@@ -26,6 +26,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "io/data_file.h"
+#include "io/entropy.h"
 #include "io/log.h"
 #include "server/process/process.h"
 
@@ -36,7 +38,7 @@
 
 struct spill_file {
     struct list_link link;
-    int fd;
+    struct data_file data;
     uint64_t size;
     /* The file was truncated to free space, so reads and writes fail (FRONT-SPILL-2). */
     bool is_emptied;
@@ -85,7 +87,7 @@ static uint64_t empty_largest(struct directory_files *own) {
         struct spill_file *file = CONTAINER_OF(link, struct spill_file, link);
         if (largest == NULL || file->size > largest->size) largest = file;
     }
-    if (largest == NULL || largest->size == 0 || ftruncate(largest->fd, 0) != 0) return 0;
+    if (largest == NULL || largest->size == 0 || ftruncate(largest->data.fd, 0) != 0) return 0;
     uint64_t size = largest->size;
     own->bytes -= size;
     largest->size = 0;
@@ -131,7 +133,7 @@ static enum status temporary_open(struct spill_files *files, struct spill_file *
     if (fd < 0) return STATUS_FULL;
     struct spill_file *file = calloc(1, sizeof *file);
     if (file == NULL) die_no_memory("a temporary file");
-    file->fd = fd;
+    file->data = (struct data_file){.fd = fd, .id = data_file_is_encrypted() ? entropy_u64() : 0};
     list_push_last(&own->open_files, &file->link);
     if (own->file_count++ == 0) timer_set(own, WATCH_NS);
     *file_out = file;
@@ -143,7 +145,7 @@ static enum status temporary_append(struct spill_files *files, struct spill_file
     CHECK(bytes.size <= SPILL_PIECE_BYTES_MAX);
     if (file->is_emptied) return STATUS_FULL;
     while (bytes.size > 0) {
-        ssize_t written = pwrite(file->fd, bytes.data, bytes.size, (off_t)file->size);
+        ssize_t written = data_file_write(file->data, file->size, bytes);
         if (written < 0 && errno == EINTR) continue;
         if (written <= 0) return STATUS_FULL;
         file->size += (uint64_t)written;
@@ -159,7 +161,7 @@ static enum status temporary_read(struct spill_files *files, struct spill_file *
     if (file->is_emptied) return STATUS_FULL;
     CHECK(size <= SPILL_PIECE_BYTES_MAX && offset + size <= file->size);
     while (size > 0) {
-        ssize_t count = pread(file->fd, to, size, (off_t)offset);
+        ssize_t count = data_file_read(file->data, offset, to, size);
         if (count < 0 && errno == EINTR) continue;
         if (count <= 0) return STATUS_CORRUPT;
         to += count;
@@ -174,7 +176,7 @@ static void temporary_close(struct spill_files *files, struct spill_file *file) 
     own->bytes -= file->size;
     list_remove(&file->link);
     if (--own->file_count == 0) timer_set(own, 0);
-    close(file->fd);
+    close(file->data.fd);
     free(file);
 }
 

@@ -30,6 +30,7 @@
 
 #include "base/version.h"
 #include "io/crash.h"
+#include "io/data_file.h"
 #include "io/file.h"
 #include "io/liveness.h"
 #include "io/log_file.h"
@@ -41,11 +42,12 @@
 #include "io/topology.h"
 #include "row/json/json_build.h"
 #include "server/driver/slow_steps.h"
+#include "server/process/directory_key.h"
 #include "server/process/directory_level.h"
 #include "server/process/program.h"
 #include "server/process/secret.h"
 
-enum { SPARE_DESCRIPTORS = 1024, KEY_SETTING_COUNT = 2 };
+enum { SPARE_DESCRIPTORS = 1024, KEY_SETTING_COUNT = 3 };
 
 static void daemon_key_settings(struct daemon_options *options, struct setting *rows_out) {
     const struct setting rows[KEY_SETTING_COUNT] = {
@@ -59,6 +61,11 @@ static void daemon_key_settings(struct daemon_options *options, struct setting *
          .value = &options->certificates,
          .what = "DIR",
          .help = "This host's certificates. Daemons on other hosts then need one too."},
+        {.name = "master-key",
+         .kind = SETTING_TEXT,
+         .value = &options->master_key,
+         .what = "SOURCE",
+         .help = DAEMON_MASTER_KEY_HELP},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -140,7 +147,7 @@ struct slice daemon_secret(const struct daemon *daemon) {
         snprintf(path, sizeof path, "%s", daemon->options.secret_file);
     else
         daemon_path(daemon, "secret", path);
-    enum status status = secret_make(path);
+    enum status status = secret_make_for_cluster(path, daemon->options.master_key);
     if (status != STATUS_OK) die("cannot write a secret to %s: %s", path, file_status_text(status));
     return secret_read(path);
 }
@@ -162,6 +169,21 @@ static void daemon_claim_level(struct daemon *daemon) {
     if (daemon->recorded_level != 0) return;
     if (!directory_level_record(daemon->options.data, FORMAT_LEVEL)) _exit(EXIT_FAILED);
     daemon->recorded_level = FORMAT_LEVEL;
+}
+
+/* Exits unless the master key, or its absence, suits the directory and the cluster
+ * (DIRECTORY-KEY-1). After EXIT_FAILED the supervisor tries again, since a key service may
+ * return. */
+static void daemon_claim_key(const struct daemon *daemon) {
+    const char *directory = daemon->options.data, *source = daemon->options.master_key;
+    struct master_keys masters;
+    if (source != NULL && !directory_key_read_masters(source, &masters)) _exit(EXIT_FAILED);
+    if (!directory_key_check(directory, source == NULL ? NULL : &masters)) _exit(EXIT_REFUSED);
+    const struct slice secret = daemon_secret(daemon);
+    if (!secret_check_encryption(secret, source)) _exit(EXIT_REFUSED);
+    secret_free(secret);
+    if (source != NULL && !directory_key_install(directory, &masters)) _exit(EXIT_FAILED);
+    master_keys_wipe(&masters);
 }
 
 /* Locks the pid file, or exits if another process holds it (DAEMON-1). */
@@ -316,6 +338,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
     json_add_bool(json, "program_is_replaced", program_is_replaced());
     json_add_number(json, "pid", (uint64_t)getpid());
     json_add_bool(json, "ready", daemon->is_ready);
+    if (data_file_is_encrypted()) json_add_bool(json, "encrypted", true);
     if (daemon->may_stop) json_add_bool(json, "may_stop", true);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
     json_add_number(json, "resident_bytes", memory_resident_bytes());
@@ -351,6 +374,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     daemon_claim_level(daemon);
     reserve_release_for_start(options->data);
     daemon_lock(daemon);
+    if (role != ROLE_META) daemon_claim_key(daemon); /* A controller stores no user data. */
     log_file_rotate_in(options->data);
     log_writer_start();
     daemon->loop = loop_open();

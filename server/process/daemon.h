@@ -41,6 +41,10 @@
     "acknowledge before the sync. If all replicas then lose power, the last 10 ms of commits may " \
     "be lost, but each transaction survives whole or not at all."
 
+#define DAEMON_MASTER_KEY_HELP                                                                     \
+    "Encrypt the data on disk. SOURCE is a file with the key, or exec:PROGRAM for a program that " \
+    "prints it."
+
 struct daemon_options {
     char *data;           /* This node's own directory. */
     char *name;           /* The node's name, such as "sql1". */
@@ -52,6 +56,7 @@ struct daemon_options {
     char *meta;
     char *secret_file;  /* NULL means the file `secret` in `data`. A missing file is created. */
     char *certificates; /* The folder with the host's certificates, or NULL. */
+    char *master_key;   /* The source of the master key (io/master_key.h), or NULL. */
     char *processors;   /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
@@ -91,7 +96,7 @@ struct daemon {
     bool may_stop; /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
 };
 
-#define DAEMON_SETTING_COUNT 12
+#define DAEMON_SETTING_COUNT 13
 /* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 

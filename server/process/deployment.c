@@ -29,7 +29,7 @@
 
 enum {
     SOCKET_PATH_MAX = 96,
-    DEPLOYMENT_SETTING_COUNT = 14,
+    DEPLOYMENT_SETTING_COUNT = 15,
     HOST_SETTING_COUNT = 9,
     SCALING_SETTING_COUNT = 3,
     PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
@@ -389,6 +389,10 @@ static void deployment_settings(struct deployment *deployment, char **ports,
          .value = &deployment->port,
          .greatest = UINT16_MAX},
         {.name = "ports", .kind = SETTING_TEXT, .value = ports},
+        {.name = "master-key",
+         .kind = SETTING_WORD,
+         .value = deployment->master_key,
+         .greatest = sizeof deployment->master_key - 1},
     };
     memcpy(rows_out, rows, sizeof rows);
 }
@@ -549,6 +553,10 @@ static bool ports_parse(struct deployment *deployment, const char *text) {
     return *text == '\0';
 }
 
+const char *deployment_master_key(const struct deployment *deployment) {
+    return deployment->master_key[0] == '\0' ? NULL : deployment->master_key;
+}
+
 enum status deployment_set_directory(struct deployment *deployment, const char *directory) {
     char path[PATH_MAX]; /* realpath may fill this many bytes. */
     if (realpath(directory, path) == NULL) return STATUS_NOT_FOUND;
@@ -679,6 +687,10 @@ enum status deployment_write(const struct deployment *deployment) {
         size_t size = strlen(text);
         snprintf(text + size, sizeof text - size, "batch-rows = %lu\n",
                  (unsigned long)deployment->batch_rows);
+    }
+    if (deployment_master_key(deployment) != NULL) {
+        size_t size = strlen(text);
+        snprintf(text + size, sizeof text - size, "master-key = %s\n", deployment->master_key);
     }
     optional_lines_write(deployment, text, sizeof text);
     etcd_options_write(deployment->etcd, text, sizeof text);

@@ -68,6 +68,7 @@ struct deployment {
     uint64_t batch_rows;
     uint64_t port; /* The port that all SQL daemons share, or 0 if there is only one daemon. */
     uint64_t ports[DEPLOYMENT_SQL_MAX]; /* Each SQL daemon's own port. */
+    char master_key[256]; /* The source of the master key (io/master_key.h), or empty. */
     struct client_options clients;
     struct deployment_host host;
     struct deployment_scaling scaling;
@@ -127,6 +128,8 @@ bool deployment_find(const struct deployment *deployment, const char *name,
 bool deployment_find_role(const struct deployment *deployment, enum node_role role,
                           struct deployment_node *node_out);
 
+/* Returns the source of the master key, or NULL if the host has none. */
+const char *deployment_master_key(const struct deployment *deployment);
 /* Returns the host's record without its number and key. The slices point into the deployment. */
 struct host_record deployment_host_record(const struct deployment *deployment);
 /* Gets the newest list of the controllers' network addresses (host_controllers) that this host has

@@ -203,6 +203,8 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     if (node->host[0] != '\0') argument_add(arguments, "--host=%s", node->host);
     deployment_path(deployment, NULL, "secret", path);
     argument_add(arguments, "--secret-file=%s", path);
+    if (deployment_master_key(deployment) != NULL)
+        argument_add(arguments, "--master-key=%s", deployment->master_key);
     if (secret_certificates(path, certificates) != NULL)
         argument_add(arguments, "--certificates=%s", certificates);
     deployment_socket(deployment, node, "peer.sock", path);

@@ -9,15 +9,36 @@
 #include "io/entropy.h"
 #include "io/file.h"
 
+#define ENCRYPTED_PREFIX "encrypted-"
+
 enum { SECRET_BYTES = 32, SECRET_FILE_BYTES_MAX = 4096 };
 
-enum status secret_make(const char *path) {
+static enum status secret_write(const char *path, const char *prefix) {
     uint8_t random[SECRET_BYTES];
-    char text[2 * SECRET_BYTES + 1];
+    char text[sizeof ENCRYPTED_PREFIX + 2 * SECRET_BYTES];
+    char *digits = stpcpy(text, prefix);
     if (file_exists(path)) return STATUS_OK;
     entropy_fill(random, sizeof random);
-    for (size_t i = 0; i < SECRET_BYTES; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
+    for (size_t i = 0; i < SECRET_BYTES; i++) snprintf(digits + 2 * i, 3, "%02x", random[i]);
     return file_write(path, slice_of_text(text));
+}
+
+enum status secret_make(const char *path) { return secret_write(path, ""); }
+
+enum status secret_make_for_cluster(const char *path, const char *master_key) {
+    return secret_write(path, master_key == NULL ? "" : ENCRYPTED_PREFIX);
+}
+
+bool secret_check_encryption(struct slice secret, const char *master_key) {
+    const bool is_encrypted = slice_has_prefix(secret, SLICE_LITERAL(ENCRYPTED_PREFIX));
+    if (is_encrypted == (master_key != NULL)) return true;
+    if (is_encrypted)
+        log_error("the cluster is encrypted. Name its master key with --master-key.");
+    else
+        log_error("the cluster was created without encryption: its secret does not begin with "
+                  "\"" ENCRYPTED_PREFIX "\". Omit --master-key. To encrypt the data, restore a "
+                                        "backup into a new cluster that has this option.");
+    return false;
 }
 
 struct slice secret_read(const char *path) {

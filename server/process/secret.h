@@ -13,6 +13,12 @@
 
 /* Writes a new random secret unless the file exists. Returns the statuses of file_write. */
 MUST_USE enum status secret_make(const char *path);
+/* Works like secret_make for a cluster's secret. `master_key` is the value of --master-key, or
+ * NULL. The secret records whether the cluster is encrypted. All daemons must have the same secret,
+ * so none of them can store the rows of an encrypted cluster in plain text. */
+MUST_USE enum status secret_make_for_cluster(const char *path, const char *master_key);
+/* Returns false after a message unless there is a master key exactly if the secret asks for one. */
+bool secret_check_encryption(struct slice secret, const char *master_key);
 /* Returns the secret without trailing newlines. The caller passes it to secret_free. Ends the
  * process with a message if the file is missing, empty, or readable by other users. */
 struct slice secret_read(const char *path);

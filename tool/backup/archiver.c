@@ -319,6 +319,7 @@ static struct command_line command_line_of(struct archiver *archiver, const char
     const char *words[] = {program, "backup", subcommand, archiver->schedule.location, "--quiet"};
     for (size_t i = 0; i < ARRAY_COUNT(words); i++) word_add(&line, "", words[i]);
     word_add(&line, "--key-file=", archiver->schedule.key_file);
+    word_add(&line, "--master-key=", deployment_master_key(archiver->deployment));
     word_add(&line, "--credentials-file=", archiver->schedule.credentials_file);
     return line;
 }
@@ -483,16 +484,13 @@ static void archiver_open(struct archiver *archiver) {
     struct backup_schedule *schedule = &archiver->schedule;
     if (!schedule_read(archiver->deployment, &archiver->archiver_arena, schedule))
         die("this host has no backup schedule. `tessera backup schedule STORE` makes one.");
-    /* The schedule is complete, so the environment of whoever has started the host must not
-     * count. */
-    (void)unsetenv("AWS_ENDPOINT_URL");
-    (void)unsetenv("AWS_ENDPOINT_URL_S3");
-    (void)unsetenv("AWS_CA_BUNDLE");
-    if (schedule->ca_bundle != NULL) (void)setenv("AWS_CA_BUNDLE", schedule->ca_bundle, 1);
-    if (schedule->temporary_directory != NULL)
-        (void)setenv("TMPDIR", schedule->temporary_directory, 1);
-    const struct archive_options options = {schedule->location, schedule->key_file,
-                                            schedule->credentials_file, STORE_RETRY_S, NULL};
+    schedule_set_environment(schedule);
+    const struct archive_options options = {schedule->location,
+                                            schedule->key_file,
+                                            schedule->credentials_file,
+                                            STORE_RETRY_S,
+                                            NULL,
+                                            deployment_master_key(archiver->deployment)};
     if (archive_open(&options, &archiver->archive) != STATUS_OK)
         die("%s", archive_error(archiver->archive));
 }

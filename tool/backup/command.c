@@ -38,15 +38,18 @@ static struct setting id_setting(char **value) {
 }
 
 bool backup_call_read(struct backup_call *call, int argument_count, char **arguments) {
-    char *key_file = NULL, *credentials_file = NULL;
+    char *key_file = NULL, *master_key = NULL, *credentials_file = NULL;
     uint64_t job_count = 0;
-    struct setting settings[BACKUP_CALL_OWN_MAX + SQL_SETTING_COUNT + 4];
+    struct setting settings[BACKUP_CALL_OWN_MAX + SQL_SETTING_COUNT + 5];
     uint32_t count = 0;
     for (; count < BACKUP_CALL_OWN_MAX && call->own[count].name != NULL; count++)
         settings[count] = call->own[count];
     settings[count++] = tool_text_setting(
         "key-file", &key_file, "FILE",
         "The key with which the store is encrypted: a file of at least 32 random bytes.");
+    settings[count++] = tool_text_setting("master-key", &master_key, "SOURCE",
+                                          "Without --key-file, the master key of the store, or "
+                                          "`none`. Default: that of the cluster in --data.");
     settings[count++] =
         tool_text_setting("credentials-file", &credentials_file, "FILE",
                           "The credentials for S3, in the format of ~/.aws/credentials.");
@@ -78,11 +81,15 @@ bool backup_call_read(struct backup_call *call, int argument_count, char **argum
         return false;
     }
     call->access.store.key_file = key_file;
+    call->access.store.master_key = master_key;
     call->access.store.credentials_file = credentials_file;
     call->access.job_count = (uint32_t)job_count;
     if (call->needs == NEEDS_STORE) return true;
     call->access.servers = &call->servers;
-    return sql_servers_find(&call->sql, &call->servers);
+    if (!sql_servers_find(&call->sql, &call->servers)) return false;
+    if (master_key == NULL && call->servers.master_key[0] != '\0')
+        call->access.store.master_key = call->servers.master_key;
+    return true;
 }
 
 /* ---- tessera backup list ---- */

@@ -6,12 +6,16 @@
  *   (REHEARSAL-1) The server opens no port and runs no event, so the copy is private and inert.
  *   (REHEARSAL-2) A rehearsal may share its host with a cluster. It runs at a low priority, and
  *       does not begin if it would fill the disk.
+ *   (REHEARSAL-3) The copy of an encrypted backup is encrypted, with a key that is on no disk.
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "io/entropy.h"
 #include "io/log.h"
 #include "io/topology.h"
 #include "server/process/daemon.h"
@@ -48,26 +52,40 @@ static bool restore_into(const struct temporary_server *server, const struct bac
                                     : restore_until(&own, &options, rehearsal->until, NULL);
 }
 
+/* Returns a file in memory with a random master key, which the server inherits (REHEARSAL-3). */
+static int key_open(void) {
+    const int fd = memfd_create("key", 0);
+    bool is_written = fd >= 0 && fchmod(fd, 0600) == 0;
+    for (int i = 0; is_written && i < 4; i++)
+        is_written = dprintf(fd, "%016" PRIx64, entropy_u64()) > 0;
+    if (!is_written) die_errno("cannot create the key of the temporary server");
+    return fd;
+}
+
 bool rehearsal_run(const struct backup_access *access, const struct rehearsal *rehearsal) {
     const uint64_t begin_us = clock_monotonic_us();
     /* A cluster with the default settings leaves a quarter of its host's memory. */
     const uint64_t memory_bytes =
         rehearsal->memory_bytes != 0 ? rehearsal->memory_bytes : topology_memory_bytes() / 4;
-    char memory[32];
-    snprintf(memory, sizeof memory, "--memory=%" PRIu64 "M", (uint64_t)(memory_bytes / MIB));
-    const struct temporary_options options = {
-        .purpose = "rehearsal",
-        .arguments = {"tessera-sqld", "--embedded", "--skip-networking", "--safe-mode", memory},
-        .lock_file = "pid",
-        .ready_status = DAEMON_SERVES};
-    struct temporary_server server;
     if (!disk_has_room(rehearsal->backup)) return false;
+    const int key_fd = archive_is_encrypted(&access->store) ? key_open() : -1;
+    char memory[32], key[48];
+    snprintf(key, sizeof key, "--master-key=/proc/self/fd/%d", key_fd);
+    snprintf(memory, sizeof memory, "--memory=%" PRIu64 "M", (uint64_t)(memory_bytes / MIB));
+    const struct temporary_options options = {.purpose = "rehearsal",
+                                              .arguments = {"tessera-sqld", "--embedded",
+                                                            "--skip-networking", "--safe-mode",
+                                                            memory, key_fd < 0 ? NULL : key},
+                                              .lock_file = "pid",
+                                              .ready_status = DAEMON_SERVES};
+    struct temporary_server server;
     (void)!nice(NICENESS);
     job_print(access, "A temporary server with %s of memory rehearses the restore.\n",
               size_text_of(memory_bytes).text);
     const bool is_restored =
         temporary_server_start(&server, &options) && restore_into(&server, access, rehearsal);
     temporary_server_stop(&server);
+    if (key_fd >= 0) close(key_fd);
     if (is_restored)
         job_print(access, "The rehearsal has succeeded in %.1f s. Its server is removed.\n",
                   (double)(clock_monotonic_us() - begin_us) / 1e6);

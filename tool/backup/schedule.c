@@ -95,23 +95,41 @@ bool schedule_read(const struct deployment *deployment, struct arena *arena,
            schedule_out->keep_s != 0 && schedule_out->upload_s != 0;
 }
 
+void schedule_set_environment(const struct backup_schedule *schedule) {
+    /* The schedule is complete, so the environment of whoever has started the host must not
+     * count. */
+    (void)unsetenv("AWS_ENDPOINT_URL");
+    (void)unsetenv("AWS_ENDPOINT_URL_S3");
+    (void)unsetenv("AWS_CA_BUNDLE");
+    if (schedule->ca_bundle != NULL) (void)setenv("AWS_CA_BUNDLE", schedule->ca_bundle, 1);
+    if (schedule->temporary_directory != NULL)
+        (void)setenv("TMPDIR", schedule->temporary_directory, 1);
+}
+
 /* ---- trying ---- */
 
-static bool store_try(struct schedule_call *own, struct archive_access *access_out) {
+enum store_age { STORE_MAY_BE_NEW, STORE_MUST_EXIST };
+
+static bool store_try(struct schedule_call *own, enum store_age age,
+                      struct archive_access *access_out) {
     const struct archive_options options = {.location = own->schedule.location,
                                             .key_file = own->schedule.key_file,
                                             .credentials_file = own->schedule.credentials_file,
+                                            .master_key =
+                                                deployment_master_key(&own->call.deployment),
                                             .retry_s = TRIAL_S};
     const char *name =
         arena_printf(&own->arena, "trial-%016llx", (unsigned long long)entropy_u64());
     struct archive *archive;
     struct known_backups backups;
     enum status status = archive_open(&options, &archive);
+    if (status == STATUS_OK && age == STORE_MUST_EXIST) status = archive_check_exists(archive);
     /* This refuses a store whose backups have another key. */
     if (status == STATUS_OK)
         status = known_backups_read(archive, "", &(struct known_backups){0}, &own->arena, &backups);
     if (status == STATUS_OK) status = archive_put(archive, name, SLICE_EMPTY);
     if (status == STATUS_OK) status = archive_remove(archive, name);
+    if (status == STATUS_OK) status = archive_save_keys(archive);
     if (status == STATUS_OK) status = archive_export(archive, &own->arena, access_out);
     if (status != STATUS_OK) log_error("%s", archive_error(archive));
     archive_close(archive);
@@ -217,8 +235,8 @@ static int schedule_set(struct schedule_call *own) {
         log_error("--upload-every must be at most 1h");
         return 1;
     }
-    if (!store_try(own, &access) || !account_try(own) || !archiver_end(deployment) ||
-        !schedule_write(own, &access))
+    if (!store_try(own, STORE_MAY_BE_NEW, &access) || !account_try(own) ||
+        !archiver_end(deployment) || !schedule_write(own, &access))
         return 1;
     starts_hold_signals();
     if (!start_begin_service(deployment, &start) ||
@@ -244,6 +262,26 @@ static int schedule_remove(const struct deployment *deployment) {
     }
     printf("this host has no backup schedule now. The backups that exist stay.\n");
     return 0;
+}
+
+bool schedule_rotate_key(const struct deployment *deployment) {
+    struct schedule_call own = {.call.deployment = *deployment};
+    struct archive_access access;
+    struct heap heap;
+    bool is_done = true;
+    heap_open(&heap);
+    arena_open(&own.arena, &heap.source, 0);
+    if (schedule_read(deployment, &own.arena, &own.schedule) && own.schedule.key_file == NULL) {
+        /* A running archiver would go on writing with the old key. */
+        if (deployment_node_pid(deployment, &DEPLOYMENT_ARCHIVER) != 0)
+            is_done = archiver_end(deployment) && start_archiver(deployment);
+        schedule_set_environment(&own.schedule);
+        is_done = is_done && store_try(&own, STORE_MUST_EXIST, &access);
+        if (is_done) printf("the backups in %s now need only that key too\n", access.location);
+    }
+    arena_close(&own.arena);
+    heap_close(&heap);
+    return is_done;
 }
 
 static int schedule_run(struct schedule_call *own) {

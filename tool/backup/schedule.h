@@ -51,4 +51,10 @@ MUST_USE enum status known_backups_read(struct archive *archive, const char *ser
                                         const struct known_backups *known, struct arena *arena,
                                         struct known_backups *backups_out);
 
+/* Sets the environment variables with which this process reaches the schedule's store. */
+void schedule_set_environment(const struct backup_schedule *schedule);
+/* Moves the schedule, if it uses the master key, to the current one. Returns false after a
+ * message. */
+bool schedule_rotate_key(const struct deployment *deployment);
+
 #endif

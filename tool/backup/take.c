@@ -231,7 +231,23 @@ static bool take_check_key(struct take *take) {
     if (status == STATUS_DENIED)
         log_error("%s All backups of a store need the same key, so use that one or another store.",
                   archive_error(archive));
-    return status != STATUS_DENIED;
+    return status != STATUS_DENIED &&
+           (archive_save_keys(archive) == STATUS_OK || job_report_store(&take->main) == STATUS_OK);
+}
+
+static enum status encryption_work(struct job *job, void *number_out) {
+    return job_query_number(job, SLICE_LITERAL("SELECT @@default_table_encryption"), number_out);
+}
+
+/* With --host, a forgotten option must not put the rows of an encrypted cluster on a disk. */
+static bool take_check_encryption(struct take *take) {
+    uint64_t is_encrypted = 0;
+    if (take->access->store.key_file != NULL || take->access->store.master_key != NULL) return true;
+    enum status status = job_run(&take->main, encryption_work, &is_encrypted);
+    if (is_encrypted)
+        log_error("the cluster is encrypted. Name a key with --master-key or --key-file, or ask "
+                  "for a backup in plain text with `--master-key none`.");
+    return job_report(&take->main, status, "begin the backup") && !is_encrypted;
 }
 
 /* Resumes a backup or begins one. A backup of this cluster that cannot be resumed is removed. */
@@ -344,8 +360,9 @@ bool backup_take(const struct backup_access *access, const struct take_options *
     backup_job_open(&take.spare, access, 1, SPARE_TIMEOUT_S);
     /* The text of the definitions must not depend on the cluster's settings. */
     take.main.setup = SLICE_LITERAL("SET sql_mode = '', sql_quote_show_create = 1");
-    const bool is_done = job_open_store(&take.main) && take_check_key(&take) && take_start(&take) &&
-                         take_rows(&take) && take_finish(&take);
+    const bool is_done = job_open_store(&take.main) && take_check_key(&take) &&
+                         take_check_encryption(&take) && take_start(&take) && take_rows(&take) &&
+                         take_finish(&take);
     if (!is_done && take.has_progress)
         log_error("backup %s is unfinished. Run the command again within %" PRIu32
                   " s to continue it.",

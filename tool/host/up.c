@@ -230,6 +230,12 @@ static int up_again(struct up *up, struct deployment *kept) {
     if (up_check_memory(up) != 0 || !deployment_check_for_start(&up->deployment) || !up_lock(up))
         return 1;
     if (!up_check_secret(up) || up_choose_host(up) != 0) return 1;
+    if (!up_key_choose(&up->deployment, up->directory, up->master_key) ||
+        !up_key_check(&up->deployment))
+        return 1;
+    if (strcmp(up->deployment.master_key, kept->master_key) != 0 && up_has_running_daemon(up))
+        return up_refuse("the place of the master key can change only while this host is down. Run "
+                         "`tessera down` first. `tessera rotate-key` changes the key itself.");
     bool all_run = up_all_run(up);
     up->clients_before = up->deployment.clients;
     if (!up_clients_apply(&up->clients, &up->deployment)) return 1;
@@ -257,6 +263,7 @@ static int up_first(struct up *up) {
     int outcome = up_check(up);
     if (outcome == 0) outcome = up_check_memory(up);
     if (outcome != 0) return outcome;
+    if (!up_key_choose(&up->deployment, up->directory, up->master_key)) return 1;
     up->is_new = true;
     if (up_choose_host(up) != 0) return 1;
     up->deployment.clients = up->clients.options;
@@ -292,6 +299,7 @@ int up_existing(const struct up_call *call) {
     if (up == NULL) die_no_memory("the command");
     up->given_directory = call->given_directory;
     up->directory = tool_data_directory(call->given_directory);
+    up->master_key = call->master_key;
     up->port = call->port;
     up->gave_port = call->gave_port;
     up->clients = call->clients;

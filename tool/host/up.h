@@ -22,9 +22,17 @@ bool up_lock_directory(const struct deployment *deployment, int *fd_out);
 /* Removes a file, or a directory with its contents. */
 void up_remove_tree(const char *path);
 
+/* Returns the definition of the option --master-key. */
+struct setting up_key_setting(char **value);
+/* Tries the value of that option, unless it is NULL, and enters it in the deployment. Returns false
+ * after printing a message. */
+bool up_key_choose(struct deployment *deployment, const char *directory, const char *given);
+/* Returns false after printing a message if a daemon would refuse the key or its absence. */
+bool up_key_check(const struct deployment *deployment);
+
 /* The values of some options of `tessera up`. */
 struct up_call {
-    char *given_directory;
+    char *given_directory, *master_key;
     uint64_t port, timeout_s;
     bool gave_port;
     struct up_clients clients;

@@ -8,6 +8,7 @@
 #include "tool/tool.h"
 
 struct up {
+    char *master_key; /* The value of --master-key, or NULL. */
     struct deployment deployment;
     char *given_directory; /* The value of --data, or NULL. */
     const char *directory;

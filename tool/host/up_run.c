@@ -66,7 +66,7 @@ void up_remove_tree(const char *path) {
 static enum status up_make_secret(const struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(deployment, NULL, "secret", path);
-    return secret_make(path);
+    return secret_make_for_cluster(path, deployment_master_key(deployment));
 }
 
 /* The member of etcd starts first, because the controller may need it. */

@@ -44,6 +44,7 @@ struct sql_servers {
      * client's address (MYSQL-1). Such a link cannot run LOAD DATA LOCAL, and fails at a row of
      * more than SQL_RELAYED_ROW_BYTES_MAX. The addresses must be Unix sockets. */
     const struct socket_peer *client;
+    char master_key[256]; /* The source of the master key that --data names, or empty. */
 };
 #define SQL_RELAYED_ROW_BYTES_MAX ((size_t)16 << 20)
 

@@ -110,6 +110,8 @@ bool sql_servers_find(const struct sql_options *options, struct sql_servers *ser
     if (options->hosts != NULL) return servers_parse(options->hosts, servers_out);
     struct node_call call = {.takes = CALL_WITHOUT_NODE, .directory = options->directory};
     if (!tool_read_cluster(&call)) return false;
+    snprintf(servers_out->master_key, sizeof servers_out->master_key, "%s",
+             call.deployment.master_key);
     if (sql_servers_list_local(&call.deployment, servers_out) == 0) {
         log_error("no SQL daemon serves in %s. `tessera status` shows why.",
                   call.deployment.directory);

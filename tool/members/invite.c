@@ -23,7 +23,7 @@ static const char usage[] =
     "any number of hosts until it expires. A host can read all data, so keep the token secret.";
 
 static void invitation_print(const struct host_record *host, const struct invite_token *token,
-                             time_t expires_at) {
+                             time_t expires_at, const char *master_key) {
     char endpoint[HOST_ENDPOINT_BYTES], text[TOKEN_TEXT_BYTES], when[64] = "";
     struct tm local;
     host_endpoint(host->address, host->port, endpoint);
@@ -33,7 +33,8 @@ static void invitation_print(const struct host_record *host, const struct invite
     token_format(token, text);
     if (localtime_r(&expires_at, &local) != NULL) strftime(when, sizeof when, "%F %T %Z", &local);
     const char *quote = endpoint[0] == '[' ? "'" : ""; /* A shell takes brackets for a pattern. */
-    printf("tessera join %s%s%s --token %s --address ADDRESS\n", quote, endpoint, quote, text);
+    printf("tessera join %s%s%s --token %s --address ADDRESS%s%s\n", quote, endpoint, quote, text,
+           master_key[0] == '\0' ? "" : " --master-key ", master_key);
     fflush(stdout);
     fprintf(stderr,
             "Run this on each new host, with that host's own ADDRESS. The token expires at %s.\n",
@@ -68,7 +69,7 @@ static int invite(const struct deployment *deployment, uint64_t lifetime_s, stru
     host_read(&reader, &host);
     /* Any controller will do, and the operator expects the address of this host. */
     if (reader.failed || deployment->meta != 0) host = deployment_host_record(deployment);
-    invitation_print(&host, &token, (time_t)request.number);
+    invitation_print(&host, &token, (time_t)request.number, deployment->master_key);
     return 0;
 }
 

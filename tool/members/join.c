@@ -17,6 +17,7 @@
 #include "io/ownership.h"
 #include "io/topology.h"
 #include "server/driver/peer_keys.h"
+#include "server/process/secret.h"
 #include "tool/host/etcd_member.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
@@ -36,7 +37,7 @@ static const char usage[] =
 #define ETCD_WAIT_US 20000000
 #define LOOK_US      200000
 
-enum { OWN_SETTING_COUNT = 9 };
+enum { OWN_SETTING_COUNT = 10 };
 enum {
     JOIN_SETTING_COUNT =
         OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
@@ -74,6 +75,7 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
                           "Only prepare the data directory, so that a service or `tessera up` can "
                           "start the daemons."),
         up_port_setting(&join->up.port, &join->up.gave_port),
+        up_key_setting(&join->up.master_key),
         tool_timeout_setting(&join->up.timeout_s),
     };
     memcpy(rows_out, rows, sizeof rows);
@@ -226,7 +228,9 @@ static bool join_enter(struct join_call *join) {
     if (outcome == JOIN_REFUSED && is_key_new) up_remove_tree(folder); /* TOOL-JOIN-3 */
     if (outcome != JOIN_ADMITTED) return false;
     join_adopt_grant(join, &grant);
-    if (!join_adopt_etcd(join, &grant.access) || !join_store(join, &grant)) {
+    const bool has_right_key =
+        grant.host.is_witness || secret_check_encryption(grant.access.secret, join->up.master_key);
+    if (!has_right_key || !join_adopt_etcd(join, &grant.access) || !join_store(join, &grant)) {
         log_error("the cluster has admitted this host. Correct that, and run this command again. "
                   "To give up, run `tessera leave %s` on a host of the cluster.",
                   join->deployment.host.name);
@@ -308,7 +312,8 @@ static int join_first(struct join_call *join, const char *directory) {
     join_choose_layout(join);
     (void)host_open_to_clients(&deployment->host, &join->up.clients);
     deployment->clients = join->up.clients.options;
-    if (!join_check_ports(join)) return 1;
+    if (!join_check_ports(join) || !up_key_choose(deployment, directory, join->up.master_key))
+        return 1;
     bool is_directory_new = !file_exists(directory);
     if (!up_make_directory(deployment, directory)) return 1;
     if (!ownership_check_entries(deployment->directory) || !up_lock_directory(deployment, &lock_fd))

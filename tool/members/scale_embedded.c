@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "server/process/directory_key.h"
 #include "server/process/directory_level.h"
 #include "tool/host/console_node.h"
 #include "tool/members/scale.h"
@@ -33,7 +34,7 @@ static bool entry_move(const struct split *split, const char *name, const char *
     return false;
 }
 
-/* Gives a new directory the format level of its files, and makes its entries durable. */
+/* Gives a new directory the format level and the key of its files, and syncs its entries. */
 static bool directory_finish(const struct split *split, const char *name) {
     char from[DEPLOYMENT_PATH_BYTES_MAX], path[DEPLOYMENT_PATH_BYTES_MAX];
     deployment_path(split->deployment, &split->sql, "", from);
@@ -41,6 +42,7 @@ static bool directory_finish(const struct split *split, const char *name) {
     if (!file_exists(path)) return true;
     uint8_t level;
     if (!directory_level_check(from, &level) || !directory_level_record(path, level)) return false;
+    if (!directory_key_copy(from, path)) return false;
     directory_sync(path);
     directory_sync(from);
     directory_sync(split->deployment->directory);

@@ -331,6 +331,13 @@ static void restores_print(struct status_report *report) {
                report_text(report, json_get(&restores->items[i], "table")));
 }
 
+/* One daemon speaks for all, because they share a secret that demands encryption. */
+static bool report_is_encrypted(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++)
+        if (json_get_flag(report->nodes[i].reply, "encrypted")) return true;
+    return report->deployment.storage > 0 && deployment_master_key(&report->deployment) != NULL;
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
@@ -339,6 +346,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     states_print(report);
     usage_print(report);
     level_print(report);
+    if (report_is_encrypted(report)) printf("\nThe data is encrypted at rest with AES-256-XTS.\n");
     etcd_print(report);
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);
@@ -431,6 +439,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_text(&json, "reason", verdict->reason);
     json_add_text(&json, "next", verdict->next);
     json_add_number(&json, "format_level", report_format_level(report));
+    json_add_bool(&json, "encrypted", report_is_encrypted(report));
     json_add_text(&json, "upgrade", report_upgrade_note(report));
     if (!report->is_remote) {
         json_add_text(&json, "data", deployment->directory);

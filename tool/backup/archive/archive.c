@@ -45,8 +45,8 @@ static enum status key_load(struct archive *archive, const char *path) {
     struct slice key = file;
     while (key.size > 0 && (key.data[key.size - 1] == '\n' || key.data[key.size - 1] == '\r'))
         key.size--;
-    digest_sha256(&key, 1, archive->key);
-    archive->has_key = true;
+    digest_sha256(&key, 1, archive->keys[0]);
+    archive->key_count = 1;
     OPENSSL_cleanse((void *)(uintptr_t)file.data, file.size);
     free((void *)(uintptr_t)file.data);
     if (file.size >= KEY_FILE_BYTES_MIN) return STATUS_OK;
@@ -54,6 +54,11 @@ static enum status key_load(struct archive *archive, const char *path) {
                         "the key file %s has fewer than %d bytes. Make one with "
                         "`openssl rand -hex 32`.",
                         path, KEY_FILE_BYTES_MIN);
+}
+
+bool archive_is_encrypted(const struct archive_options *options) {
+    return options->key_file != NULL ||
+           (options->master_key != NULL && strcmp(options->master_key, ARCHIVE_NO_KEY) != 0);
 }
 
 enum status archive_open(const struct archive_options *options, struct archive **archive_out) {
@@ -65,6 +70,11 @@ enum status archive_open(const struct archive_options *options, struct archive *
     archive->is_cancelled = options->is_cancelled;
     if (options->key_file != NULL) {
         enum status status = key_load(archive, options->key_file);
+        if (status != STATUS_OK) return status;
+    } else if (archive_is_encrypted(options)) {
+        archive->master_key =
+            arena_text(&archive->archive_arena, slice_of_text(options->master_key));
+        enum status status = key_ring_read_source(archive);
         if (status != STATUS_OK) return status;
     }
     if (strncmp(options->location, "s3://", 5) == 0) {
@@ -86,7 +96,7 @@ void archive_close(struct archive *archive) {
     compressor_close(archive->compressor);
     arena_close(&archive->archive_arena);
     heap_close(&archive->heap);
-    OPENSSL_cleanse(archive->key, sizeof archive->key);
+    OPENSSL_cleanse(archive->keys, sizeof archive->keys);
     free(archive);
 }
 

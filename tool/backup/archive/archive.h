@@ -50,7 +50,11 @@ struct archive_options {
     const char *credentials_file;
     uint32_t retry_s;                          /* 0 means ARCHIVE_RETRY_S_DEFAULT. */
     const volatile sig_atomic_t *is_cancelled; /* A nonzero value ends every wait. */
+    /* A source of master keys (io/master_key.h) or ARCHIVE_NO_KEY. key_file takes precedence. */
+    const char *master_key;
 };
+#define ARCHIVE_NO_KEY "none"
+bool archive_is_encrypted(const struct archive_options *options);
 
 struct archive;
 
@@ -60,6 +64,8 @@ struct archive;
 MUST_USE enum status archive_open(const struct archive_options *options,
                                   struct archive **archive_out);
 void archive_close(struct archive *archive);
+/* Stores the keys of older objects under the current master key, which then reads them all. */
+MUST_USE enum status archive_save_keys(struct archive *archive);
 /* Describes the last failure. The text contains no secret. */
 const char *archive_error(const struct archive *archive);
 

@@ -57,23 +57,15 @@ struct archive_reader {
 
 enum direction { DIRECTION_DECRYPT = 0, DIRECTION_ENCRYPT = 1 };
 
-static uint32_t key_id_of(const struct archive *archive) {
-    uint8_t digest[DIGEST_SHA256_BYTES];
-    digest_hmac_sha256(slice_of(archive->key, sizeof archive->key), SLICE_LITERAL("key id"),
-                       digest);
-    return load_le32(digest);
-}
-
 /* SEALED-OBJECT-2 */
 static void cipher_open(struct sealed_object *object, const uint8_t *header,
-                        enum direction direction) {
-    const struct archive *archive = object->archive;
+                        const uint8_t *store_key, enum direction direction) {
     const char *slash = strrchr(object->name, '/');
     uint8_t context[HEADER_BYTES + ARCHIVE_NAME_BYTES_MAX], key[DIGEST_SHA256_BYTES];
     struct writer writer = writer_of(context, sizeof context);
     writer_bytes(&writer, slice_of(header, HEADER_BYTES));
     writer_bytes(&writer, slice_of_text(slash == NULL ? object->name : slash + 1));
-    digest_hmac_sha256(slice_of(archive->key, sizeof archive->key), writer_written(&writer), key);
+    digest_hmac_sha256(slice_of(store_key, ARCHIVE_KEY_BYTES), writer_written(&writer), key);
     object->cipher = EVP_CIPHER_CTX_new();
     if (object->cipher == NULL) die_no_memory("a cipher");
     int result = EVP_CipherInit_ex(object->cipher, EVP_aes_256_gcm(), NULL, key, NULL, direction);
@@ -132,12 +124,12 @@ static enum status header_write(struct archive_writer *writer) {
     uint8_t header[HEADER_BYTES] = {0};
     memcpy(header, MAGIC.data, MAGIC.size);
     header[HEADER_FORMAT] = FORMAT_LEVEL;
-    header[HEADER_IS_ENCRYPTED] = archive->has_key;
+    header[HEADER_IS_ENCRYPTED] = archive->key_count > 0;
     entropy_fill(header + HEADER_SALT, HEADER_KEY_ID - HEADER_SALT);
-    if (archive->has_key) store_le32(header + HEADER_KEY_ID, key_id_of(archive));
+    if (archive->key_count > 0) store_le32(header + HEADER_KEY_ID, key_ring_id(archive->keys[0]));
     object->header_crc = crc32c(0, slice_of(header, HEADER_CRC));
     store_le32(header + HEADER_CRC, object->header_crc);
-    if (archive->has_key) cipher_open(object, header, DIRECTION_ENCRYPT);
+    if (archive->key_count > 0) cipher_open(object, header, archive->keys[0], DIRECTION_ENCRYPT);
     return archive->methods->upload_write(writer->upload, slice_of(header, sizeof header));
 }
 
@@ -254,19 +246,25 @@ static enum status header_read(struct archive_reader *reader) {
                       "has another format level than these programs read. Use the programs that "
                       "wrote it, and another store for new backups");
     bool is_encrypted = header[HEADER_IS_ENCRYPTED] != 0;
-    if (is_encrypted && !archive->has_key)
-        return refuse(object, STATUS_DENIED, "is encrypted. Name its key with --key-file");
-    if (!archive->has_key) return STATUS_OK;
+    if (is_encrypted && archive->key_count == 0)
+        return refuse(object, STATUS_DENIED,
+                      "is encrypted. Name its key with --key-file or --master-key");
+    if (archive->key_count == 0) return STATUS_OK;
     if (!is_encrypted)
-        return refuse(object, STATUS_DENIED, "is not encrypted, but a key was given");
-    if (load_le32(header + HEADER_KEY_ID) != key_id_of(archive))
-        return refuse(object, STATUS_DENIED, "is encrypted with another key");
-    cipher_open(object, header, DIRECTION_DECRYPT);
+        return refuse(object, STATUS_DENIED,
+                      "is not encrypted, but a key was given. To use this store without one, give "
+                      "`--master-key none` and no --key-file");
+    const uint8_t *key = key_ring_find(archive, load_le32(header + HEADER_KEY_ID));
+    if (key == NULL)
+        return refuse(object, STATUS_DENIED,
+                      "is encrypted with another key. Name that one with --key-file, or add it as "
+                      "a further line to the master key");
+    cipher_open(object, header, key, DIRECTION_DECRYPT);
     return STATUS_OK;
 }
 
-enum status archive_reader_open(struct archive *archive, const char *name,
-                                struct archive_reader **reader_out) {
+static enum status reader_open(struct archive *archive, const char *name,
+                               struct archive_reader **reader_out) {
     struct download *download;
     enum status status = archive_admit(archive, name);
     if (status == STATUS_OK) status = archive->methods->download_open(archive, name, &download);
@@ -280,6 +278,17 @@ enum status archive_reader_open(struct archive *archive, const char *name,
     else
         archive_reader_close(reader);
     return status;
+}
+
+enum status archive_reader_open(struct archive *archive, const char *name,
+                                struct archive_reader **reader_out) {
+    enum status status = reader_open(archive, name, reader_out);
+    if (status != STATUS_DENIED || archive->master_key == NULL ||
+        slice_has_prefix(slice_of_text(name), SLICE_LITERAL(KEY_RING_PREFIX)))
+        return status;
+    /* The object may have a retired key, or one that is newer than this process. */
+    status = key_ring_refresh(archive);
+    return status == STATUS_OK ? reader_open(archive, name, reader_out) : status;
 }
 
 /* Verifies the block that has been read, and returns its plain bytes. */

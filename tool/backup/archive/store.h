@@ -41,6 +41,8 @@ struct store_methods {
     enum status (*remove_leftovers)(struct archive *archive, const char *folder);
 };
 
+enum { ARCHIVE_KEYS_MAX = 4096, ARCHIVE_KEY_BYTES = DIGEST_SHA256_BYTES };
+
 struct archive {
     struct heap heap;
     struct arena archive_arena;
@@ -51,8 +53,9 @@ struct archive {
     struct compressor *compressor;
     uint32_t retry_s;
     const volatile sig_atomic_t *is_cancelled;
-    bool has_key;
-    uint8_t key[DIGEST_SHA256_BYTES];
+    const char *master_key; /* The source of the keys, or NULL with a key file or no key. */
+    uint32_t key_count;     /* It is 0 without encryption. */
+    uint8_t keys[ARCHIVE_KEYS_MAX][ARCHIVE_KEY_BYTES]; /* New objects get the first. */
     char error[ARCHIVE_ERROR_BYTES_MAX];
 };
 
@@ -70,5 +73,16 @@ MUST_USE enum status archive_list_add(struct archive *archive, struct listing_bu
 
 extern const struct store_methods directory_store_methods;
 extern const struct store_methods s3_store_methods;
+
+/* ---- key_ring.c ---- */
+
+#define KEY_RING_PREFIX "keys-"
+uint32_t key_ring_id(const uint8_t *key);
+/* Returns NULL if no key has this id. */
+const uint8_t *key_ring_find(const struct archive *archive, uint32_t id);
+/* Replaces the keys by those of archive->master_key. */
+MUST_USE enum status key_ring_read_source(struct archive *archive);
+/* Does the same, and adds the earlier keys that the store has for them. */
+MUST_USE enum status key_ring_refresh(struct archive *archive);
 
 #endif

@@ -1,0 +1,22 @@
+/* server/process/directory_key.h: the key of a daemon's data files, which a master key wraps.
+ *
+ * A function that returns false has logged the file and the remedy, and has changed no data.
+ */
+#ifndef SERVER_PROCESS_DIRECTORY_KEY_H
+#define SERVER_PROCESS_DIRECTORY_KEY_H
+
+#include "io/master_key.h"
+
+/* Works like master_keys_read, for the functions below. */
+bool directory_key_read_masters(const char *source, struct master_keys *masters_out);
+bool directory_key_exists(const char *directory);
+/* Returns whether a daemon may run in the directory. `masters` is NULL without encryption. */
+bool directory_key_check(const char *directory, const struct master_keys *masters);
+/* Passes the directory's key to io/data_file.h. A directory without data first gets a key. */
+bool directory_key_install(const char *directory, const struct master_keys *masters);
+/* Wraps the key with the current master key, atomically. The daemon may be running. */
+bool directory_key_rewrap(const char *directory, const struct master_keys *masters);
+/* Copies the key, if there is one, to a directory into which data files have moved. */
+bool directory_key_copy(const char *from, const char *to);
+
+#endif

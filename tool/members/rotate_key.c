@@ -1,0 +1,85 @@
+/* rotate_key.c: `tessera rotate-key`, which wraps all keys of a host with a new master key.
+ *
+ * The operator's source has both keys meanwhile, and each file is replaced atomically. So every
+ * daemon can start after a crash at any point. Running daemons keep their unwrapped keys.
+ */
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "io/log.h"
+#include "io/ownership.h"
+#include "server/process/directory_key.h"
+#include "tool/backup/schedule.h"
+#include "tool/tool.h"
+
+static const char usage[] =
+    "tessera rotate-key [options]\n"
+    "\n"
+    "Wraps the keys of this host's directories and of its scheduled backups with a new master "
+    "key,\n"
+    "while the cluster serves. First put the new key on a line above the old one. If the command\n"
+    "is interrupted, run it again.";
+
+/* Covers all subdirectories, and as "." the directory of a daemon that was started by hand. */
+static bool directories_rewrap(const char *directory, const struct master_keys *masters) {
+    uint32_t count = 0, done_count = 0;
+    DIR *entries = opendir(directory);
+    if (entries == NULL) die_errno("cannot list %s", directory);
+    for (struct dirent *entry; (entry = readdir(entries)) != NULL;) {
+        char path[PATH_MAX];
+        snprintf(path, sizeof path, "%s/%s", directory, entry->d_name);
+        if (strcmp(entry->d_name, "..") == 0 || !directory_key_exists(path)) continue;
+        count++;
+        done_count += directory_key_rewrap(path, masters);
+    }
+    closedir(entries);
+    if (count == 0)
+        log_error("%s has no encrypted directory. Check --data.", directory);
+    else
+        printf("%u of %u directories now need only the first key in %s\n", done_count, count,
+               masters->source);
+    return count > 0 && done_count == count;
+}
+
+static bool rotate(const char *directory, const char *source) {
+    struct master_keys masters;
+    if (!directory_key_read_masters(source, &masters)) return false;
+    const bool is_done = directories_rewrap(directory, &masters);
+    if (is_done && masters.count == 1)
+        printf("note: that is the only key. To change it, put a new one on a line above it.\n");
+    master_keys_wipe(&masters);
+    return is_done;
+}
+
+static bool rotate_daemon(struct node_call *call, const char *source) {
+    const char *directory = tool_data_directory(call->directory);
+    if (!ownership_adopt(directory)) return false;
+    if (deployment_read(directory, &call->deployment) == STATUS_NOT_FOUND)
+        return rotate(directory, source);
+    log_error("the daemons use the master key that cluster.conf names. Omit --master-key, or "
+              "change its place with `tessera up --master-key`.");
+    return false;
+}
+
+int tool_rotate_key(int argument_count, char **arguments) {
+    char *given = NULL;
+    struct node_call call = {
+        .name = "tessera rotate-key",
+        .usage = usage,
+        .takes = CALL_WITHOUT_NODE,
+        .own = {tool_text_setting("master-key", &given, "SOURCE",
+                                  "The keys of a daemon that you start without `tessera up`.")}};
+    if (!tool_read_options(&call, argument_count, arguments)) return call.exit_status;
+    if (given != NULL) return rotate_daemon(&call, given) ? 0 : 1;
+    if (!tool_read_cluster(&call)) return call.exit_status;
+    const char *source = deployment_master_key(&call.deployment);
+    if (source == NULL) {
+        log_error("this host has no master key. `tessera up --master-key` encrypts a new cluster.");
+        return 1;
+    }
+    if (rotate(call.deployment.directory, source) && schedule_rotate_key(&call.deployment))
+        return 0;
+    log_error("the rotation is unfinished. Keep the old key, and run this command again.");
+    return 1;
+}
