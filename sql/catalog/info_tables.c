@@ -21,6 +21,7 @@
 #include "sql/catalog/system_table.h"
 #include "sql/catalog/tablespace.h"
 #include "sql/common/engine.h"
+#include "sql/session/encryption.h"
 
 #define SIZES_WAIT_US 1000000
 /* This outlasts a failover, and still lets a listing answer during an outage. */
@@ -170,7 +171,7 @@ static enum status row_of_database(struct info_row *row, struct slice database) 
     info_literal(row, collation_charset(collation)->name);
     info_literal(row, collation_find(collation)->name);
     info_null(row);
-    info_literal(row, "NO");
+    info_literal(row, encryption_is_on(row->session->server) ? "YES" : "NO");
     return info_emit(row);
 }
 
@@ -253,6 +254,14 @@ static enum status row_of_view(struct info_row *row, const struct table_definiti
     return info_emit(row);
 }
 
+static struct slice create_options_of(struct info_row *row,
+                                      const struct table_definition *definition) {
+    const struct slice options = storage_option_create_options(definition, row->arena);
+    if (!encryption_is_on(row->session->server)) return options;
+    return slice_of_text(arena_printf(row->arena, "ENCRYPTION='Y'%s%s", options.size > 0 ? " " : "",
+                                      arena_text(row->arena, options)));
+}
+
 static enum status row_of_table(struct info_row *row, const struct table_definition *definition,
                                 const struct table *base) {
     bool is_virtual = base == NULL;
@@ -279,7 +288,7 @@ static enum status row_of_table(struct info_row *row, const struct table_definit
     else
         info_literal(row, collation_find(definition->collation)->name);
     info_null(row);
-    info_text(row, storage_option_create_options(definition, row->arena));
+    info_text(row, create_options_of(row, definition));
     info_text(row, definition->comment);
     return info_emit(row);
 }

@@ -60,8 +60,9 @@ static enum status check_options(struct session *session, const struct ast_state
             return diagnostics_error(session->frame->diagnostics, ER_WRONG_VALUE,
                                      "argument (should be Y or N)",
                                      arena_text(session->frame->arena, option->value));
-        if (option->kind == AST_OPTION_ENCRYPTION && slice_is_word(option->value, "Y"))
-            return diagnostics_unsupported(session->frame->diagnostics, "this database option");
+        if (option->kind != AST_OPTION_ENCRYPTION) continue;
+        enum status status = ddl_storage_check_encryption(session, option->value);
+        if (status != STATUS_OK) return status;
     }
     return STATUS_OK;
 }

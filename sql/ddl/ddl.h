@@ -148,9 +148,8 @@ MUST_USE enum status ddl_replicated_check(struct ddl_table *table,
 /* Checks ROW_FORMAT, TABLESPACE and the other options of MySQL's storage engines. */
 MUST_USE enum status ddl_storage_option(struct ddl_table *table, const struct ast_option *option);
 MUST_USE enum status ddl_storage_check_tablespace(struct ddl_table *table, struct slice name);
-/* Refuses ENCRYPTION = 'Y' with the error of a MySQL server that has no keyring. */
-MUST_USE enum status ddl_storage_check_encryption(struct diagnostics *diagnostics,
-                                                  struct slice value);
+/* Refuses ENCRYPTION = 'Y' like MySQL without a keyring, unless the cluster is encrypted. */
+MUST_USE enum status ddl_storage_check_encryption(struct session *session, struct slice value);
 /* Checks COLUMN_FORMAT and STORAGE, and returns them as a set of enum column_hint. */
 MUST_USE enum status ddl_storage_column_hints(struct ddl_table *table,
                                               const struct ast_column *column, uint8_t *hints_out);

@@ -3,13 +3,14 @@
  * Dumps and the schemas that products ship for InnoDB and NDB carry these options. An option that
  * only tunes an engine is checked as MySQL checks it, and is kept in the definition
  * (sql/catalog/storage_option.h). An option that promises something which Tessera does not do, such
- * as encryption, is refused.
+ * as encryption without a master key, is refused.
  */
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/tablespace.h"
 #include "sql/common/byte_size.h"
 #include "sql/common/engine.h"
 #include "sql/ddl/ndb.h"
+#include "sql/session/encryption.h"
 
 /* Returns the entry of the NULL-terminated list `words` that equals `word` in any case, or NULL. */
 static const char *find_word(struct slice word, const char *const *words) {
@@ -105,11 +106,12 @@ static enum status keep_tablespace(struct ddl_table *table, struct slice name) {
                                : status;
 }
 
-enum status ddl_storage_check_encryption(struct diagnostics *diagnostics, struct slice value) {
+enum status ddl_storage_check_encryption(struct session *session, struct slice value) {
     if (value.size == 0 || slice_equal_nocase(value, SLICE_LITERAL("N"))) return STATUS_OK;
     bool is_wanted = slice_equal_nocase(value, SLICE_LITERAL("Y"));
-    return diagnostics_error(diagnostics, is_wanted ? ER_CANNOT_FIND_KEY_IN_KEYRING
-                                                    : ER_INVALID_ENCRYPTION_OPTION);
+    if (is_wanted && encryption_is_on(session->server)) return STATUS_OK;
+    return diagnostics_error(session->frame->diagnostics, is_wanted ? ER_CANNOT_FIND_KEY_IN_KEYRING
+                                                                    : ER_INVALID_ENCRYPTION_OPTION);
 }
 
 /* Accepts an option of an unsupported feature only with the value `off`, which disables that
@@ -144,8 +146,7 @@ enum status ddl_storage_option(struct ddl_table *table, const struct ast_option 
     case AST_OPTION_STORAGE: return keep_storage(table, option->value);
     case AST_OPTION_AUTOEXTEND_SIZE: return keep_autoextend_size(table, option->value);
     case AST_OPTION_TABLESPACE: return keep_tablespace(table, option->value);
-    case AST_OPTION_ENCRYPTION:
-        return ddl_storage_check_encryption(table->diagnostics, option->value);
+    case AST_OPTION_ENCRYPTION: return ddl_storage_check_encryption(table->session, option->value);
     case AST_OPTION_INDEX_DIRECTORY: return report_illegal(table);
     case AST_OPTION_INSERT_METHOD: return check_unused(table, option, "NO");
     case AST_OPTION_SECONDARY_ENGINE: return check_unused(table, option, "NULL");

@@ -245,7 +245,7 @@ static enum status options_check(struct edit *edit) {
     if (ast->engine_attribute.size > 0)
         return diagnostics_error(edit->diagnostics, ER_ENGINE_ATTRIBUTE_NOT_SUPPORTED,
                                  edit->engine == NULL ? ENGINE_INNODB_NAME : edit->engine->name);
-    return ddl_storage_check_encryption(edit->diagnostics, ast->encryption);
+    return ddl_storage_check_encryption(edit->session, ast->encryption);
 }
 
 enum status ddl_tablespace_run(struct session *session, const struct ast_statement *statement) {

@@ -18,6 +18,7 @@
 #include "sql/expr/expr.h"
 #include "sql/parse/parse.h"
 #include "sql/plan/rule.h"
+#include "sql/session/encryption.h"
 #include "sql/session/log/query_log.h"
 #include "sql/session/session.h"
 #include "sql/session/switch.h"
@@ -562,6 +563,19 @@ static enum status name_of_number(struct session *session, enum variable variabl
     return STATUS_OK;
 }
 
+static enum status accept_value(struct session *session, enum variable variable,
+                                const struct value *given, struct value *value_out) {
+    struct diagnostics *diagnostics = session->frame->diagnostics;
+    enum status status =
+        variable_accept(variable, given, session->frame->arena, diagnostics, value_out);
+    if (status != STATUS_OK || variable != VARIABLE_default_table_encryption ||
+        (value_out->i != 0) == encryption_is_on(session->server))
+        return status;
+    return diagnostics_unsupported(diagnostics, value_out->i != 0
+                                                    ? "default_table_encryption other than OFF"
+                                                    : "default_table_encryption other than ON");
+}
+
 enum status settings_put(struct session *session, enum variable variable,
                          const struct value *given) {
     struct arena *arena = session->frame->arena;
@@ -575,8 +589,7 @@ enum status settings_put(struct session *session, enum variable variable,
         if (locale != NULL) named = text_of(locale_title(locale));
     }
     enum status status = is_numbered ? name_of_number(session, variable, given, &named) : STATUS_OK;
-    if (status == STATUS_OK)
-        status = variable_accept(variable, &named, arena, session->frame->diagnostics, &value);
+    if (status == STATUS_OK) status = accept_value(session, variable, &named, &value);
     if (status != STATUS_OK) return status;
     if (put_own(session, variable, &value)) return STATUS_OK;
     status = put_checked(session, variable, &value);
@@ -612,8 +625,7 @@ enum status settings_check_global(struct session *session, enum variable variabl
                                   const struct value *given, struct value *value_out) {
     struct sql_server *server = session->server;
     struct value partner;
-    enum status status = variable_accept(variable, given, session->frame->arena,
-                                         session->frame->diagnostics, value_out);
+    enum status status = accept_value(session, variable, given, value_out);
     if (status != STATUS_OK) return status;
     status = check_text(session, variable, settings_global(server, variable), value_out);
     if (status != STATUS_OK) return status;
@@ -654,6 +666,8 @@ void settings_apply_global(struct sql_server *server, enum variable variable,
     if (variable == VARIABLE_event_scheduler &&
         slice_equal(value_slice(&before), SLICE_LITERAL("DISABLED")))
         return; /* DISABLED stays, even if SET GLOBAL on another SQL daemon changes the variable. */
+    /* A persisted value may come from the backup of another cluster. */
+    if (variable == VARIABLE_default_table_encryption) return;
     keep_old_value(server, variable);
     variable_store_put(&server->globals, variable, value);
     quotas_renew(server);

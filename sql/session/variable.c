@@ -331,6 +331,8 @@ enum status variable_accept(enum variable variable, const struct value *value, s
     const struct variable_info *info = variable_info(variable);
     const struct accept accept = {variable, info, arena, diagnostics};
     enum status status = accept_by_type(&accept, value, out);
+    /* Its only legal value depends on the cluster, so settings.c checks it. */
+    if (variable == VARIABLE_default_table_encryption) return status;
     const bool tunes_ndb = info->change == VARIABLE_ALLOWED && strncmp(info->name, "ndb_", 4) == 0;
     if (status != STATUS_OK || (info->change != VARIABLE_DEFAULT_ONLY && !tunes_ndb)) return status;
     if (slice_is_word(variable_text(variable, out, arena), info->text)) return STATUS_OK;

@@ -27,6 +27,7 @@
 #include "sql/common/quote.h"
 #include "sql/expr/full_text.h"
 #include "sql/parse/ast_print.h"
+#include "sql/session/encryption.h"
 #include "sql/statement/show.h"
 #include "sql/statement/statement.h"
 
@@ -336,7 +337,8 @@ struct slice show_create_database(struct session *session, struct slice name, en
     buffer_printf(&out, " /*!40100 DEFAULT CHARACTER SET %s", charset->name);
     if (!collation_find(collation)->is_default || charset->id == CHARSET_UTF8MB4)
         buffer_printf(&out, " COLLATE %s", collation_find(collation)->name);
-    buffer_append_text(&out, " */ /*!80016 DEFAULT ENCRYPTION='N' */");
+    buffer_printf(&out, " */ /*!80016 DEFAULT ENCRYPTION='%s' */",
+                  encryption_is_on(session->server) ? "Y" : "N");
     if (database_options_of(session->schema, name).is_read_only)
         buffer_append_text(&out, " /* READ ONLY = 1 */");
     return buffer_slice(&out);

@@ -117,6 +117,7 @@ live_tests = {
     'schema/ndb': [],
     'schema/online_rebuild': [],
     'security/console_access': [],
+    'security/encryption_at_rest': ['extended'],
     'security/fuzz': ['extended'],
     'security/guests': ['extended'],
     'security/hardening': [],
