@@ -36,6 +36,8 @@ struct csv {
 static bool field_skip_end(struct csv *csv) {
     struct infile *input = &csv->load->input;
     csv->is_last = !infile_skip(input, csv->separator);
+    if (csv->has_escapes && infile_peek(input, 0) == INFILE_END)
+        infile_fail(input, "the file is truncated: its last row lacks the newline");
     /* INTO OUTFILE does not escape a carriage return, so there it is part of the value. */
     return !csv->is_last || infile_skip(input, "\n") ||
            (!csv->has_escapes && infile_skip(input, "\r\n")) || infile_peek(input, 0) == INFILE_END;
@@ -70,6 +72,9 @@ static bool field_read(struct csv *csv) {
         } else if (byte == '\\' && csv->has_escapes) {
             byte = byte_unescape(infile_take(input));
             escape_count++;
+        } else if (byte == '\r' && !is_quoted && !csv->has_escapes) {
+            return infile_fail(input,
+                               "a carriage return is neither quoted nor followed by a newline");
         }
         if (byte == INFILE_END) return infile_fail(input, "the file ends inside a field");
         if (csv->row.size + csv->field.size >= PACKET_BYTES_MAX)

@@ -5,11 +5,16 @@
  *   (IMPORT-DUMP-2) After each SET or USE, the reader's connection is asked for the values of all
  *       variables that the dump has assigned. Other connections take on those values, so the state
  *       does not grow with the length of the dump.
+ *   (IMPORT-DUMP-3) Steps overlap only under NO_AUTO_VALUE_ON_ZERO, which dump programs set because
+ *       they write all ids. Other files may rely on the order of generated ids and of triggers.
+ *   (IMPORT-DUMP-4) A load resumes only if the tables that its prefix has created exist, and those
+ *       that it has filled have a row, unless the prefix itself may have removed them.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/text.h"
+#include "row/mysql_error.h"
 #include "tool/import/load.h"
 
 enum { VARIABLES_MAX = 256 };
@@ -22,6 +27,8 @@ struct dump {
     const char *variables[VARIABLES_MAX];
     uint32_t variable_count;
     struct buffer name;
+    struct buffer probe; /* The last query of IMPORT-DUMP-4. */
+    uint64_t probe_result;
     bool is_in_system_database;
 };
 
@@ -143,6 +150,8 @@ static enum status session_capture(struct dump *dump, struct job *job) {
     if (status != STATUS_OK) return status;
     dump->dialect = dialect_of(fields[MODE], fields[CHARSET]);
     buffer_replace(&session->database, fields[DATABASE]);
+    dump->load->is_serial =
+        !text_mentions(fields[MODE], "NO_AUTO_VALUE_ON_ZERO"); /* IMPORT-DUMP-3 */
     session->version++;
     out->size = 0;
     for (uint32_t i = 0, at = FIXED_COUNT; i < dump->variable_count; i++, at += 2) {
@@ -192,6 +201,7 @@ static bool use_add(struct dump *dump) {
     struct file_load *load = dump->load;
     if (!load_add_setting(load, buffer_slice(&dump->splitter.text), setting_work, dump))
         return false;
+    dump->probe.size = 0;
     dump->is_in_system_database =
         slice_equal(buffer_slice(&load->session.database), SLICE_LITERAL("mysql"));
     if (dump->is_in_system_database)
@@ -249,7 +259,7 @@ static bool change_add(struct dump *dump) {
     if (splitter->head_size > 0 && rows_are_independent(code)) return rows_add(dump, code);
     if (splitter->is_cut || splitter->is_continuation)
         return infile_fail(&dump->load->input,
-                           "an INSERT of more than 2 MiB must be a plain list of rows");
+                           "an INSERT of this length must be a plain list of rows");
     return load_add_statement(dump->load, STEP_CHANGE, buffer_slice(&splitter->text));
 }
 
@@ -261,34 +271,110 @@ static bool only_switches_keys(struct slice code) {
            (code_contains(code, "DISABLE KEYS") || code_contains(code, "ENABLE KEYS"));
 }
 
+/* A missing delimiter must not hide a statement inside one that is left out. */
+static bool statement_omit(struct dump *dump, struct slice whole) {
+    struct slice rest = whole;
+    code_take(&rest);
+    for (size_t i = 0; i < ARRAY_COUNT(actions); i++)
+        if (actions[i].action != ACTION_OMIT && code_contains(rest, actions[i].words))
+            return dump_refuse(dump, whole);
+    return true;
+}
+
+/* Returns the code of the first table's name, given the code after a statement's first word. */
+static struct slice table_of(struct slice code) {
+    static const char *const words[] = {"LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE",
+                                        "INTO",         "FROM",          "TABLE",   "IF",
+                                        "NOT",          "EXISTS"};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) code_skip(&code, words[i]);
+    const uint8_t *start = NULL;
+    do {
+        const struct slice word = code_take(&code);
+        if (word.size == 0) return SLICE_EMPTY;
+        if (start == NULL) start = word.data;
+        while (code.size > 0 && code.data[0] == word.data[0]) code_take(&code); /* Quoted. */
+    } while (code_skip(&code, "."));
+    return slice_of(start, (size_t)(code.data - start));
+}
+
+static bool code_begins(struct slice code, const char *words) { return code_skip(&code, words); }
+
+static enum status probe_work(struct job *job, void *context) {
+    struct dump *dump = context;
+    dump->probe_result = 0;
+    enum status status = load_link_adopt(&dump->load->link, &dump->load->session);
+    if (status == STATUS_OK)
+        status = job_query_number(job, buffer_slice(&dump->probe), &dump->probe_result);
+    if (status != STATUS_OK) load_link_reset(&dump->load->link);
+    const uint32_t error = status == STATUS_ABORTED ? job->link.error_number : 0;
+    return error == ER_NO_SUCH_TABLE || error == ER_BAD_DB_ERROR ? STATUS_OK : status;
+}
+
+/* Updates load->vanished for a statement that an earlier run has loaded (IMPORT-DUMP-4). */
+static bool skipped_check(struct dump *dump, struct slice whole, struct slice table) {
+    struct file_load *load = dump->load;
+    struct buffer *vanished = &load->vanished, *query = &dump->name;
+    const bool has_rows = dump->splitter.head_size > 0;
+    if (!has_rows && !code_begins(whole, "CREATE TABLE")) {
+        const bool keeps_rows = code_begins(whole, "ALTER") && !code_contains(whole, "RENAME") &&
+                                !code_contains(whole, "PARTITION");
+        if (!keeps_rows && slice_equal(table, buffer_slice(vanished)))
+            vanished->size = dump->probe.size = 0;
+        return true;
+    }
+    buffer_replace(query, slice_of_text(has_rows ? "SELECT 1 FROM " : "SELECT COUNT(*) + 1 FROM "));
+    buffer_append(query, table);
+    buffer_append_text(query, has_rows ? " LIMIT 1" : " WHERE FALSE");
+    if (vanished->size > 0 || slice_equal(buffer_slice(query), buffer_slice(&dump->probe)))
+        return true;
+    buffer_replace(&dump->probe, buffer_slice(query));
+    if (job_run(&load->link.job, probe_work, dump) != STATUS_OK)
+        return infile_fail(&load->input, load->link.job.link.error);
+    if (dump->probe_result == 0) buffer_replace(vanished, table);
+    return true;
+}
+
+/* Adds a change or a definition. `code` is what follows the words of its action. */
+static bool write_add(struct dump *dump, enum action action, struct slice whole,
+                      struct slice code) {
+    const bool is_change = action == ACTION_CHANGE;
+    struct file_load *load = dump->load;
+    const struct slice table = table_of(code);
+    if (dump->is_in_system_database &&
+        (!code_contains(table, ".") || code_begins(table, "mysql")) &&
+        (is_change || code_begins(code, "TABLE") || code_contains(code, "VIEW") ||
+         code_contains(code, "PROCEDURE") || code_contains(code, "FUNCTION")))
+        return true;
+    if (load_is_skipping(load) && !skipped_check(dump, whole, text_of(dump, table))) return false;
+    if (is_change) return change_add(dump);
+    if (code_contains(whole, "GTID_PURGED =") && code_contains(code, ","))
+        return dump_refuse(dump, whole);
+    load->altered = code_begins(whole, "ALTER TABLE") ? text_of(dump, table) : SLICE_EMPTY;
+    return load_add_statement(load, STEP_DEFINITION, buffer_slice(&dump->splitter.text));
+}
+
 static bool statement_add(struct dump *dump) {
     const struct slice whole = slice_trim_end(buffer_slice(&dump->splitter.code));
     struct slice code = whole;
     size_t i = 0;
-    if (code.size == 0 || only_switches_keys(code)) return true;
+    if (code.size == 0 || only_switches_keys(code)) return statement_omit(dump, whole);
     while (i < ARRAY_COUNT(actions) && !code_skip(&code, actions[i].words)) i++;
     switch (i < ARRAY_COUNT(actions) ? actions[i].action : ACTION_REFUSE) {
     case ACTION_REFUSE: return dump_refuse(dump, whole);
-    case ACTION_OMIT: return true;
+    case ACTION_OMIT: return statement_omit(dump, whole);
     case ACTION_SET: return set_add(dump, code);
     case ACTION_USE: return use_add(dump);
-    case ACTION_CHANGE: return dump->is_in_system_database || change_add(dump);
+    case ACTION_CHANGE:
     case ACTION_DEFINE: break;
     }
-    if (code_contains(whole, "GTID_PURGED =") && code_contains(code, ","))
-        return dump_refuse(dump, whole);
-    if (dump->is_in_system_database &&
-        (code_skip(&code, "TABLE") || code_contains(code, "VIEW") ||
-         code_contains(code, "PROCEDURE") || code_contains(code, "FUNCTION")))
-        return true;
-    return load_add_statement(dump->load, STEP_DEFINITION, buffer_slice(&dump->splitter.text));
+    return write_add(dump, actions[i].action, whole, code);
 }
 
 bool dump_read(struct file_load *load) {
     struct dump *dump = arena_new(load->arena, struct dump);
     const struct buffer empty = buffer_of(load->arena);
     dump->load = load;
-    dump->name = empty;
+    dump->name = dump->probe = load->vanished = empty;
     dump->splitter = (struct splitter){.input = &load->input,
                                        .dialect = &dump->dialect,
                                        .delimiter = ";",
@@ -297,9 +383,10 @@ bool dump_read(struct file_load *load) {
     /* The server's default sql_mode decides the dialect until the dump sets its own. */
     buffer_append_text(&dump->splitter.text, "DO 0");
     if (!load_add_setting(load, SLICE_EMPTY, setting_work, dump)) return false;
-    for (;;) {
+    for (bool is_first = true;; is_first = false) {
         const bool has_statement = splitter_next(&dump->splitter);
         load->line = dump->splitter.line;
+        if (!has_statement && is_first) infile_fail(&load->input, "the dump has no statement");
         if (!has_statement) return load->input.error == NULL;
         if (!statement_add(dump)) return false;
     }

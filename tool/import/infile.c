@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zlib.h>
@@ -42,6 +43,12 @@ static bool raw_read(struct infile *input) {
     return size > 0;
 }
 
+/* The checksum follows the data, so wrong bytes may have been returned already. */
+static void damage_report(struct infile *input, const char *error) {
+    input->is_damaged = true;
+    infile_fail(input, error);
+}
+
 static size_t gzip_decode(struct infile *input, uint8_t *out, size_t room) {
     struct infile_decoder *decoder = input->decoder;
     z_stream *stream = &decoder->gzip;
@@ -53,7 +60,7 @@ static size_t gzip_decode(struct infile *input, uint8_t *out, size_t room) {
     decoder->raw_at = decoder->raw_size - stream->avail_in;
     decoder->is_inside_frame = result != Z_STREAM_END;
     if (result == Z_STREAM_END) result = inflateReset(stream); /* Another member may follow. */
-    if (result != Z_OK && result != Z_BUF_ERROR) infile_fail(input, "the gzip data is damaged");
+    if (result != Z_OK && result != Z_BUF_ERROR) damage_report(input, "the gzip data is damaged");
     return room - stream->avail_out;
 }
 
@@ -64,7 +71,7 @@ static size_t zstd_decode(struct infile *input, uint8_t *out, size_t room) {
     const size_t result = ZSTD_decompressStream(decoder->zstd, &to, &from);
     decoder->raw_at = from.pos;
     decoder->is_inside_frame = result != 0;
-    if (ZSTD_isError(result)) infile_fail(input, ZSTD_getErrorName(result));
+    if (ZSTD_isError(result)) damage_report(input, ZSTD_getErrorName(result));
     return to.pos;
 }
 
@@ -107,6 +114,18 @@ uint64_t infile_position(const struct infile *input) {
     return input->decoder->read_bytes - (input->decoder->raw_size - input->decoder->raw_at);
 }
 
+/* Decompresses the whole file to verify its checksums, and returns to its start. */
+static bool infile_verify(struct infile *input) {
+    struct infile_decoder *decoder = input->decoder;
+    printf("Checking the compressed data of %s\n", input->name);
+    while (infile_peek(input, 0) != INFILE_END) input->at = input->end;
+    if (lseek(decoder->descriptor, -(off_t)decoder->read_bytes, SEEK_CUR) < 0)
+        infile_fail(input, strerror(errno));
+    decoder->read_bytes = 0;
+    decoder->has_ended = false;
+    return input->error == NULL;
+}
+
 bool infile_open(struct infile *input, const char *path, struct arena *arena) {
     const bool is_standard = strcmp(path, "-") == 0;
     struct infile_decoder *decoder = arena_new(arena, struct infile_decoder);
@@ -132,6 +151,11 @@ bool infile_open(struct infile *input, const char *path, struct arena *arena) {
         decoder->codec = CODEC_ZSTD;
         decoder->zstd = ZSTD_createDStream();
         if (decoder->zstd == NULL) die_no_memory("zstd");
+    }
+    if (decoder->codec != CODEC_NONE && input->file_bytes > 0 && !infile_verify(input)) {
+        log_error("cannot read %s: %s", input->name, input->error);
+        infile_close(input);
+        return false;
     }
     infile_skip(input, "\xef\xbb\xbf"); /* The byte order mark of UTF-8. */
     return true;

@@ -1,4 +1,4 @@
-/* tool/import/infile.h: reads a file or a pipe once, and decompresses gzip and zstd on the way. */
+/* tool/import/infile.h: reads a file or a pipe, and decompresses gzip and zstd on the way. */
 #ifndef TOOL_IMPORT_INFILE_H
 #define TOOL_IMPORT_INFILE_H
 
@@ -11,11 +11,13 @@ struct infile {
     uint64_t file_bytes; /* The size of the file, or 0 for a pipe. */
     uint64_t line;       /* The line of the next byte, from 1. */
     const char *error;   /* The first failure to read or to parse the input, or NULL. */
+    bool is_damaged;     /* The bytes before the failure may be wrong too. */
     const uint8_t *at, *end;
     struct infile_decoder *decoder;
 };
 
-/* Opens a file, or standard input for "-". Returns false after printing a message. */
+/* Opens a file, or standard input for "-". It verifies compressed data unless that comes from a
+ * pipe. Returns false after printing a message. */
 bool infile_open(struct infile *input, const char *path, struct arena *arena);
 void infile_close(struct infile *input);
 /* Returns how many bytes of the file have been consumed, before decompression. */

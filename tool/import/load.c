@@ -152,6 +152,10 @@ static bool queue_flush(struct load_queue *queue, uint32_t pending_max) {
     return goes_on;
 }
 
+static bool queue_make_room(struct file_load *load) {
+    return queue_flush(load->queue, load->is_serial ? 0 : load->queue->step_count - 1);
+}
+
 static struct load_step *step_current(const struct load_queue *queue) {
     return &queue->steps[queue->added_count % queue->step_count];
 }
@@ -171,7 +175,7 @@ static struct load_step *step_start(struct file_load *load, enum step_kind kind,
     return step;
 }
 
-static bool load_is_skipping(const struct file_load *load) {
+bool load_is_skipping(const struct file_load *load) {
     return load->read.item_count < load->resumed.item_count;
 }
 
@@ -193,6 +197,12 @@ static bool item_skip(struct file_load *load, struct slice head, struct slice ro
     item_count(load, head, row);
     const bool is_last = !load_is_skipping(load);
     if (is_last && load->read.hash != load->resumed.hash) return load_refuse_other_file(load);
+    if (is_last && load->vanished.size > 0)
+        return infile_fail(
+            &load->input,
+            arena_printf(load->arena,
+                         "the table %s was dropped or emptied after an unfinished import",
+                         arena_text(load->arena, buffer_slice(&load->vanished))));
     if (!is_last && load->read.item_count % LOAD_ROWS_MAX != 0) return true;
     parallel_lock(queue->parallel);
     queue->position = queue->began_position = infile_position(&load->input);
@@ -212,7 +222,7 @@ bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
         slice_equal(head, slice_of(step->text.data, step->head_size))) {
         buffer_append_byte(&step->text, ',');
     } else {
-        if (!queue_flush(queue, queue->step_count - 1)) return false;
+        if (!queue_make_room(load)) return false;
         step = step_start(load, STEP_ROWS, head);
         queue->is_filling = true;
     }
@@ -243,7 +253,7 @@ bool load_add_statement(struct file_load *load, enum step_kind kind, struct slic
 
 bool load_add_setting(struct file_load *load, struct slice text, job_work *work, void *context) {
     struct job *job = &load->link.job;
-    if (!queue_flush(load->queue, load->queue->step_count - 1)) return false;
+    if (!queue_make_room(load)) return false;
     load->read.hash = hash_bytes_seeded(text, load->read.hash);
     return job_run(job, work, context) == STATUS_OK || infile_fail(&load->input, job->link.error);
 }
@@ -317,12 +327,17 @@ static bool load_conclude(struct file_load *load) {
         printf("Loaded %" PRIu64 " rows from %s.\n", row_count, load->input.name);
         return load_record_remove(load);
     }
-    if (queue->loaded_line > 0)
+    if (queue->loaded_line > 0 && load->input.is_damaged)
+        log_error("the %" PRIu64 " loaded rows may be damaged too. Run the command with an intact "
+                  "file, which resumes only if they are not.",
+                  queue->loaded.row_count);
+    else if (queue->loaded_line > 0)
         log_error("the first %" PRIu64 " rows are loaded, up to line %" PRIu64
                   ". Remove the cause, and run the command again to resume.",
                   queue->loaded.row_count, queue->loaded_line);
     else
-        log_error("this run has loaded nothing.");
+        log_error("this run has loaded nothing.%s",
+                  load->resumed.item_count > 0 ? " To start over, add --restart." : "");
     /* After a failed step the record stays, because the step's commit may be in doubt. */
     if (queue->loaded.item_count == 0 && !queue->has_failed) load_record_remove(load);
     return false;

@@ -71,6 +71,9 @@ struct file_load {
     uint64_t line;                  /* The line on which the current item begins. */
     struct load_mark read, resumed; /* The ends of the items so far, and of the earlier runs. */
     struct load_session session;
+    bool is_serial;            /* A step begins only after the one before it has committed. */
+    struct slice altered;      /* The table of the current statement if that is an ALTER TABLE. */
+    struct buffer vanished;    /* A table of the skipped prefix that is missing or empty now. */
     struct query_link control; /* Holds the lock against a second import. */
     struct load_link link;     /* The reader's connection. */
     struct load_queue *queue;
@@ -80,6 +83,8 @@ struct file_load {
 
 bool load_file(const char *path, const struct load_options *options,
                const struct sql_options *target);
+/* Returns whether an earlier run has loaded the next item. */
+bool load_is_skipping(const struct file_load *load);
 /* These add the next item. `head` is "INSERT .. VALUES", and `row` has its parentheses. */
 bool load_add_row(struct file_load *load, struct slice head, struct slice row);
 bool load_add_statement(struct file_load *load, enum step_kind kind, struct slice text);

@@ -3,7 +3,9 @@
  *   (IMPORT-STEP-1) A transaction first inserts its step into the table `steps`. A duplicate key
  *       there proves that an attempt with an unknown outcome has committed, as in RESTORE-2.
  *   (IMPORT-STEP-2) DDL cannot share a transaction with its record, so an intent is recorded before
- *       it. An error such as "table exists" counts as success only after an earlier intent.
+ *       it. An error such as "table exists" counts as success only after an earlier intent. An
+ *       ALTER TABLE may succeed twice, so its intent has a hash of the table's definition, and it
+ *       is repeated only if that is unchanged.
  *   (IMPORT-STEP-3) A warning fails a transaction, because a dump turns the strict mode off.
  *
  * The record is in the binlog, because it shares transactions with rows that are.
@@ -79,11 +81,11 @@ bool load_record_open(struct file_load *load) {
     }
     if ((options->restarts && !load_record_remove(load)) ||
         !query_execute(link, "CREATE DATABASE IF NOT EXISTS %s", load->record) ||
-        !query_execute(
-            link,
-            "CREATE TABLE IF NOT EXISTS %s.steps (is_done BOOL, item BIGINT, "
-            "items BIGINT, hash BIGINT UNSIGNED, row_total BIGINT, PRIMARY KEY (is_done, item))",
-            load->record) ||
+        !query_execute(link,
+                       "CREATE TABLE IF NOT EXISTS %s.steps (is_done BOOL, item BIGINT, "
+                       "items BIGINT, hash BIGINT UNSIGNED, row_total BIGINT, definition BIGINT "
+                       "UNSIGNED, PRIMARY KEY (is_done, item))",
+                       load->record) ||
         !query_fetch(link, &last,
                      "SELECT items, hash, row_total FROM %s.steps WHERE is_done = 1 "
                      "ORDER BY item DESC LIMIT 1",
@@ -101,16 +103,17 @@ static const char *record_clauses(struct load_link *link, enum record_kind kind)
                         link->load->record, (int)kind, link->step->from.item_count);
 }
 
-static enum status record_insert(struct load_link *link, enum record_kind kind, bool *existed_out) {
+static enum status record_insert(struct load_link *link, enum record_kind kind, uint64_t definition,
+                                 bool *existed_out) {
     const struct load_step *step = link->step;
     struct job *job = &link->job;
     uint64_t hash;
-    enum status status =
-        link_run(link, arena_printf(&job->arena,
-                                    "INSERT INTO %s.steps VALUES (%d, %" PRIu64 ", %" PRIu64
-                                    ", %" PRIu64 ", %" PRIu64 ")",
-                                    link->load->record, (int)kind, step->from.item_count,
-                                    step->to.item_count, step->to.hash, step->to.row_count));
+    enum status status = link_run(
+        link, arena_printf(&job->arena,
+                           "INSERT INTO %s.steps VALUES (%d, %" PRIu64 ", %" PRIu64 ", %" PRIu64
+                           ", %" PRIu64 ", %" PRIu64 ")",
+                           link->load->record, (int)kind, step->from.item_count,
+                           step->to.item_count, step->to.hash, step->to.row_count, definition));
     *existed_out = status == STATUS_ABORTED && job->link.error_number == ER_DUP_ENTRY;
     if (!*existed_out) return status;
     const char *query =
@@ -188,7 +191,7 @@ enum status load_step_begin(struct load_link *link) {
     bool is_done = false;
     enum status status = load_link_adopt(link, &step->session);
     if (status == STATUS_OK) status = link_run(link, "BEGIN");
-    if (status == STATUS_OK) status = record_insert(link, RECORD_DONE, &is_done);
+    if (status == STATUS_OK) status = record_insert(link, RECORD_DONE, 0, &is_done);
     if (status != STATUS_OK || is_done) return status; /* IMPORT-STEP-1 */
     link->duplicate_count = 0;
     return link->goes_by_row && step->kind == STEP_ROWS
@@ -220,17 +223,70 @@ static bool error_is_of_repetition(uint32_t number) {
     return false;
 }
 
+/* Waits for an ALTER TABLE that the server still runs for a lost connection. */
+static enum status alter_lock(struct load_link *link) {
+    uint64_t is_locked;
+    const char *query =
+        arena_printf(&link->job.arena, "SELECT GET_LOCK('%s_alter', 60)", link->load->record);
+    const enum status status = job_query_number(&link->job, slice_of_text(query), &is_locked);
+    if (status != STATUS_OK || is_locked) return status;
+    return link_refuse(link, "an earlier attempt of this statement is still running");
+}
+
+/* Leaves *hash_out as it is if the table does not exist. */
+static enum status alter_hash_table(struct load_link *link, uint64_t *hash_out) {
+    enum { NAME, TEXT, FIELD_COUNT };
+    static const char counter[] = " AUTO_INCREMENT="; /* A failover may raise it. */
+    struct arena *arena = &link->job.arena;
+    struct sql_link *sql = &link->job.link;
+    struct slice fields[FIELD_COUNT];
+    const char *query =
+        arena_printf(arena, "SHOW CREATE TABLE %s", arena_text(arena, link->load->altered));
+    enum status status = sql_link_query(sql, slice_of_text(query));
+    if (status == STATUS_ABORTED && sql->error_number == ER_NO_SUCH_TABLE) return STATUS_OK;
+    if (status == STATUS_OK) status = sql_link_next(sql, fields, FIELD_COUNT);
+    if (status != STATUS_OK) return status;
+    char *text = arena_text(arena, fields[TEXT]);
+    for (char *at = text; (at = strstr(at, counter)) != NULL;) {
+        const char *rest = at + strlen(counter);
+        rest += strspn(rest, "0123456789");
+        memmove(at, rest, strlen(rest) + 1);
+    }
+    *hash_out = hash_bytes(slice_of_text(text));
+    return sql_link_finish(sql);
+}
+
+static enum status intent_record(struct load_link *link, bool *is_repeated_out,
+                                 bool *is_applied_out) {
+    const bool is_alter = link->load->altered.size > 0;
+    uint64_t before, now = 0;
+    enum status status = is_alter ? alter_lock(link) : STATUS_OK;
+    if (status == STATUS_OK && is_alter) status = alter_hash_table(link, &now);
+    if (status == STATUS_OK) status = record_insert(link, RECORD_INTENT, now, is_repeated_out);
+    if (status != STATUS_OK || !*is_repeated_out) return status;
+    const char *query =
+        arena_printf(&link->job.arena, "SELECT definition %s", record_clauses(link, RECORD_INTENT));
+    status = job_query_number(&link->job, slice_of_text(query), &before);
+    *is_applied_out = before != now;
+    return status;
+}
+
 /* IMPORT-STEP-2 */
 static enum status definition_run(struct load_link *link) {
     const struct sql_link *sql = &link->job.link;
-    bool is_repeated = false;
+    bool is_repeated = false, is_applied = false;
     enum status status = load_link_adopt(link, &link->step->session);
-    if (status == STATUS_OK) status = record_insert(link, RECORD_INTENT, &is_repeated);
+    if (status == STATUS_OK) status = intent_record(link, &is_repeated, &is_applied);
     if (status != STATUS_OK) return status;
-    status = statement_run(link, buffer_slice(&link->step->text));
+    if (is_applied)
+        printf("  note: %s:%" PRIu64
+               ": the table has changed, so the interrupted ALTER is not repeated\n",
+               link->load->input.name, link->line);
+    else
+        status = statement_run(link, buffer_slice(&link->step->text));
     if (job_failure_may_pass(sql, status)) return status;
     if (status == STATUS_OK || (is_repeated && error_is_of_repetition(sql->error_number)))
-        return record_insert(link, RECORD_DONE, &is_repeated);
+        return record_insert(link, RECORD_DONE, 0, &is_repeated);
     /* A statement that succeeds leaves the link's error as it is. */
     status = link_run(
         link, arena_printf(&link->job.arena, "DELETE %s", record_clauses(link, RECORD_INTENT)));

@@ -4,6 +4,9 @@
 #include "base/limits.h"
 
 #define PIECE_BYTES (2 * MIB)
+/* Only its end shows whether an INSERT has ON DUPLICATE KEY UPDATE, which mysqldump never writes.
+ * In other files, a statement stays whole up to the default of max_allowed_packet. */
+#define WHOLE_BYTES_MAX (64 * MIB)
 /* The server skips a versioned comment from this version on (LEXER-3). */
 enum { VERSION_SKIPPED_MIN = 80404, VERSION_DIGITS_MIN = 5, VERSION_DIGITS_MAX = 6 };
 
@@ -90,11 +93,19 @@ static void quoted_move(struct splitter *splitter, int quote) {
     } while (byte_move(splitter, quote) && byte != quote);
 }
 
+static void trailer_check(struct splitter *splitter) {
+    if (splitter->awaits_trailer)
+        infile_fail(splitter->input,
+                    "the dump is truncated: it lacks the line \"-- Dump completed\"");
+}
+
 static void line_comment_move(struct splitter *splitter) {
     struct infile *input = splitter->input;
     if (splitter->text.size == 0) {
-        if (infile_skip(input, "-- MySQL dump ") || infile_skip(input, "-- MariaDB dump "))
+        if (infile_skip(input, "-- MySQL dump ") || infile_skip(input, "-- MariaDB dump ")) {
+            trailer_check(splitter);
             splitter->awaits_trailer = true;
+        }
         if (infile_skip(input, "-- Dump completed")) splitter->awaits_trailer = false;
     }
     while (infile_peek(input, 0) != '\n' && infile_peek(input, 0) != INFILE_END)
@@ -175,15 +186,16 @@ bool splitter_next(struct splitter *splitter) {
         const int byte = infile_peek(input, 0);
         if (splitter->text.size == 0) {
             splitter->line = input->line;
-            if (byte == INFILE_END && splitter->awaits_trailer)
-                infile_fail(input,
-                            "the dump is truncated: it lacks the line \"-- Dump completed\"");
-            if (byte == INFILE_END) return false;
+            if (byte == INFILE_END) {
+                trailer_check(splitter);
+                return false;
+            }
             if (delimiter_read(splitter)) continue;
         }
         if (byte == (uint8_t)splitter->delimiter[0] && infile_skip(input, splitter->delimiter))
             break;
-        if (byte == ',' && depth == 0 && may_cut && splitter->text.size >= PIECE_BYTES) {
+        if (byte == ',' && depth == 0 && may_cut &&
+            splitter->text.size >= (splitter->awaits_trailer ? PIECE_BYTES : WHOLE_BYTES_MAX)) {
             may_cut = head_size_of(splitter) > 0;
             splitter->is_cut = may_cut && infile_skip(input, ",");
             if (splitter->is_cut) break;

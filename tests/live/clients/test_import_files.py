@@ -48,6 +48,7 @@ def zstd_frame(data):
     return b"\x28\xb5\x2f\xfd\x20" + bytes([len(data)]) + (len(data) << 3 | 1).to_bytes(3, "little") + data
 
 
+@pytest.mark.slow
 def test_a_dump_brings_back_rows_and_stored_programs(cluster, sql):
     server = Server(cluster.port)
     with open(os.path.join(PROGRAMS, "shop.sql"), encoding="utf-8") as file:
@@ -69,29 +70,85 @@ def test_the_session_decides_how_strings_are_read(cluster, sql):
     assert sql("SELECT s FROM t ORDER BY i") == ["é;", "表", "\\\\", "),("]
 
 
+@pytest.mark.slow
 def test_a_long_insert_is_split_and_its_warning_has_a_line(cluster, sql):
     rows = ",\n".join(f"({i}, '{'x' * (1001 if i == 2500 else 1000)}')" for i in range(2, 2600))
-    dump = f"SET sql_mode = ''; CREATE TABLE t (i INT, s VARCHAR(1000)); INSERT INTO t VALUES\n{rows};"
+    dump = f"-- MySQL dump \nSET sql_mode = ''; CREATE TABLE t (i INT, s VARCHAR(1000)); INSERT INTO t VALUES {rows};\n-- Dump completed"
     said = load(cluster, dump, status=1)
     assert "input:2500: " in said and f"first {sql('SELECT COUNT(*) FROM t')[0]} rows" in said
     assert "warning: standard input:2500: " in load(cluster, dump, "--allow-warnings")
     assert sql("SELECT COUNT(*), COUNT(DISTINCT i) FROM t") == ["2598", "2598"]
 
 
+@pytest.mark.slow
 def test_the_last_replace_wins(cluster, sql):
-    load(cluster, "CREATE TABLE t (i INT PRIMARY KEY, v INT);" + "".join(f"REPLACE t VALUES ({i % 2000}, {i});" for i in range(4100)))
+    load(cluster, "SET sql_mode = NO_AUTO_VALUE_ON_ZERO; CREATE TABLE t (i INT PRIMARY KEY, v INT);"
+         + "".join(f"REPLACE t VALUES ({i % 2000}, {i});" for i in range(4100)))
     assert sql("SELECT MIN(v), MAX(v) FROM t") == ["2100", "4099"]
 
 
+@pytest.mark.slow
+def test_a_long_upsert_stays_whole(cluster, sql):
+    load(cluster, f"""CREATE TABLE t (i INT PRIMARY KEY, v INT);
+        INSERT t VALUES (1, 1), (1, 2) /* {'x' * (2 << 20)} */, (1, 4) ON DUPLICATE KEY UPDATE v = v + VALUES(v);""")
+    assert sql("SELECT v FROM t") == ["7"]
+
+
+@pytest.mark.slow
+def test_a_script_runs_its_triggers_in_order(cluster, sql):
+    load(cluster, """CREATE TABLE t (i INT, n INT); CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.n = (SELECT COUNT(*) FROM t);
+        USE mysql;""" + "".join(f"INSERT d.t (i){' ' * i} VALUES ({i});" for i in range(8)))
+    assert sql("SELECT SUM(i = n) FROM t") == ["8"]
+
+
+@pytest.mark.slow
+def test_a_dump_does_not_resume_without_its_loaded_tables(cluster, sql):
+    dump = "CREATE TABLE u (i INT); DROP TABLE u; CREATE TABLE d.`a b`(i INT); INSERT INTO`a b`VALUES (1);"
+    load(cluster, dump + "wrong;", status=1)
+    for removal in ("DELETE FROM `a b`", "DROP TABLE `a b`"):
+        sql(removal)
+        assert "`a b` was dropped or emptied" in load(cluster, dump, status=1)
+
+
+@pytest.mark.slow
+def test_an_alter_with_an_unknown_outcome_is_applied_once(cluster, sql):
+    sql("CREATE TABLE t (i INT)")
+    dump = "ALTER TABLE t ADD INDEX (i); wrong;"
+    load(cluster, dump, status=1)
+    record, = sql("SHOW DATABASES LIKE 'tessera_import%'")
+    for undo in ("", "DROP INDEX i ON t"):
+        sql(f"DELETE FROM {record}.steps WHERE is_done; {undo}")
+        assert '"wrong"' in load(cluster, dump, status=1)
+        assert sql("SHOW CREATE TABLE t").count("KEY") == 1
+
+
+@pytest.mark.slow
+def test_damaged_files_load_nothing(cluster, sql, tmp_path):
+    sql("CREATE TABLE t (s TEXT)")
+    packed = gzip.compress((b"x" * 999 + b"\n") * 200, 0)
+    for data, status in ((packed.replace(b"xxxxx", b"xxyxx", 1), 1), (packed, 0), (zstd_frame(b"z"), 0)):
+        (tmp_path / "rows").write_bytes(data)
+        with open(tmp_path / "rows", "rb") as file:
+            assert subprocess.call(command(cluster, "--table", "t"), stdin=file, timeout=120) == status
+    assert "truncated" in load(cluster, "abc", "--table", "t", "--format", "outfile", status=1)
+    assert "carriage return" in load(cluster, "a\rb\r", "--table", "t", status=1)
+    assert "no statement" in load(cluster, "", status=1)
+    assert "truncated" in load(cluster, "-- MySQL dump \n-- MySQL dump \nCOMMIT;\n-- Dump completed", status=1)
+    assert sql("SELECT COUNT(*) FROM t") == ["201"]
+
+
+@pytest.mark.slow
 def test_failed_ddl_fails_again(cluster, sql):
     sql("CREATE TABLE t (i INT)")
     for _ in range(2):
         assert "(1050)" in load(cluster, "CREATE TABLE t (i INT);", status=1)
 
 
+@pytest.mark.slow
 def test_a_dump_cannot_reach_the_host_or_rely_on_one_connection(cluster, sql):
     for text in ("\\! id", "system id", "source /etc/passwd", "/*!50000 LOAD DATA LOCAL INFILE '/etc/passwd' INTO TABLE t */",
-                 "SET @a = 1, GLOBAL local_infile = 1", "ROLLBACK", "INSERT INTO t VALUES (LAST_INSERT_ID())"):
+                 "SET @a = 1, GLOBAL local_infile = 1", "ROLLBACK", "COMMIT INSERT t VALUES (1)",
+                 "INSERT INTO t VALUES (LAST_INSERT_ID())"):
         assert "input:2: an import does not run" in load(cluster, f"\n{text};", status=1)
 
 
@@ -113,6 +170,7 @@ def test_formats_and_compression(cluster, sql):
         assert "truncated" in load(cluster, packed, "--table", "t", status=1)
 
 
+@pytest.mark.slow
 def test_no_field_is_changed_silently(cluster, sql):
     sql("CREATE TABLE t (i INT NOT NULL, s VARCHAR(2), d DECIMAL(3, 1))")
     for row in (b"1.5,a,1", b"15e-1,a,1", b",a,1", b"\\N,a,1", b"1,abc,1", b"1,\xff,1", b"1,a,1.25", b"1,a", b"1,a,1,1", b'1,"a', b'1,"a"b,1'):
@@ -128,6 +186,7 @@ def test_a_repaired_file_resumes_and_another_is_refused(cluster, sql):
     assert "Loaded 5000 rows" in load(cluster, numbers(0, 5000), "--table", "t")
 
 
+@pytest.mark.slow
 def test_crashes_neither_lose_nor_double_rows(cluster, sql):
     sql("CREATE TABLE t (i INT)")
     storage = next(node for node in cluster.nodes() if node.startswith("stor"))
