@@ -4,10 +4,13 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -28,7 +31,19 @@ const char *master_key_path(const char *source) {
     return strncmp(source, PROGRAM_PREFIX, size) == 0 ? source + size : source;
 }
 
-/* The static functions return NULL, or the cause of their failure. */
+/* A key may have been written just now, and a power failure must not keep only what it encrypts.
+ * Errors are ignored, because the file systems of secret managers often cannot sync. */
+static void key_file_sync(int fd, const char *path) {
+    char folder[PATH_MAX];
+    (void)fsync(fd);
+    if (realpath(path, folder) == NULL) return;
+    const int folder_fd = open(dirname(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder_fd < 0) return;
+    (void)fsync(folder_fd);
+    close(folder_fd);
+}
+
+/* The functions text_* return NULL, or the cause of their failure. */
 
 static const char *text_read(struct key_text *text, int fd) {
     while (text->size < sizeof text->bytes) {
@@ -51,6 +66,7 @@ static const char *text_from_file(struct key_text *text, const char *path) {
                         : (facts.st_mode & (S_IROTH | S_IWOTH)) != 0
                             ? "all users have access to it, so it needs `chmod o-rw`"
                             : text_read(text, fd);
+    if (cause == NULL) key_file_sync(fd, path);
     close(fd);
     return cause;
 }

@@ -172,9 +172,10 @@ bool directory_key_install(const char *directory, const struct master_keys *mast
     return has_key;
 }
 
-bool directory_key_rewrap(const char *directory, const struct master_keys *masters) {
+bool directory_key_rewrap(const char *directory, const struct master_keys *masters,
+                          bool *has_changed_io) {
     char path[PATH_MAX];
-    uint8_t key[WRAPPED_BYTES];
+    uint8_t key[WRAPPED_BYTES], before[WRAPPED_BYTES];
     int lock_fd;
     /* Two rotations at once could rename each other's unfinished file. */
     enum status status =
@@ -183,7 +184,11 @@ bool directory_key_rewrap(const char *directory, const struct master_keys *maste
         log_error("cannot lock %s: %s", path, file_status_text(status));
         return false;
     }
-    const bool is_done = key_load(directory, masters, key) && key_store(directory, masters, key);
+    const bool is_done = record_read(directory, KEY_FILE, before, sizeof before) &&
+                         key_load(directory, masters, key) && key_store(directory, masters, key);
+    if (is_done &&
+        !wrap_run(masters->keys[0], DIRECTION_UNWRAP, slice_of(before, sizeof before), key))
+        *has_changed_io = true;
     explicit_bzero(key, sizeof key);
     file_unlock(lock_fd);
     return is_done;

@@ -14,8 +14,10 @@ bool directory_key_exists(const char *directory);
 bool directory_key_check(const char *directory, const struct master_keys *masters);
 /* Passes the directory's key to io/data_file.h. A directory without data first gets a key. */
 bool directory_key_install(const char *directory, const struct master_keys *masters);
-/* Wraps the key with the current master key, atomically. The daemon may be running. */
-bool directory_key_rewrap(const char *directory, const struct master_keys *masters);
+/* Wraps the key with the current master key, atomically. The daemon may be running. Sets
+ * *has_changed_io if the key had another one. */
+bool directory_key_rewrap(const char *directory, const struct master_keys *masters,
+                          bool *has_changed_io);
 /* Copies the key, if there is one, to a directory into which data files have moved. */
 bool directory_key_copy(const char *from, const char *to);
 

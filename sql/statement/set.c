@@ -112,7 +112,7 @@ static enum status compute_system(struct session *session, const struct ast_sett
                                  ER_INSIDE_TRANSACTION_PREVENTS_SWITCH_SQL_LOG_BIN);
     if (setting->value != NULL)
         status = query_eval(session, setting->value, &out->value);
-    else if (scope_is_global(setting->scope))
+    else if (scope_is_global(setting->scope) && out->variable != VARIABLE_default_table_encryption)
         out->value = variable_default(out->variable);
     else
         out->value = settings_global(session->server, out->variable);

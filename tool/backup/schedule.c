@@ -235,6 +235,11 @@ static int schedule_set(struct schedule_call *own) {
         log_error("--upload-every must be at most 1h");
         return 1;
     }
+    if (schedule->key_file != NULL && deployment_master_key(deployment) != NULL) {
+        log_error("the schedule would copy the key file into the data directory, so a stolen disk "
+                  "would open the backups. Omit --key-file, and the master key encrypts them.");
+        return 1;
+    }
     if (!store_try(own, STORE_MAY_BE_NEW, &access) || !account_try(own) ||
         !archiver_end(deployment) || !schedule_write(own, &access))
         return 1;
@@ -264,6 +269,13 @@ static int schedule_remove(const struct deployment *deployment) {
     return 0;
 }
 
+static bool host_is_up(const struct deployment *deployment) {
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
+        if (deployment_node_pid(deployment, &nodes[i]) != 0) return true;
+    return deployment_node_pid(deployment, &DEPLOYMENT_ARCHIVER) != 0;
+}
+
 bool schedule_rotate_key(const struct deployment *deployment) {
     struct schedule_call own = {.call.deployment = *deployment};
     struct archive_access access;
@@ -271,9 +283,10 @@ bool schedule_rotate_key(const struct deployment *deployment) {
     bool is_done = true;
     heap_open(&heap);
     arena_open(&own.arena, &heap.source, 0);
-    if (schedule_read(deployment, &own.arena, &own.schedule) && own.schedule.key_file == NULL) {
-        /* A running archiver would go on writing with the old key. */
-        if (deployment_node_pid(deployment, &DEPLOYMENT_ARCHIVER) != 0)
+    if (schedule_read(deployment, &own.arena, &own.schedule)) {
+        /* A running archiver would go on writing with the old key. An interrupted rotation may
+         * have left it stopped. */
+        if (host_is_up(deployment))
             is_done = archiver_end(deployment) && start_archiver(deployment);
         schedule_set_environment(&own.schedule);
         is_done = is_done && store_try(&own, STORE_MUST_EXIST, &access);

@@ -32,7 +32,7 @@ static bool source_store(struct deployment *deployment, const char *source) {
 
 static bool source_check_place(const char *source, const char *directory) {
     char key[PATH_MAX], data[PATH_MAX];
-    if (realpath(source, key) == NULL || realpath(directory, data) == NULL ||
+    if (realpath(master_key_path(source), key) == NULL || realpath(directory, data) == NULL ||
         strncmp(key, data, strlen(data)) != 0 || key[strlen(data)] != '/')
         return true;
     log_error("the master key %s lies in the data directory, so every copy of the data would "

@@ -20,6 +20,7 @@
 #include "row/json/json_build.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
+#include "tool/host/up.h"
 #include "tool/link/admin_request.h"
 #include "tool/link/restart_lease.h"
 #include "tool/members/stop_wait.h"
@@ -170,9 +171,11 @@ static bool rolling_restart_node(struct rolling *rolling, const struct json *nod
     printf("  restarting %s%s%s (%u of %u)\n", name, host[0] == '\0' ? "" : " on ", host,
            ++rolling->begun_count, rolling->chosen_count);
     fflush(stdout);
+    bool is_local = deployment_find(rolling->deployment, name, &local);
+    /* If the master key is lost, the running daemons are the last way to the data. */
+    if (is_local && !up_key_check(rolling->deployment)) return false;
     if (!rolling_prepare(rolling, node, name, incarnation)) return false;
     if (!restart_lease_confirm(&rolling->lease)) return false;
-    bool is_local = deployment_find(rolling->deployment, name, &local);
     bool has_begun = is_local ? rolling_restart_local(rolling, &local)
                               : rolling_restart_remote(rolling, name, incarnation);
     if (!has_begun || !rolling_await(rolling, node, incarnation)) return false;

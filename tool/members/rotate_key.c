@@ -16,14 +16,14 @@
 static const char usage[] =
     "tessera rotate-key [options]\n"
     "\n"
-    "Wraps the keys of this host's directories and of its scheduled backups with a new master "
-    "key,\n"
-    "while the cluster serves. First put the new key on a line above the old one. If the command\n"
-    "is interrupted, run it again.";
+    "Wraps the keys of this host's directories and of its scheduled backups with a new master\n"
+    "key, while the cluster serves. First put the new key on a line above the old one. If the\n"
+    "command is interrupted, run it again.";
 
 /* Covers all subdirectories, and as "." the directory of a daemon that was started by hand. */
 static bool directories_rewrap(const char *directory, const struct master_keys *masters) {
     uint32_t count = 0, done_count = 0;
+    bool has_changed = false;
     DIR *entries = opendir(directory);
     if (entries == NULL) die_errno("cannot list %s", directory);
     for (struct dirent *entry; (entry = readdir(entries)) != NULL;) {
@@ -31,7 +31,7 @@ static bool directories_rewrap(const char *directory, const struct master_keys *
         snprintf(path, sizeof path, "%s/%s", directory, entry->d_name);
         if (strcmp(entry->d_name, "..") == 0 || !directory_key_exists(path)) continue;
         count++;
-        done_count += directory_key_rewrap(path, masters);
+        done_count += directory_key_rewrap(path, masters, &has_changed);
     }
     closedir(entries);
     if (count == 0)
@@ -39,15 +39,17 @@ static bool directories_rewrap(const char *directory, const struct master_keys *
     else
         printf("%u of %u directories now need only the first key in %s\n", done_count, count,
                masters->source);
-    return count > 0 && done_count == count;
+    if (count == 0 || done_count < count) return false;
+    if (!has_changed)
+        printf("note: they already had that key, so do not remove it. A new key belongs on a line "
+               "above it.\n");
+    return true;
 }
 
 static bool rotate(const char *directory, const char *source) {
     struct master_keys masters;
     if (!directory_key_read_masters(source, &masters)) return false;
     const bool is_done = directories_rewrap(directory, &masters);
-    if (is_done && masters.count == 1)
-        printf("note: that is the only key. To change it, put a new one on a line above it.\n");
     master_keys_wipe(&masters);
     return is_done;
 }

@@ -16,6 +16,7 @@
 #include "server/process/directory_key.h"
 #include "server/process/directory_level.h"
 #include "tool/host/console_node.h"
+#include "tool/host/up.h"
 #include "tool/members/scale.h"
 
 struct split {
@@ -77,6 +78,7 @@ static bool files_move(const struct deployment *deployment) {
 bool scale_split_embedded(struct scale *scale) {
     struct deployment split = scale->call.deployment;
     if (split.is_embedded) {
+        if (!up_key_check(&split)) return false;
         printf(
             "restarting the embedded server as separate daemons, which closes its connections\n");
         if (!tool_end_all(&split)) {

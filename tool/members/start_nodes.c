@@ -11,6 +11,7 @@
 #include "server/process/secret.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
+#include "tool/host/up.h"
 #include "tool/link/root_password.h"
 #include "tool/members/rolling.h"
 #include "tool/members/stop_wait.h"
@@ -136,6 +137,7 @@ int tool_restart(int argument_count, char **arguments) {
             "Stops one daemon, or all of them, starts them again, and waits until they serve.\n"
             "Without NODE or --rolling, the cluster is down until the rows are recovered."};
     if (!start_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!up_key_check(&call.deployment)) return 1;
     deployment_path(&call.deployment, NULL, "secret", secret_path);
     if (!file_exists(secret_path)) {
         /* Daemons that start side by side would each generate a secret of their own. */
@@ -204,7 +206,7 @@ int tool_reset_root(int argument_count, char **arguments) {
         .own = {tool_safe_mode_setting(&is_safe_mode)}};
     struct deployment_node node;
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!deployment_check_for_start(&call.deployment)) return 1;
+    if (!deployment_check_for_start(&call.deployment) || !up_key_check(&call.deployment)) return 1;
     if (!deployment_find_role(&call.deployment, ROLE_SQL, &node)) {
         log_error("a witness runs no SQL daemon. Run this command on another host.");
         return 1;

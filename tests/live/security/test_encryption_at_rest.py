@@ -146,6 +146,29 @@ def test_a_missing_or_wrong_key_changes_nothing(key):
         assert cluster.has_all_rows() and not cluster.path("store1/discarded").exists()
 
 
+def test_mistakes_around_a_rotation_are_caught(key):
+    with Cluster(*EMBEDDED, "--master-key", str(key)) as cluster:
+        store = Path(cluster.directory, "store")
+        cluster.mysql("SET GLOBAL default_table_encryption = DEFAULT")
+        assert "stolen disk" in cluster.tool("backup", "schedule", str(store), "--key-file", str(key), check=False)
+        cluster.tool("backup", str(store))
+        key.write_text(NEW)
+        for command in (["restart"], ["scale", "--storage", "2"]):
+            assert "no master key in" in cluster.tool(*command, check=False)
+        cluster.tool("backup", f"{store}-rescue", "--key-file", str(key))
+        key.write_text(f"{OLD}\n{NEW}\n")
+        assert "do not remove it" in cluster.tool("rotate-key")
+        key.write_text(f"{NEW}\n{OLD}\n")
+        assert "do not remove it" not in cluster.tool("rotate-key")
+        first, = store.glob("*/*/manifest")
+        cluster.tool("backup", str(store))
+        key.write_text(NEW)
+        verify = (TESSERA, "backup", "verify", str(store), "--backup", first.parent.name, "--master-key", str(key))
+        succeeds(*verify)
+        next(store.glob("keys-*")).write_bytes(b"damaged")
+        fails(*verify, saying="cannot read the earlier keys")
+
+
 def test_a_host_joins_only_with_a_key(key):
     with Directories("--master-key", str(key), "--address", "127.0.0.1", "--cluster-port", str(free_port())) as cluster:
         words = cluster.tool("invite").splitlines()[0].replace("ADDRESS", "127.0.0.1").split()

@@ -67,8 +67,16 @@ static enum status ring_load(struct archive *archive, struct ring_name name) {
 
 enum status key_ring_refresh(struct archive *archive) {
     enum status status = key_ring_read_source(archive);
-    for (uint32_t i = 0, count = archive->key_count; status == STATUS_OK && i < count; i++)
-        status = ring_load(archive, name_of(archive->keys[i]));
+    for (uint32_t i = 0, count = archive->key_count; status == STATUS_OK && i < count; i++) {
+        const struct ring_name name = name_of(archive->keys[i]);
+        status = ring_load(archive, name);
+        /* The caller would take the object that it reads for damaged, although that is intact. */
+        if (status == STATUS_CORRUPT || status == STATUS_UNSUPPORTED)
+            return archive_fail(archive, STATUS_DENIED,
+                                "cannot read the earlier keys in %s/%s. Restore that object. Or "
+                                "delete it, and add the earlier master keys as further lines.",
+                                archive->location, name.text);
+    }
     return status;
 }
 
