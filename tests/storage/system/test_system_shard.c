@@ -153,7 +153,7 @@ Test(system_shard, a_write_only_workload_leaves_no_old_versions) {
     world_close(world);
 }
 
-Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
+Test(system_shard, a_snapshot_keeps_its_rows_when_memory_is_short) {
     struct shard_world *world = world_open(1, 1);
     world_create_table(world);
     struct world_write write = {.shard = 1, .kind = WRITE_PUT, .mode = COMMIT_AFTER};
@@ -166,7 +166,6 @@ Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     live(world, world_snapshot(world) + 1, snapshot);
     struct shard *shard = world_shard(world, 0, 1);
-    /* the snapshot is kept while memory suffices */
     cr_assert_eq(world_read(world, 1, 1, snapshot), 0);
     cr_assert_geq(inspect_garbage_of(shard->fragments).version_count, 5000);
     uint32_t cell;
@@ -177,8 +176,8 @@ Test(system_shard, the_oldest_snapshot_ends_when_memory_is_short) {
     for (write.id = 1; write.id <= 2; write.id++)
         cr_assert_eq(world_write(world, &write), STATUS_OK);
     live(world, world_snapshot(world) + 1, snapshot);
-    cr_assert_eq(world_read(world, 1, 9, snapshot), WORLD_REFUSED);
-    cr_assert_eq(inspect_garbage_of(shard->fragments).version_count, 0);
+    cr_assert_lt(inspect_garbage_of(shard->fragments).version_count, 5000, "rows were evicted");
+    for (uint32_t id = 1; id <= 5000; id += 97) cr_assert_eq(world_read(world, 1, id, snapshot), 0);
     cr_assert_eq(world_read(world, 1, 9, 0), 1);
     world_close(world);
 }
