@@ -193,8 +193,12 @@ def test_long_rows_are_copied_until_the_table_is_too_large(sessions):
     assert becomes_local(bob, "other") and run(bob, total) == ((4000000,),)
     run(ann, "INSERT INTO other SELECT id, REPEAT('x', 2000000) FROM countries WHERE id BETWEEN 2 AND 34")
     run(bob, "ANALYZE TABLE other")
-    assert run(bob, "SELECT COUNT(*) FROM other") == ((35,),)
-    assert shards_of(bob, total) == "1 (too large for a local copy)"
+
+    def is_too_large():
+        assert run(bob, "SELECT COUNT(*) FROM other") == ((35,),)
+        return shards_of(bob, total) == "1 (too large for a local copy)"
+
+    assert wait_until(is_too_large)  # The old copy stays, unused, until the large commit has passed the write buffer.
     assert requests(bob, "SELECT id FROM other WHERE id = 1") == 1
     run(ann, "DROP TABLE other")
 
