@@ -90,7 +90,8 @@ enum lsm_pressure lsm_pressure(const struct lsm *lsm) {
 }
 
 static uint8_t percent_between(uint64_t value, uint64_t low, uint64_t high) {
-    return value <= low ? 0 : (uint8_t)((MIN(value, high) - low) * 100 / (high - low));
+    if (value <= low) return 0;
+    return (uint8_t)((MIN(value, high) - low) * 100 / (high - low));
 }
 
 uint8_t lsm_backlog_percent(const struct lsm *lsm) {
