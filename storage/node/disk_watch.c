@@ -89,7 +89,8 @@ static uint8_t backlog_percent(const struct store *store) {
         bytes += record_bytes * (log->confirmed - log->applied);
     }
     const uint64_t excess = MIN(bytes - MIN(bytes, harmless), harmless);
-    return MAX((uint8_t)(100 * excess / harmless), lsm_backlog_percent(store->common.lsm));
+    const uint64_t tree_percent = lsm_backlog_percent(store->common.lsm);
+    return (uint8_t)MAX(100 * excess / harmless, tree_percent);
 }
 
 void disk_watch_report(struct store *store, struct effects *out) {

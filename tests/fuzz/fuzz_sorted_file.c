@@ -13,7 +13,7 @@ static void try_description(struct file_world *world, struct slice bytes) {
     struct buffer again = buffer_of(&world->arena);
     sorted_file_encode(&file, &again);
     CHECK(slice_equal(buffer_slice(&again), bytes));
-    CHECK(sorted_file_space_plain_bytes(&file, full_key_space(file.last_key)) <= file.plain_bytes);
+    CHECK(sorted_file_space(&file, full_key_space(file.last_key)).plain_bytes <= file.plain_bytes);
     sorted_file_close(&file, world->disk.source);
 }
 
