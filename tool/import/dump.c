@@ -22,7 +22,7 @@ enum { VARIABLES_MAX = 256 };
 struct dump {
     struct file_load *load;
     struct splitter splitter;
-    struct dialect dialect;
+    struct dump_dialect dialect;
     /* Such as "@a" and "@@sql_mode", in the order of their last assignments. */
     const char *variables[VARIABLES_MAX];
     uint32_t variable_count;
@@ -122,9 +122,9 @@ static bool assignment_note(struct dump *dump, struct slice assignment) {
     return variable_add(dump, buffer_slice(&dump->name));
 }
 
-static struct dialect dialect_of(struct slice mode, struct slice charset) {
-    struct dialect dialect = {.has_no_escapes = text_mentions(mode, "NO_BACKSLASH_ESCAPES"),
-                              .has_ansi_quotes = text_mentions(mode, "ANSI_QUOTES")};
+static struct dump_dialect dialect_of(struct slice mode, struct slice charset) {
+    struct dump_dialect dialect = {.has_no_escapes = text_mentions(mode, "NO_BACKSLASH_ESCAPES"),
+                                   .has_ansi_quotes = text_mentions(mode, "ANSI_QUOTES")};
     if (slice_is_word(charset, "sjis") || slice_is_word(charset, "cp932"))
         dialect.pairs = PAIRS_SJIS;
     if (text_mentions(charset, "gb") || slice_is_word(charset, "big5")) dialect.pairs = PAIRS_GBK;

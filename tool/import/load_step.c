@@ -1,12 +1,12 @@
 /* load_step.c: runs each step of a file exactly once.
  *
- *   (IMPORT-STEP-1) A transaction first inserts its step into the table `steps`. A duplicate key
+ *   (LOAD-STEP-1) A transaction first inserts its step into the table `steps`. A duplicate key
  *       there proves that an attempt with an unknown outcome has committed, as in RESTORE-2.
- *   (IMPORT-STEP-2) DDL cannot share a transaction with its record, so an intent is recorded before
+ *   (LOAD-STEP-2) DDL cannot share a transaction with its record, so an intent is recorded before
  *       it. An error such as "table exists" counts as success only after an earlier intent. An
  *       ALTER TABLE may succeed twice, so its intent has a hash of the table's definition, and it
  *       is repeated only if that is unchanged.
- *   (IMPORT-STEP-3) A warning fails a transaction, because a dump turns the strict mode off.
+ *   (LOAD-STEP-3) A warning fails a transaction, because a dump turns the strict mode off.
  *
  * The record is in the binlog, because it shares transactions with rows that are.
  */
@@ -136,7 +136,7 @@ static bool warning_is_harmless(uint64_t number) {
     return false;
 }
 
-/* IMPORT-STEP-3 */
+/* LOAD-STEP-3 */
 static enum status statement_run(struct load_link *link, struct slice text) {
     enum { LEVEL, NUMBER, MESSAGE, FIELD_COUNT };
     struct sql_link *sql = &link->job.link;
@@ -192,7 +192,7 @@ enum status load_step_begin(struct load_link *link) {
     enum status status = load_link_adopt(link, &step->session);
     if (status == STATUS_OK) status = link_run(link, "BEGIN");
     if (status == STATUS_OK) status = record_insert(link, RECORD_DONE, 0, &is_done);
-    if (status != STATUS_OK || is_done) return status; /* IMPORT-STEP-1 */
+    if (status != STATUS_OK || is_done) return status; /* LOAD-STEP-1 */
     link->duplicate_count = 0;
     return link->goes_by_row && step->kind == STEP_ROWS
                ? rows_run_singly(link)
@@ -271,7 +271,7 @@ static enum status intent_record(struct load_link *link, bool *is_repeated_out,
     return status;
 }
 
-/* IMPORT-STEP-2 */
+/* LOAD-STEP-2 */
 static enum status definition_run(struct load_link *link) {
     const struct sql_link *sql = &link->job.link;
     bool is_repeated = false, is_applied = false;

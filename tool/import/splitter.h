@@ -5,7 +5,7 @@
 #include "tool/import/infile.h"
 
 /* The settings of a session that decide where a string ends. */
-struct dialect {
+struct dump_dialect {
     bool has_no_escapes, has_ansi_quotes;
     /* In these character sets, a character's second byte may look like a backslash. */
     enum { PAIRS_NONE, PAIRS_SJIS, PAIRS_GBK } pairs;
@@ -13,7 +13,7 @@ struct dialect {
 
 struct splitter {
     struct infile *input;
-    const struct dialect *dialect;
+    const struct dump_dialect *dialect;
     char delimiter[INFILE_AHEAD_BYTES_MAX];
     /* `code` has a byte for each byte of `text`. Comments and the brackets of versioned comments
      * are spaces there, and all bytes of a quoted string or name are its quote. */
