@@ -331,18 +331,28 @@ static enum status txn_add_history(struct shard *shard, struct shard_txn *txn, s
     return status;
 }
 
+#define SMALL_DELETE_SHARE 64 /* A delete is small up to this fraction of the disk's reserve. */
+
 /* Returns DISK_FULL if a replica has no space for these operations (D6). They were admitted
  * earlier, so one record may still use the reserved disk space. Several could exhaust it. */
 static enum status txn_check_disks(struct shard *shard, const struct shard_txn *txn,
                                    const struct part_ops *ops, enum status collected,
                                    struct effects *out) {
     bool is_long = collected == STATUS_END, writes = false, puts = false;
+    uint64_t delete_count = 0;
     struct reader reader = reader_of(buffer_slice(&ops->ops));
     for (struct record_op op; record_op_next(&reader, &op);) {
+        delete_count += op.kind == RECORD_OP_DELETE;
         writes |= !record_op_is_lock(&op);
         puts |= op.kind == RECORD_OP_PUT;
     }
     if (!writes && !is_long) return collected;
+    if (is_long && !puts && delete_count > 0) {
+        /* A few hundred deletes need several records, but fewer bytes than one record may have. */
+        const uint64_t write_count = writer_at(shard->writers, txn->slot)->write_count;
+        is_long = ops->ops.size / delete_count * write_count >
+                  shard->store->options.disk_reserve_bytes / SMALL_DELETE_SHARE;
+    }
     enum disk_level refusing = !is_long ? DISK_EXHAUSTED : puts ? DISK_SHORT : DISK_SCARCE;
     enum status status = replica_check_disks(shard, refusing, &txn->reply, out);
     return status == STATUS_OK ? collected : status;
