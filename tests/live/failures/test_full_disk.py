@@ -131,9 +131,12 @@ def test_a_move_waits_for_space_on_the_disk_of_its_target():
     with on_disks(Cluster("--storage", "2", "--replicas", "1"), {"store1": disk}) as cluster:
         kept = create_tables(cluster)
         fill_until_refused(cluster, disk)
-        cluster.tool("scale", "--storage", "1", "--background")
-        assert wait_until(lambda: "shard 1 has no disk space" in cluster.tool("status")), cluster.tool("status")
+        # The controller refuses the command if it knows already that the rows cannot fit.
+        answer = cluster.tool("scale", "--storage", "1", "--background", check=False)
+        assert "three quarters of their disk space" in answer or wait_until(
+            lambda: "shard 1 has no disk space" in cluster.tool("status")), answer
         disk.empty()
+        assert wait_until(lambda: "of their disk space" not in cluster.tool("scale", "--storage", "1", "--background", check=False))
         cluster.tool("scale", "--storage", "1")
         assert run(cluster, "SELECT COUNT(*), SUM(CRC32(v)) FROM d.kept") == kept
 
