@@ -16,9 +16,9 @@ endforeach
 # overlap, because a seed draws the same further features in every world.
 foreach seeds : [
     ['any', 1, 24, []],
-    ['any', 25, 60, ['extended']],
+    ['any', 25, 60, ['full']],
     ['wide', 101, 112, []],
-    ['wide', 113, 124, ['extended']],
+    ['wide', 113, 124, ['full']],
     ['partitions', 201, 210, ['extended']],
     ['routing', 301, 304, []],
     ['restarts', 401, 402, []],
