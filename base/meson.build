@@ -24,6 +24,7 @@ base_sources = files(
     'map.c',
     'meter.c',
     'yielding_sort.c',
+    'pacer.c',
     'pool.c',
     'random.c',
     'slice_map.c',

@@ -279,6 +279,8 @@ static void on_answer(struct cluster *cluster, const struct message *message) {
         return;
     }
     read_balancer_note_load(&cluster->read_balancer, &message->header, cluster->now_us);
+    if (message->header.background != 0)
+        cluster->background_resume_us = cluster->now_us + message->header.background * 1000u;
     route_on_reply(&cluster->route, message);
     struct rpc *rpc = rpc_on_answer(cluster, message);
     if (rpc != NULL)

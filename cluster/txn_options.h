@@ -27,6 +27,8 @@ struct txn_options {
     enum txn_kind kind;
     enum txn_access access;
     bool is_of_client; /* It is a session's transaction, and not one that a statement opens. */
+    /* Its requests do not count as those of clients, and its owner obeys background_resume_us. */
+    bool is_background;
     uint32_t lock_wait_ms;
     /* The largest timestamp that the session has seen, as returned by its last txn_commit or
      * txn_rollback. It is a lower bound for this transaction's commit timestamp (T4). */

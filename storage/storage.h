@@ -89,7 +89,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us, s
  * effects to `out`. */
 void store_step(struct store *store, const struct event *event, struct effects *out);
 /* Tells the store what to add to an event's now_us to get the microseconds since 1970. It serves
- * only the times in the binlog, and decides nothing (S6). The driver calls it whenever
+ * only the times in the binlog (S6) and the phase of pauses (PACER-2). The driver calls it whenever
  * store_wants_wall_offset returns true, which is once a second. */
 bool store_wants_wall_offset(const struct store *store, uint64_t now_us);
 void store_set_wall_offset(struct store *store, uint64_t now_us, uint64_t offset_us);

@@ -34,13 +34,6 @@ enum import_step {
     F(u64, sequence)                                                                               \
     F(u8, step) F(bytes, buckets) F(u64, bucket_bytes) F(u64, round) F(bytes, rows)
 
-/* How much a shard's clients need its time, which decides the speed of a copy. */
-enum move_pressure {
-    MOVE_PRESSURE_NONE = 0,    /* The node has no clients. */
-    MOVE_PRESSURE_SERVING = 1, /* It serves clients. */
-    MOVE_PRESSURE_HIGH = 2,    /* It serves clients, and is busy or confirms records late. */
-};
-
 /* IMPORTED: target -> source. The target has logged the steps up to `accepted`, and its replicas
  * have those up to `stored`. `buckets` are those of the offer that it takes, and are set while
  * `stored` is 1. ready_position is the log position of its last READY record. The status is one of:
@@ -54,7 +47,7 @@ enum move_pressure {
     F(u64, move_id)                                                                                \
     F(u8, status)                                                                                  \
     F(u64, accepted)                                                                               \
-    F(u64, stored) F(bytes, buckets) F(u64, ready_position) F(u8, pressure)
+    F(u64, stored) F(bytes, buckets) F(u64, ready_position) F(u8, has_clients)
 
 /* CESSION: source -> target. It is the final decision of a round. If is_ceded is set, the other
  * fields repeat the source's CEDE record, and the source sends it until CESSION_TAKEN arrives. */

@@ -185,6 +185,8 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
  *     caller_checks_leader  The requester itself asks the backups to confirm the term (T10).
  *     busy_percent          In a shard's reply, the recent load of its node (T11).
  *     order                 An enum request_order, for a request during a hand-over (E2).
+ *     background            In a request, 1 if it is background work. In a shard's reply, the
+ *                           milliseconds for which such work should pause (base/pacer.h).
  *     controller_epoch      The epoch of the sender, if it is the leading controller (N3).
  */
 #define HEADER_FIELDS(F)                                                                           \
@@ -203,7 +205,7 @@ enum message_kind { MESSAGE_LIST(MESSAGE_ENUM) };
     F(u64, timestamp_seen)                                                                         \
     F(u64, fence)                                                                                  \
     F(u8, caller_checks_leader)                                                                    \
-    F(u8, busy_percent) F(u8, order) F(u8, spare) F(u32, controller_epoch)
+    F(u8, busy_percent) F(u8, order) F(u8, background) F(u32, controller_epoch)
 MESSAGE_STRUCT(message_header, HEADER_FIELDS)
 
 #define MESSAGE_HEADER_BYTES 64

@@ -14,9 +14,9 @@
  *       the work of a writer or of an earlier attempt, and a row with the same key but other bytes
  *       proves a duplicate.
  *   (BACKFILL-3) The requests of a chunk queue together with those of clients, so a slow chunk
- *       means that clients are delayed too. The backfill then halves its chunks and pauses, and
- *       otherwise enlarges them step by step. This is the delay-based congestion control of LEDBAT
- *       (RFC 6817). The commit is not measured, because its time is that of the disk.
+ *       means that clients are delayed too. The backfill then halves its chunks, and otherwise
+ *       enlarges them step by step. The commit is not measured, because its time is that of the
+ *       disk. Between chunks, it pauses for as long as the storage daemons ask (base/pacer.h).
  *   (BACKFILL-4) After several chunks in a row have found none of their derived rows in the target,
  *       the next ones insert without looking. A refusal then proves nothing, so the chunk is rolled
  *       back and repeated with the lookup.
@@ -41,7 +41,6 @@
  * an index entry, and a shard applies a request without yielding. */
 #define CHUNK_LISTS_BYTES_MAX (128 * KIB)
 #define CHUNK_TARGET_US       10000u
-#define PAUSE_US_MAX          50000u
 #define FRESH_CHUNKS_MIN      3 /* BACKFILL-4 */
 #define YIELD_ROWS            64
 /* A step waits this long for a row lock. It then starts again, so that its owner can move on to a
@@ -69,6 +68,7 @@ static enum status step_try(struct backfill *backfill, backfill_work *work, void
     enum status status = backfill->methods->begin_step(backfill);
     if (status == STATUS_OK) {
         const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                            .is_background = true,
                                             .lock_wait_ms = LOCK_WAIT_MS,
                                             .session_floor = backfill->floor};
         backfill->txn = txn_open(backfill->cluster, backfill->waiter, &options);
@@ -346,15 +346,14 @@ static void keys_retry_skipped(struct backfill_keys *keys, uint32_t at) {
         keys->items[at].state = BACKFILL_UNTRIED;
 }
 
-/* Adapts the size of the chunks to the time that the last one took (BACKFILL-3). */
+/* Adapts the size of the chunks to the time that the last one took, and pauses (BACKFILL-3). */
 static enum status backfill_pace(struct backfill *backfill, uint64_t elapsed_us) {
-    if (elapsed_us <= CHUNK_TARGET_US) {
-        backfill->chunk_rows = MIN(backfill->chunk_rows + CHUNK_ROWS_MIN / 2, CHUNK_ROWS_MAX);
-        return STATUS_OK;
-    }
-    backfill->chunk_rows = MAX(backfill->chunk_rows / 2, CHUNK_ROWS_MIN);
-    return backfill_pause(backfill, WAIT_THROTTLE,
-                          MIN(elapsed_us - CHUNK_TARGET_US, (uint64_t)PAUSE_US_MAX));
+    const struct cluster *cluster = backfill->cluster;
+    backfill->chunk_rows = elapsed_us <= CHUNK_TARGET_US
+                               ? MIN(backfill->chunk_rows + CHUNK_ROWS_MIN / 2, CHUNK_ROWS_MAX)
+                               : MAX(backfill->chunk_rows / 2, CHUNK_ROWS_MIN);
+    if (cluster->now_us >= cluster->background_resume_us) return STATUS_OK;
+    return backfill_pause(backfill, WAIT_THROTTLE, cluster->background_resume_us - cluster->now_us);
 }
 
 enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys) {

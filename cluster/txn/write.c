@@ -476,6 +476,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
     struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
     txn_count_request(txn);
     txn_note_request(txn, group->shard);
+    message->header.background = txn->options.is_background;
     message->header.schema_version = (uint32_t)batch->spec->table->definition->schema_version;
     if (batch->map->has_moved)
         message->header.map_version = route_map_version(batch->map, group->shard);

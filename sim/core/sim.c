@@ -198,9 +198,9 @@ static void notify_peer_state(struct sim *sim, const struct node *node, const st
                                               .to_node = node->node};
     message->header.controller_epoch = sim->epochs[node->process][peer->process];
     message->peer = (struct peer){.node = peer->node, .peer_state = (uint8_t)state};
-    /* The field `spare` marks the timeout of a severed link. */
-    message->header.spare = sim->is_severed[node->process][peer->process];
-    if (state == PEER_DEAD || message->header.spare) message->peer.incarnation = peer->incarnation;
+    /* The unused field `order` marks the timeout of a severed link. */
+    message->header.order = sim->is_severed[node->process][peer->process];
+    if (state == PEER_DEAD || message->header.order) message->peer.incarnation = peer->incarnation;
     sim_push(sim, (struct sim_event){.at_us = at_us,
                                      .kind = SIM_PEER,
                                      .node = node->node,
@@ -683,7 +683,7 @@ static bool notification_is_current(const struct sim *sim, const struct node *no
     if (notification->peer.peer_state == PEER_DEAD && node->node >= NODE_SQL_FIRST &&
         peer->state != NULL)
         return false;
-    if (notification->header.spare) return sim->is_severed[node->process][peer->process];
+    if (notification->header.order) return sim->is_severed[node->process][peer->process];
     return notification->peer.peer_state != PEER_OPEN ||
            notification->header.controller_epoch == sim->epochs[node->process][peer->process];
 }

@@ -19,9 +19,8 @@
 #include "storage/rows/fragment_persist.h"
 #include "storage/txn/bucket_use.h"
 
-#define RETRY_US        100000
-#define RETRY_FULL_US   1000000
-#define SKIPPED_DIVISOR 16 /* for throttling, 16 skipped rows count as one copied row */
+#define RETRY_US      100000
+#define RETRY_FULL_US 1000000
 
 static const struct machine_state states[] = {
     [EXPORT_IDLE] = {"idle", TO(EXPORT_OFFERING)},
@@ -198,11 +197,9 @@ void export_copy(struct shard *shard) {
     uint64_t now_us = shard->store->now_us;
     if (export->machine.state != EXPORT_COPYING || export->stream.failure != STATUS_OK) return;
     if (!stream_has_room(&export->stream) || !move_is_due(shard, export->not_before_us)) return;
-    const uint32_t chunk_rows = walk_renew(shard, &export->walk);
+    walk_renew(shard, &export->walk);
     export->copied_rows = 0;
     const enum status status = export_copy_chunk(shard);
-    /* Throttle mainly by copied rows. Skipped rows of other buckets cause no log writes. */
-    uint32_t row_count = MIN(chunk_rows, export->copied_rows + chunk_rows / SKIPPED_DIVISOR);
     uint32_t bucket_count = bucket_set_count(&export->remaining);
     if (export->copied_bytes > export->copied_bytes_max && bucket_count > 1) {
         export->portion_max = bucket_count / 2; /* retry with half as many buckets (EXPORT-3) */
@@ -215,12 +212,15 @@ void export_copy(struct shard *shard) {
     } else if (status == STATUS_DAMAGED) {
         export->not_before_us = now_us + MOVE_DAMAGED_US;
         (void)move_is_due(shard, export->not_before_us);
-    } else if (status == STATUS_OK || export->copied_rows > 0) {
-        enum move_pressure own = throttle_pressure(shard);
-        export->not_before_us =
-            now_us + throttle_pause_us(&shard->move->throttle, MAX(own, export->stream.pressure),
-                                       row_count, now_us);
-        if (move_is_due(shard, export->not_before_us)) store_want_turn_end(shard->store);
+    } else {
+        /* The changes that follow the copy never pause, as that would only lengthen their queue. */
+        struct pacer *pacer = &shard->store->pacer;
+        export->not_before_us = export->stream.target_has_clients
+                                    ? pacer_yield_to_peer(pacer, export->copied_rows)
+                                    : pacer_yield(pacer, export->copied_rows);
+        const bool has_work = status == STATUS_OK || export->copied_rows > 0;
+        if (move_is_due(shard, export->not_before_us) && has_work)
+            store_want_turn_end(shard->store);
     }
 }
 

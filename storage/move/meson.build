@@ -9,6 +9,5 @@ sources = files(
     'purge.c',
     'retirement.c',
     'stream.c',
-    'throttle.c',
     'walk.c',
 )

@@ -39,7 +39,6 @@ void move_step_down(struct shard *shard, struct effects *out) {
     import_close(shard);
     adopt_end(shard);
     move->position = move->report_us = move->checked_revision = 0;
-    move->throttle = (struct move_throttle){0};
 }
 
 bool move_is_due(struct shard *shard, uint64_t at_us) {
@@ -204,8 +203,6 @@ void move_work(struct shard *shard, struct effects *out) {
     export_work(shard, out);
     import_work(shard, out);
     if (shard->ownership.version != 0) move_report(shard, out);
-    if (move->export.machine.state != EXPORT_IDLE || move->import.is_open)
-        throttle_begin_sample(shard);
 }
 
 void move_on_tree(struct shard *shard) {

@@ -68,8 +68,6 @@ bool move_on_counter(struct shard *shard, const struct message *message);
 void move_work(struct shard *shard, struct effects *out);
 /* Continues the copy and the purge, while the blocks that they have requested are cached. */
 void move_on_tree(struct shard *shard);
-/* Measures commit latency, to throttle moves. Call it when all replicas have stored more log. */
-void move_on_confirmed(struct shard *shard);
 /* Returns whether the shard takes no part in a move now (SCHEDULE-2). */
 bool move_is_quiescent(const struct shard *shard);
 uint64_t move_deadline(const struct shard *shard);

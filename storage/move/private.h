@@ -53,14 +53,6 @@ struct move_purge {
     uint64_t resume_us;
 };
 
-struct move_throttle {
-    /* The log position whose replication is being timed, or 0, and when the timing began. */
-    uint64_t sample_position, sample_us;
-    uint64_t latency_us, latency_us_min; /* the last and the lowest log latency measured, or 0 */
-    uint32_t row_pause_us; /* the pause for each copied row while clients are served */
-    uint64_t adjust_us;    /* when row_pause_us may change again */
-};
-
 /* The numbered messages (steps) with rows or commands that a move's target has not stored yet. */
 struct move_stream {
     struct list steps; /* struct stream_step, in the order of their numbers */
@@ -76,8 +68,8 @@ struct move_stream {
     /* The last step that the target has refused because it lacks a table's definition, or 0. */
     uint64_t refused;
     enum status failure; /* If it is not OK, the stream is incomplete and the move must end. */
-    enum move_pressure pressure; /* the client load that the target last reported */
-    uint64_t ready_position;     /* log position of the target's vote to take the buckets, or 0 */
+    bool target_has_clients;
+    uint64_t ready_position; /* log position of the target's vote to take the buckets, or 0 */
 };
 
 struct move_export {
@@ -154,7 +146,6 @@ struct move {
     struct move_export export;
     struct move_import import;
     struct move_adopt adopt;
-    struct move_throttle throttle;
     uint32_t reported_version;
     uint64_t report_us;        /* when to report the owned buckets to the controller again */
     uint64_t checked_revision; /* a configuration revision that already shows reported_version */
@@ -190,8 +181,8 @@ void ledger_hide(struct shard *shard);
 void walk_open(struct move_walk *walk, struct chunk_source *source);
 /* Frees the scan's memory, and rewinds it to the first table. */
 void walk_reset(struct move_walk *walk);
-/* Refills the scan's work budget for one more chunk, and returns that budget in rows. */
-uint32_t walk_renew(const struct shard *shard, struct move_walk *walk);
+/* Refills the scan's work budget for one more chunk. */
+void walk_renew(const struct shard *shard, struct move_walk *walk);
 /* Finds the fragment in which the scan continues. Returns END after the last table, and BUSY if the
  * budget is used up. */
 MUST_USE enum status walk_fragment(struct shard *shard, struct move_walk *walk,
@@ -203,19 +194,11 @@ void walk_end_fragment(struct move_walk *walk);
 void purge_open(struct shard *shard);
 void purge_forget(struct shard *shard);
 void purge_add(struct shard *shard, const struct bucket_set *buckets);
-/* Deletes the next chunk of rows of moved buckets, unless the throttling pause is running. */
+/* Deletes the next chunk of rows of moved buckets, unless the purge is pausing. */
 void purge_work(struct shard *shard);
 /* Returns OK if no old rows of these buckets remain. Otherwise it deletes a chunk of rows, and
  * returns END (call again), FULL, NOT_CACHED or DAMAGED. */
 MUST_USE enum status purge_finish(struct shard *shard, const struct bucket_set *buckets);
-
-/* ---- throttle.c ---- */
-
-void throttle_begin_sample(struct shard *shard);
-enum move_pressure throttle_pressure(const struct shard *shard);
-/* Returns the pause after copying `row_count` rows. `pressure` is the busier shard's load. */
-uint64_t throttle_pause_us(struct move_throttle *throttle, enum move_pressure pressure,
-                           uint32_t row_count, uint64_t now_us);
 
 /* ---- stream.c ---- */
 

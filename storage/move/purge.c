@@ -21,12 +21,9 @@
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/memory_compact.h"
 
-#define PURGE_DELAY_US 100000
-/* The pause for each row while the node serves clients, and the pause when a row cannot be removed
- * yet. */
-#define PURGE_PAUSE_ROW_US         3u
-#define PURGE_RETRY_US             10000
-#define MEMORY_BYTES_PER_TOMBSTONE 8192 /* PURGE-4 */
+#define PURGE_DELAY_US             100000
+#define PURGE_RETRY_US             10000 /* The pause when a row cannot be removed yet. */
+#define MEMORY_BYTES_PER_TOMBSTONE 8192  /* PURGE-4 */
 
 enum purge_state { PURGE_CLEAN, PURGE_WAITING, PURGE_PASSING };
 
@@ -90,7 +87,7 @@ static void purge_end_pass(struct shard *shard) {
 
 static enum status purge_walk(struct shard *shard) {
     struct move_purge *purge = &shard->move->purge;
-    (void)walk_renew(shard, &purge->walk);
+    walk_renew(shard, &purge->walk);
     struct fragment *fragment;
     enum status status;
     while ((status = walk_fragment(shard, &purge->walk, &fragment)) == STATUS_OK) {
@@ -157,11 +154,15 @@ void purge_work(struct shard *shard) {
     struct store_common *store = shard->store;
     if (!purge_may_work(shard) || !move_is_due(shard, purge->resume_us)) return;
     enum status status = purge_chunk(shard, LSM_PRESSED);
-    if (status == STATUS_NOT_CACHED || purge->machine.state != PURGE_PASSING) return;
-    const bool pauses = throttle_pressure(shard) != MOVE_PRESSURE_NONE;
-    uint64_t pause_us = pauses ? (uint64_t)PURGE_PAUSE_ROW_US * (store->step_rows / 2 + 1) : 0;
-    if (status != STATUS_OK) pause_us = status == STATUS_DAMAGED ? MOVE_DAMAGED_US : PURGE_RETRY_US;
+    if (purge->machine.state != PURGE_PASSING) return;
+    if (status == STATUS_NOT_CACHED) {
+        purge->resume_us = pacer_yield(&store->pacer, 0);
+        (void)move_is_due(shard, purge->resume_us);
+        return;
+    }
     if (status == STATUS_FULL) (void)memory_want_room(&store->memory);
-    purge->resume_us = store->now_us + pause_us;
+    const uint64_t retry_us = status == STATUS_DAMAGED ? MOVE_DAMAGED_US : PURGE_RETRY_US;
+    purge->resume_us = status == STATUS_OK ? pacer_yield(&store->pacer, store->step_rows / 2 + 1)
+                                           : store->now_us + retry_us;
     if (move_is_due(shard, purge->resume_us)) store_want_turn_end(store);
 }

@@ -107,7 +107,7 @@ void stream_add_row(struct shard *shard, const struct record_row *row) {
 }
 
 static size_t stream_window_bytes(const struct move_stream *stream) {
-    return stream->pressure == MOVE_PRESSURE_NONE ? WINDOW_BYTES : WINDOW_SERVING_BYTES;
+    return stream->target_has_clients ? WINDOW_SERVING_BYTES : WINDOW_BYTES;
 }
 
 bool stream_has_room(const struct move_stream *stream) {
@@ -164,7 +164,7 @@ void stream_on_imported(struct shard *shard, const struct imported *reply) {
     else if (status != STATUS_OK && !is_refusal)
         stream->failure = status;
     if (stream->failure != STATUS_OK) return;
-    stream->pressure = (enum move_pressure)MIN(reply->pressure, (uint8_t)MOVE_PRESSURE_HIGH);
+    stream->target_has_clients = reply->has_clients != 0;
     if (status == STATUS_OK || reply->stored > stream->stored)
         stream->heard_us = shard->store->now_us;
     if (reply->stored > stream->stored) stream->ready_position = reply->ready_position;

@@ -3,13 +3,12 @@
  *
  * The shards share their pages, so only the store can empty one. The allocator decides when a pass
  * is worth its cost (storage/rows/memory_compact.c). A pass pauses for clients like other
- * background work (SHARD-SERVICE-2), unless a request waits for it. Passes that gain nothing are
+ * background work (base/pacer.h), unless a request waits for it. Passes that gain nothing are
  * followed by a backoff of several times their length.
  */
 #include "storage/node/store_private.h"
 #include "storage/rows/memory_compact.h"
 
-#define PAUSE_ROW_US   2u
 #define BACKOFF_US_MIN 50000u
 #define BACKOFF_FACTOR 8u
 #define EXCESS_US      2000000u
@@ -49,9 +48,9 @@ static void pass_continue(struct store *store) {
     }
     /* The end of the turn wakes the requests that wait for memory. */
     if (memory->compaction.room_count != room_count) store->schedule.is_turn_end_due = true;
-    own->resume_us = now_us + (memory_is_compacting(memory)
-                                   ? (uint64_t)PAUSE_ROW_US * budget
-                                   : BACKOFF_US_MIN + BACKOFF_FACTOR * (now_us - own->begin_us));
+    own->resume_us = memory_is_compacting(memory)
+                         ? pacer_yield(&store->common.pacer, budget)
+                         : now_us + BACKOFF_US_MIN + BACKOFF_FACTOR * (now_us - own->begin_us);
 }
 
 void defragment_on_deadline(struct store *store) {

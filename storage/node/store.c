@@ -41,6 +41,9 @@
 
 #define WALL_OFFSET_US 1000000   /* how often the driver reads the wall clock for the store */
 #define TAIL_BYTES_MAX (8 * MIB) /* of each shard */
+/* The pacer's period for each row of a step. It is about 80 ms, which is long against a chunk of
+ * work and the skew of synchronised clocks, and does not keep step with the heartbeats. */
+#define PERIOD_ROW_US 83u
 
 struct checkpoint_scan {
     struct store *store;
@@ -78,6 +81,7 @@ static void store_open_files(struct store_common *common) {
     const uint64_t buffer_bytes = common->budget.write_buffer_bytes;
     const struct lsm_options lsm = {.source = options->source,
                                     .tag_owner = DISK_TAG_LSM,
+                                    .pacer = &common->pacer,
                                     .buffer_bytes = options->write_buffer_bytes != 0
                                                         ? options->write_buffer_bytes
                                                         : buffer_bytes,
@@ -110,6 +114,8 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     store->common.store_arena = arena;
     store->common.now_us = now_us;
     store->common.step_rows = store->common.options.step_rows;
+    store->common.pacer.period_us = (uint64_t)PERIOD_ROW_US * store->common.step_rows;
+    pacer_advance(&store->common.pacer, now_us, 0);
     store->common.options.node_name = arena_copy(&store->common.store_arena, options->node_name);
     store->common.options.node_address =
         arena_copy(&store->common.store_arena, options->node_address);
@@ -536,10 +542,9 @@ static void store_refuse(const struct message *message, struct effects *out) {
     refusal_set(effects_answer(out, message, (enum message_kind)kind), STATUS_WRONG_PRIMARY);
 }
 
-static bool message_is_for_client(const struct message *message) {
+static bool message_is_for_rows(const struct message *message) {
     const uint8_t kind = message->header.kind;
-    return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE ||
-           kind == MESSAGE_APPEND;
+    return kind == MESSAGE_READ || kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE;
 }
 
 /* Tells all shards which snapshots are still in use, but wakes no idle shard without garbage. */
@@ -595,10 +600,9 @@ static void store_on_message(struct store *store, const struct message *message,
         store_refuse(message, out);
         return;
     }
-    if (message_is_for_client(message)) {
-        store->common.client_request_us = store->common.now_us;
-        if (message->header.kind != MESSAGE_APPEND)
-            store->common.client_rows_us = store->common.now_us;
+    if (message_is_for_rows(message)) {
+        store->common.client_rows_us = store->common.now_us;
+        if (!message->header.background) pacer_on_request(&store->common.pacer);
     }
     schedule_enter(store, shard);
     shard_on_message(shard, message, out);
@@ -757,6 +761,7 @@ void store_step(struct store *store, const struct event *event, struct effects *
     CHECK(event->now_us >= store->common.now_us);
     store->common.now_us = event->now_us;
     node_clock_on_event(&store->common.clock, event);
+    pacer_advance(&store->common.pacer, event->now_us, store->common.wall_offset_us);
     if (event->kind == EVENT_MESSAGE) store->common.busy_percent = event->busy_percent;
     if (store->common.stop_reason != NULL) return; /* an earlier step has already emitted STOP */
     /* A dropped message becomes a timer event, because each step must set a deadline (STEP-3). */
@@ -868,6 +873,7 @@ void store_describe(const struct store *store, struct json_builder *json) {
     json_add_bool(json, "is_spare", store_is_spare(store));
     json_add_number(json, "memory_used", store->common.memory.used_bytes);
     json_add_number(json, "memory_bytes", store->common.budget.total_bytes);
+    json_add_number(json, "background_paused_us", store->common.pacer.paused_us);
     evict_describe(store, json);
     describe_allocations(&store->common.memory, json);
     if (store->recovery != NULL) {

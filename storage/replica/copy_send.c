@@ -2,7 +2,7 @@
  *
  * The primary pushes the shard's items, and then answers the learner's requests for pieces of
  * files. The learner acknowledges the last part of the items only when it has loaded the whole
- * copy.
+ * copy. While the primary has clients, it reads pieces only in the slots of its pacer.
  */
 #include "base/planted.h"
 #include "storage/log/redo.h"
@@ -125,6 +125,21 @@ static struct copy_pending_read *pending_take(struct replica_copy *copy,
     return unused;
 }
 
+void replica_copy_resume(const struct shard *shard, struct replica_copy *copy,
+                         struct effects *out) {
+    if (copy->resume_us == 0 || shard->store->now_us < copy->resume_us) return;
+    copy->resume_us = 0;
+    for (struct copy_pending_read *read = copy->reads; read < copy->reads + COPY_LANES; read++) {
+        if (read->tag == 0 || read->is_submitted) continue;
+        read->is_submitted = true;
+        effects_disk(out, &(struct disk_op){.kind = DISK_READ,
+                                            .tag = read->tag,
+                                            .file = {DISK_SORTED, read->file_number},
+                                            .offset = read->offset,
+                                            .size = read->size});
+    }
+}
+
 static void piece_read(struct shard *shard, struct replica_copy *copy,
                        const struct copy_read *request, struct effects *out) {
     const struct lsm_manifest_file file =
@@ -148,11 +163,8 @@ static void piece_read(struct shard *shard, struct replica_copy *copy,
                                           .offset = request->offset,
                                           .file_index = request->file_index,
                                           .size = request->size};
-    effects_disk(out, &(struct disk_op){.kind = DISK_READ,
-                                        .tag = pending->tag,
-                                        .file = name,
-                                        .offset = request->offset,
-                                        .size = request->size});
+    if (copy->resume_us == 0) copy->resume_us = pacer_yield(&shard->store->pacer, 0);
+    replica_copy_resume(shard, copy, out);
 }
 
 void replica_on_copy_read(struct shard *shard, const struct message *message, struct effects *out) {

@@ -349,8 +349,10 @@ void replica_on_deadline(struct shard *shard, struct effects *out) {
     struct replication *replication = shard->replication;
     uint64_t now_us = shard->store->now_us;
     if (!shard_leads(shard)) return;
-    for (uint32_t i = 0; i < replication->peer_count; i++)
+    for (uint32_t i = 0; i < replication->peer_count; i++) {
+        replica_copy_resume(shard, &replication->peers[i].copy, out);
         replica_peer_deadline(shard, &replication->peers[i], out);
+    }
     replica_forget_gone(shard);
     if (now_us >= pace_deadline(shard)) pace_release(shard);
     if (replication->tell_us == 0 || now_us < replication->tell_us) return;
@@ -382,6 +384,7 @@ uint64_t replica_deadline(const struct shard *shard) {
         if (peer->asked_us != 0)
             earliest =
                 deadline_min(earliest, MAX(peer->asked_us, peer->resent_us) + REPLICA_RESEND_US);
+        if (peer->copy.resume_us != 0) earliest = deadline_min(earliest, peer->copy.resume_us);
         bool proposes = replica_may_propose(shard, peer);
         if (proposes) earliest = deadline_min(earliest, peer->proposed_us + REPLICA_PROPOSE_US);
     }

@@ -19,7 +19,8 @@
  *   (COMPARE-5) Cold rows are hashed in the block cache and stay cold. The primary ends a range at
  *       the first block that it lacks. A backup reads the whole range without holding up its log,
  *       so the primary may have to repeat the range at a later position.
- *   (COMPARE-6) Each heartbeat allows one range, and further ones up to a number of bytes.
+ *   (COMPARE-6) Each heartbeat allows one range, and further ones up to a number of bytes if
+ *       the pacer admits background work.
  */
 #include "storage/report/compare.h"
 
@@ -474,6 +475,11 @@ static void primary_note_difference(struct shard *shard, struct compared_backup 
     effects_log(out, LOG_LEVEL_ERROR, slice_of_text(text));
 }
 
+static bool primary_may_continue(struct shard *shard) { /* COMPARE-6 */
+    return shard->comparison->beat_bytes_left > 0 &&
+           pacer_yield(&shard->store->pacer, 0) == shard->store->now_us;
+}
+
 void compare_on_compared(struct shard *shard, const struct message *message, struct effects *out) {
     struct comparison *comparison = shard->comparison;
     const struct message_header *header = &message->header;
@@ -491,7 +497,7 @@ void compare_on_compared(struct shard *shard, const struct message *message, str
     backup->is_reading = status == STATUS_NOT_CACHED;
     /* A range that the backups have just read is repeated while their caches still have it. */
     const bool goes_on = all_have_answered(comparison)
-                             ? comparison->beat_bytes_left > 0
+                             ? primary_may_continue(shard)
                              : was_reading && status == STATUS_BUSY && !any_is_reading(comparison);
     if (goes_on) primary_advance(shard, out);
 }

@@ -178,7 +178,6 @@ bool shard_empty(struct shard *shard) {
 
 void shard_settle(struct shard *shard, struct effects *out) {
     if (shard->log.is_apply_due) {
-        move_on_confirmed(shard);
         (void)shard_log_apply(shard, out);
         backup_replica_on_applied(shard);
         follower_read_on_applied(shard);

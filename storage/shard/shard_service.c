@@ -16,10 +16,10 @@
  *   (SHARD-SERVICE-1) However long a transaction runs, it keeps new writers out for only CLOSED_US.
  *       That time doubles only after it has repeatedly been too short, so that the change succeeds
  *       eventually.
- *   (SHARD-SERVICE-2) While the store serves clients, filling an index and freeing a table or a
- *       column pause after each chunk of rows. Short chunks alone would not protect the clients:
- *       a daemon that never sleeps waits for the scheduler whenever it shares its core, and a
- *       commit passes through several daemons.
+ *   (SHARD-SERVICE-2) Filling an index and freeing a table or a column yield to clients after each
+ *       chunk of rows (base/pacer.h). Short chunks alone would not protect the clients: a daemon
+ *       that never sleeps waits for the scheduler whenever it shares its core, and a commit passes
+ *       through several daemons.
  *   (SHARD-SERVICE-3) A repeated request appends no second record. If the change is still under
  *       way, the request waits for it in place of the earlier one.
  */
@@ -42,10 +42,6 @@
 #define CLOSED_SHORT_COUNT   8
 #define CLOSED_US_MAX        ((uint64_t)65536 * CLOSED_US)
 #define GARBAGE_URGENT_SHARE 16 /* Collection speeds up when garbage exceeds 1/16 of the memory. */
-/* Background schema work pauses this long for each row, several times the row's cost, if a client
- * request has arrived within CLIENT_RECENT_US (SHARD-SERVICE-2). */
-#define WORK_PAUSE_ROW_US 3u
-#define CLIENT_RECENT_US  50000u
 /* After this long without clients, parked tombstones are flushed. */
 #define IDLE_FLUSH_US 5000000u
 
@@ -336,12 +332,16 @@ static void shard_work_on_schema(struct shard *shard) {
     if (store->now_us < shard->service->work_resume_us || shard->is_loading) return;
     shard->service->work_resume_us = 0;
     bool has_count_scan = row_count_work(shard, store->step_rows / 2 + 1);
-    if (!shard_advance_schema(shard, store->step_rows / 2 + 1) && !has_count_scan) return;
-    bool serves_clients = store->now_us < store->client_request_us + CLIENT_RECENT_US;
-    if (serves_clients && !memory_is_short(&store->memory))
-        shard->service->work_resume_us =
-            store->now_us + (uint64_t)WORK_PAUSE_ROW_US * (store->options.step_rows / 2 + 1);
-    else
+    const bool has_more = shard_advance_schema(shard, store->step_rows / 2 + 1) || has_count_scan;
+    /* Work that waits for blocks pauses too, because their arrival would resume it at once. */
+    if (!has_more && list_is_empty(&shard->schema.working)) return;
+    const uint64_t resume_us =
+        memory_is_short(&store->memory)
+            ? store->now_us
+            : pacer_yield(&store->pacer, has_more ? store->options.step_rows / 2 + 1 : 0);
+    if (resume_us > store->now_us)
+        shard->service->work_resume_us = MAX(shard->service->work_resume_us, resume_us);
+    else if (has_more)
         store_want_turn_end(store);
 }
 

@@ -19,9 +19,6 @@
 #define SMALL_ROWS_MAX  100000
 #define COLD_US_MAX     30000000u /* less than the commands of `tessera` wait for progress */
 #define RETRY_US        20000u
-/* While clients are active, the warm-up pauses for about twice its work (SHARD-SERVICE-2). */
-#define PAUSE_ROW_US     3u
-#define CLIENT_RECENT_US 50000u
 
 enum load_stage { LOAD_DICTIONARY, LOAD_PINNED, LOAD_SMALL, LOAD_LARGE, LOAD_LOW, LOAD_DONE };
 
@@ -148,14 +145,16 @@ void shard_warm_up_work(struct shard *shard) {
     if (loader->ticket == 0 && (memory_is_short(&store->memory) || !lsm_may_prefetch(store->lsm)))
         return;
     const enum status status = stage_continue(shard, store->even_rows / 2 + 1);
+    if (status == STATUS_NOT_CACHED) {
+        loader->resume_us = pacer_yield(&store->pacer, 0);
+        if (loader->resume_us > store->now_us) loader->ticket = 0; /* Its blocks need no wake-up. */
+    }
     if (status == STATUS_FULL || status == STATUS_NOT_CACHED) return;
     if (status == STATUS_END)
         stage_enter(loader, loader->stage + 1);
     else if (status != STATUS_OK)
         table_enter(loader, loader->table_id + 1); /* A damaged table stays cold. */
-    loader->resume_us = store->now_us;
-    if (store->now_us < store->client_rows_us + CLIENT_RECENT_US)
-        loader->resume_us += (uint64_t)PAUSE_ROW_US * (store->options.step_rows / 2 + 1);
+    loader->resume_us = pacer_yield(&store->pacer, store->options.step_rows / 2 + 1);
     store_want_turn_end(store); /* It unloads the definitions of the finished tables. */
 }
 

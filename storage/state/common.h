@@ -6,6 +6,7 @@
 #ifndef STORAGE_STATE_COMMON_H
 #define STORAGE_STATE_COMMON_H
 
+#include "base/pacer.h"
 #include "storage/rows/memory.h"
 #include "storage/state/budget.h"
 #include "storage/state/disks.h"
@@ -45,10 +46,8 @@ struct store_common {
     uint32_t step_rows;      /* the rows that an active shard may process for one event */
     uint32_t even_rows;      /* step_rows if all shards were active; used for fixed limits */
     uint8_t busy_percent;    /* the load of this daemon, as the driver last reported it */
-    /* When a client's read or write last arrived, directly or as a primary's log records. */
-    uint64_t client_request_us;
-    /* Like client_request_us, but replicated records count only if they are commits. A bucket move
-     * slows down for client traffic, and must not mistake its own records for that. */
+    struct pacer pacer;
+    /* When rows were last read or written by a request or by a replicated commit. */
     uint64_t client_rows_us;
     uint64_t chain_bytes; /* the PART records that all shards keep in memory (L10) */
     bool is_recovered;

@@ -113,6 +113,7 @@ enum status shard_apply_ops(struct shard *shard, struct slice ops, uint64_t time
     times_raise_max_commit(&shard->times, timestamp);
     bool omits = PLANTED(DIVERGE) && position % 256 == 0 && shard->role.state == SHARD_BACKUP;
     shard->store->client_rows_us = shard->store->now_us;
+    pacer_on_replicated_commit(&shard->store->pacer);
     struct reader reader = reader_of(omits ? SLICE_EMPTY : ops_after(ops, shard->log.done_bytes));
     struct record_op op;
     for (size_t left = reader_left(&reader); record_op_next(&reader, &op);

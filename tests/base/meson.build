@@ -24,6 +24,7 @@ base_tests = [
     'map',
     'meter',
     'yielding_sort',
+    'pacer',
     'pool',
     'random',
     'slice_map',

@@ -300,13 +300,11 @@ def test_a_full_shard_frees_memory(tessera_only):
 
 
 @pytest.mark.slow
-def test_a_backfill_pauses_for_a_busy_shard(one_shard):
-    watch, store = one_shard, one_shard.cluster.pid(primary_of(one_shard.cluster, 1))
+def test_a_backfill_pauses_for_clients(one_shard):
+    watch = one_shard
     run(watch.other, "INSERT INTO t SELECT 40 + a.id * 1600 + b.id * 40 + c.id, 0 FROM t a, t b, t c")
     run(watch.other, "UPDATE t SET v = id")
     altering = watch.pool.submit(run, watch.app, "ALTER TABLE t ADD UNIQUE (v)")
     while not altering.done():
-        for number, seconds in ((signal.SIGSTOP, 0.05), (signal.SIGCONT, 0.02)):
-            os.kill(store, number)
-            time.sleep(seconds)
+        run(watch.other, "SELECT v FROM t WHERE id = 1")
     assert {"Throttle_wait", "Schema_change_wait"} <= set(next(entry for entry in slow_entries(watch.reader) if "ALTER" in entry["sql"]))

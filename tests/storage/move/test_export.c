@@ -198,16 +198,21 @@ Test(export, a_target_ends_a_move_whose_rows_are_malformed) {
     }
 }
 
-Test(export, the_pause_grows_under_pressure_and_ends_without_clients) {
-    struct move_throttle throttle = {0};
-    uint64_t now_us = SECOND_US;
-    uint64_t serving_us = throttle_pause_us(&throttle, MOVE_PRESSURE_SERVING, 100, now_us);
-    cr_assert_gt(serving_us, 0);
-    uint64_t high_us = 0;
-    for (int i = 0; i < 20; i++)
-        high_us = throttle_pause_us(&throttle, MOVE_PRESSURE_HIGH, 100, now_us += SECOND_US);
-    cr_assert_eq(high_us, 16 * serving_us);
-    cr_assert_eq(throttle_pause_us(&throttle, MOVE_PRESSURE_NONE, 100, now_us), 0);
-    cr_assert_eq(throttle_pause_us(&throttle, MOVE_PRESSURE_SERVING, 100, now_us + SECOND_US),
-                 high_us / 2);
+Test(export, the_copy_pauses_only_if_a_node_has_clients) {
+    for (uint32_t has_clients = 0; has_clients < 2; has_clients++) {
+        struct move_world test;
+        move_world_open(&test, DURABILITY_SYNC);
+        struct store_common *source = move_primary(&test, SOURCE)->store;
+        struct store_common *target = move_primary(&test, TARGET)->store;
+        cr_assert_neq(source, target);
+        source->options.step_rows = 4;
+        source->pacer.period_us = ROWS / 2;
+        move_run_for(&test, SECOND_US);
+        source->pacer.paused_us = 0;
+        if (has_clients) target->pacer.clients_until_us = UINT64_MAX;
+        move_order(&test, SOURCE, TARGET, SECOND_US);
+        move_assert_done(&test, SOURCE, TARGET, ROWS);
+        cr_assert_eq(source->pacer.paused_us > 0, has_clients);
+        world_close(test.world);
+    }
 }
