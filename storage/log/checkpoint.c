@@ -35,8 +35,9 @@
 #include "storage/log/redo_private.h"
 #include "storage/lsm/manifest.h"
 
-#define KEPT_MAX     2    /* complete checkpoints kept on disk */
-#define OBSOLETE_MAX 2048 /* the most obsolete files that are remembered for removal */
+#define RETAINED_SHARE 8
+#define KEPT_MAX       2    /* complete checkpoints kept on disk */
+#define OBSOLETE_MAX   2048 /* the most obsolete files that are remembered for removal */
 
 enum checkpoint_state { IDLE, SCANNING, SETTLING, FINISHING, PUBLISHING, ABANDONING };
 
@@ -415,12 +416,14 @@ static void add_kept(struct checkpoint *checkpoint, struct kept_checkpoint kept)
 
 /* Returns the LSN below which the log may be trimmed (CHECKPOINT-3). Extra log is retained so that
  * a returning replica can catch up from it, up to the size at which a full copy would be cheaper.
- */
+ * Applying a record to a cold row costs far more than copying its bytes in a file, so that size is
+ * a fraction of large trees. */
 static uint64_t trim_lsn(const struct checkpoint *checkpoint) {
     const struct redo *redo = checkpoint->options.redo;
     uint64_t appended = redo_appended_lsn(redo);
     uint64_t most = (uint64_t)redo->map.segment_bytes * REDO_SEGMENTS_MAX / 4;
     uint64_t copy_bytes = checkpoint->bytes + checkpoint->manifests.file_bytes;
+    copy_bytes = MAX(copy_bytes / RETAINED_SHARE, MIN(copy_bytes, (uint64_t)REDO_SEGMENT_BYTES));
     uint64_t retained =
         MIN(MAX(copy_bytes, checkpoint->options.retained_bytes_min), MIN(most, appended));
     uint64_t start =
