@@ -5,11 +5,13 @@
 
 #include "io/entropy.h"
 #include "io/file.h"
+#include "io/log.h"
 #include "server/machines.h"
 
 #define COMPARE_PAUSE_US ((uint64_t)600 * 1000000)
 /* The code, the buffers of connections, and what malloc retains for each thread, as measured. */
-#define PROCESS_BYTES (36 * MIB)
+#define PROCESS_BYTES         (36 * MIB)
+#define HELD_BUDGET_BYTES_MIN (96 * MIB) /* See storage/state/budget.h. */
 
 /* Returns the reserve for the redo log (D6). A small disk gets a smaller one, so that most of it
  * stays usable. */
@@ -49,6 +51,11 @@ struct store *machines_open_store(struct daemon *daemon, const char *directory,
         daemon->options.memory_bytes / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
     size_t spare_bytes =
         store_spare_bytes(memory_bytes) / MEMORY_ALIGNMENT_BYTES * MEMORY_ALIGNMENT_BYTES;
+    if (memory_bytes < HELD_BUDGET_BYTES_MIN)
+        log_print(LOG_LEVEL_WARNING,
+                  "a storage daemon cannot stay within %zu MiB of memory, and may take about 100 "
+                  "MiB under load. Raise --memory, or leave that much free on this host.",
+                  (size_t)(memory_bytes / MIB));
     const struct disk_identity disk = disk_identity_of(directory);
     const struct store_options store_options = {
         .node = node,
