@@ -2,7 +2,8 @@
 """Imports, restores, alters, copies and moves a table that is larger than memory, and then cuts the power. It needs root.
 
 Ledger clients write throughout. After each stage the table must still have the checksum that it has on MySQL. The cluster
-is on a file system of its own, so the power failure loses what was not synced. The last line is "N passed, M failed".
+is on a file system of its own, so the power failure loses what was not synced. No daemon may have a step of more than 50 ms of
+CPU time. The last line is "N passed, M failed".
 """
 import argparse
 import collections
@@ -169,6 +170,7 @@ class Stages:
 
     def lose_power_in_a_compaction(self):
         pause, self.visitor.pause = self.visitor.pause, 0
+        self.report()  # The daemons' counts end with them.
         self.pause_in_a_compaction()
         for client in self.clients:
             client.lost = ledger.LOST
@@ -184,7 +186,10 @@ class Stages:
         expect(self.query("SELECT n FROM big.tally") == pairs, "the visits do not match the ledger")
         verdicts = self.query("CHECK TABLE big.t")
         expect(all(row[3] == "OK" for row in verdicts), f"CHECK TABLE says {verdicts}")
-        print(f"     {sum(self.slow_counts.values())} steps took more than 50 ms of CPU time")
+
+    def expect_no_slow_step(self):
+        self.report()
+        expect(not +self.slow_counts, f"{sum(self.slow_counts.values())} steps took more than 50 ms of CPU time")
 
 
 def main():
@@ -209,6 +214,7 @@ def main():
                     print(cluster.log_tails())
                     break
             cases.run("nothing is lost", stages.verify)
+            cases.run("no step is slow", stages.expect_no_slow_step)
     cases.end()
 
 
