@@ -12,15 +12,22 @@
  *       for longer, and as long as memory does not change, unless memory is needed.
  *   (EVICT-4) Tables with STORAGE DISK lose rows first, but keep an eighth of the memory for their
  *       hot rows.
+ *   (EVICT-5) A transaction whose rows take more than an eighth of the memory spills them (L11)
+ *       before the hand goes on, so it cannot displace the hot rows of others. After a poor turn,
+ *       every large transaction does. A turn in which that waits for the tree is not judged.
  */
 #include "row/json/json_build.h"
 #include "storage/node/store_private.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
+#include "storage/shard/hand_over.h"
+#include "storage/txn/carry.h"
 
 enum {
     POOR_TURNS_FLUSH = 1, /* EVICT-2 */
     POOR_TURNS_MAX = 2,
     LOW_PART = 8,         /* EVICT-4 */
+    SPILL_PART = 8,       /* EVICT-5 */
     STEP_BUDGETS_MAX = 8, /* A step may cost this many times step_rows. */
     ROW_WORK = 4,         /* the usual cost of finding and evicting a row */
     PAUSE_US_MIN = 10000,
@@ -38,6 +45,34 @@ void evict_open(struct store *store) {
     own->test = own->low = own->main;
     random_open(&own->random, store->common.options.seed);
     store->common.memory.eviction.turn = 1;
+}
+
+/* ---- spilling ---- */
+
+/* Returns the rows that it has spilled. */
+static uint64_t shard_spill(struct store *store, struct shard *shard,
+                            struct fragment_spilling spilling) {
+    if (shard->is_loading) return 0;
+    /* A hand-over loads the transactions that it can carry. */
+    if (!hand_over_is_idle(shard))
+        spilling.held_bytes_max = MAX(spilling.held_bytes_max, CARRY_BYTES_MAX);
+    fragments_spill(shard->fragments, &spilling);
+    if (spilling.needs_flush) shard->eviction_generation = lsm_want_flush(shard->tree);
+    store->evict.awaits_tree |= spilling.needs_flush || spilling.needs_room;
+    if (spilling.spilled_count > 0 &&
+        !fragments_step_end(shard->fragments, 4 * STEP_BUDGETS_MAX * STEP_ROWS_MAX))
+        schedule_enter(store, shard);
+    return spilling.spilled_count;
+}
+
+/* Returns whether it has spilled any row. */
+static bool shards_spill(struct store *store, uint64_t held_bytes_max, uint32_t budget) {
+    if (store->common.disks.is_own_low || lsm_disk_usage(store->common.lsm).is_flush_failing)
+        return false;
+    const struct fragment_spilling spilling = {.held_bytes_max = held_bytes_max, .budget = budget};
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        if (shard_spill(store, store->shards[i], spilling) > 0) return true;
+    return false;
 }
 
 /* ---- one hand ---- */
@@ -140,12 +175,15 @@ static void main_turn_end(struct store *store) {
     const uint64_t pause_us = PAUSE_US_MIN + own->turn_step_count * PAUSE_STEP_US;
     own->pause_until_us = is_poor ? store->common.now_us + pause_us : 0;
     own->rest_until_us = 0;
-    if (is_poor && !own->awaits_flush && own->main.poor_count == POOR_TURNS_MAX) {
+    own->has_awaited_tree = own->awaits_tree;
+    own->awaits_tree = false;
+    if (is_poor && !own->awaits_flush && !own->has_awaited_tree &&
+        own->main.poor_count == POOR_TURNS_MAX) {
         memory->eviction.futile_turn = memory->eviction.turn;
         own->rest_until_us = store->common.now_us + REST_FACTOR * pause_us;
         own->goal_page_count = 0;
     } else if (is_poor && !own->awaits_flush) {
-        own->main.poor_count++;
+        own->main.poor_count = MIN(own->main.poor_count + 1, (uint32_t)POOR_TURNS_MAX);
     }
     memory->eviction.turn++;
     own->main.freed_bytes = own->turn_step_count = 0;
@@ -155,10 +193,19 @@ static void main_turn_end(struct store *store) {
 
 static void main_advance(struct store *store, uint32_t budget) {
     struct evict *own = &store->evict;
-    const uint64_t margin_bytes = memory_margin_bytes(&store->common.memory);
+    const struct memory *memory = &store->common.memory;
+    const uint64_t margin_bytes = memory_margin_bytes(memory), freed_bytes = memory->freed_bytes;
     const uint64_t margin_count = own->main.freed_bytes / margin_bytes;
     if (own->turn_step_count++ == 0) own->awaits_flush = flush_is_pending(store);
-    const bool is_done = hand_advance(store, &own->main, budget);
+    const uint64_t held_bytes_max = own->main.poor_count > 0
+                                        ? memory_large_bytes(memory)
+                                        : memory_limit_bytes(memory) / SPILL_PART;
+    const bool has_spilled = shards_spill(store, held_bytes_max, budget);
+    if (has_spilled) {
+        own->main.freed_bytes += memory->freed_bytes - freed_bytes;
+        own->insisted_turn = 0;
+    }
+    const bool is_done = !has_spilled && hand_advance(store, &own->main, budget);
     if (own->main.freed_bytes / margin_bytes > margin_count)
         own->main.poor_count = own->low.poor_count = 0;
     if (is_done) main_turn_end(store);
@@ -186,7 +233,7 @@ static uint64_t resume_us(const struct store *store) {
     const struct memory *memory = &store->common.memory;
     if (own->pause_until_us == 0) return 0;
     if (own->rest_until_us == 0) {
-        if (!flush_is_pending(store)) return 0;
+        if (!flush_is_pending(store)) return own->has_awaited_tree ? own->pause_until_us : 0;
         /* A turn before the flush's end can free only the rows that were loaded meanwhile. */
         return memory->used_bytes > own->used_bytes && memory_is_short(memory) ? own->pause_until_us
                                                                                : UINT64_MAX;
@@ -228,6 +275,14 @@ static bool is_in_use(struct store *store) {
     return common->now_us < MAX(own->test_logged_us, common->client_rows_us) + RANDOM_PERIOD_US;
 }
 
+static void test_hand_advance(struct store *store, uint32_t budget) {
+    struct evict *own = &store->evict;
+    /* A spilled row counts as unflushed, so that tests also read such rows from the files. */
+    own->test.progress.unflushed_count += shards_spill(store, 0, MIN(budget, STEP_ROWS_MAX));
+    own->awaits_tree = false;
+    (void)hand_advance(store, &own->test, budget);
+}
+
 static void evict_at_random(struct store *store) {
     struct evict *own = &store->evict;
     const uint64_t period = store->common.now_us / RANDOM_PERIOD_US + store->common.options.seed;
@@ -235,8 +290,8 @@ static void evict_at_random(struct store *store) {
     if (!is_in_use(store)) return; /* The warm-up would load the same rows again and again. */
     /* Flushes are rare, so that the hand meets many unflushed rows. */
     own->test.poor_count = random_below(&own->random, RANDOM_STEPS) == 0 ? POOR_TURNS_MAX : 0;
-    (void)hand_advance(store, &own->test,
-                       1 + (uint32_t)random_below(&own->random, RANDOM_BUDGET_MAX));
+    const uint32_t budget = 1 + (uint32_t)random_below(&own->random, RANDOM_BUDGET_MAX);
+    test_hand_advance(store, budget);
 }
 
 static void evict_for_test(struct store *store, const struct event *event) {
@@ -249,7 +304,7 @@ static void evict_for_test(struct store *store, const struct event *event) {
     if (event->kind != EVENT_DISK_DONE && own->test_touch_count == store->common.memory.touch_count)
         return;
     own->test.poor_count = POOR_TURNS_MAX;
-    (void)hand_advance(store, &own->test, UINT32_MAX);
+    test_hand_advance(store, UINT32_MAX);
     own->test_touch_count = store->common.memory.touch_count;
 }
 

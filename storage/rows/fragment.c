@@ -36,6 +36,8 @@ struct fragments *fragments_open(const struct fragments_options *options) {
     fragments->prefix = fragments->chain = buffer_of(arena);
     fragments->tree = options->tree;
     fragments->checks_loads = options->checks_loads;
+    fragments->spills_small = options->spills_small;
+    list_open(&fragments->spills);
     list_open(&fragments->watchers);
     map_open(&fragments->pin_counts, arena->source);
     writers_open(&fragments->writers, options->memory, arena, options->writer_count);
@@ -335,6 +337,7 @@ void fragments_close(struct fragments *fragments) {
         while (has_memory && !fragment_drop(fragment, STEP_ROWS_MAX)) {}
     }
     while (!fragments_empty(fragments, STEP_ROWS_MAX)) {}
+    writer_spills_abandon(fragments);
     writers_abandon(&fragments->writers);
     map_close(&fragments->pin_counts);
     garbage_abandon(fragments);
@@ -370,7 +373,8 @@ bool fragment_find_hashed(const struct fragment *fragment, uint64_t hash,
                                           .is_vacant = version_is_absent_row(memory, version)};
     if (version != MEMORY_NONE && version_is_tombstone(version_at(memory, version)))
         version = version_older(version_at(memory, version));
-    if (version != MEMORY_NONE) found_out->row = version_row(version_at(memory, version));
+    if (version != MEMORY_NONE && !row_is_spilled(fragment, row))
+        found_out->row = version_row(version_at(memory, version));
     return true;
 }
 
@@ -483,7 +487,7 @@ static enum status write_check(const struct fragment *fragment, const struct fra
 
 static enum status write_take(struct fragment *fragment, const struct fragment_write *write,
                               struct write_parts *parts) {
-    struct version_make make = {write->row, write->kind == WRITE_DELETE, parts->need};
+    struct version_make make = {write->row, write->kind == WRITE_DELETE, .need = parts->need};
     /* The write set entry and the garbage queue entry are short-lived, so they may use the memory
      * reserve. */
     enum memory_need note_need = MAX(parts->need, MEMORY_SHRINK);
@@ -524,6 +528,12 @@ static void write_give(struct fragment *fragment, const struct write_parts *part
     if (parts->is_new_row && parts->row != MEMORY_NONE) row_remove(fragment, parts->row);
 }
 
+/* Returns whether a transaction is large enough to spill its rows when memory is needed. */
+static bool writer_may_spill(const struct fragments *fragments, const struct writer_slot *writer) {
+    if (fragments->spills_small && writer->id.txn_number % 2 == 0) return true;
+    return writer->bytes + writer->replaced_bytes > memory_large_bytes(fragments->memory);
+}
+
 enum status fragment_write(struct fragment *fragment, const struct fragment_write *write) {
     CHECK(fragment->state == FRAGMENT_OPEN);
     CHECK(writer_at(&fragment->owner->writers, write->writer)->state == WRITER_ACTIVE);
@@ -542,14 +552,15 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     row_at(memory, parts.row)->newest = parts.version;
     uint64_t used = MAX(memory->used_bytes, used_before); /* an index may have freed memory */
     writer_charge(&fragment->owner->writers, write->writer, used - used_before);
+    struct writer_slot *writer = writer_at(&fragment->owner->writers, write->writer);
     if (parts.replaces)
         version_drop(fragment, parts.row, parts.version, parts.older);
     else if (!parts.is_new_row)
-        writer_at(&fragment->owner->writers, write->writer)->replaced_bytes +=
-            version_bytes(version_at(memory, parts.older));
+        writer->replaced_bytes += version_bytes(version_at(memory, parts.older));
     fragment->pending_count += !parts.replaces;
-    if (table_is_replicated(fragment->schema->definition))
-        writer_at(&fragment->owner->writers, write->writer)->has_replicated = true;
+    if (table_is_replicated(fragment->schema->definition)) writer->has_replicated = true;
+    if (writer->spill == MEMORY_NONE && writer_may_spill(fragment->owner, writer))
+        writer_spill_open(fragment->owner, write->writer);
     fragment_count_row(fragment, parts.row, row_live(fragment, parts.row) - live);
     return STATUS_OK;
 }
@@ -621,7 +632,7 @@ static enum status apply_image(struct fragment *fragment, const struct fragment_
     size_t size = image->is_delete ? 0 : image->row.size;
     enum status status = STATUS_OK;
     if (parts.is_new_row) status = row_make(fragment, &image->key, size, MEMORY_APPLY, &parts.row);
-    struct version_make make = {image->row, image->is_delete, MEMORY_APPLY};
+    struct version_make make = {image->row, image->is_delete, .need = MEMORY_APPLY};
     if (status == STATUS_OK) status = version_make(fragment, parts.row, &make, &parts.version);
     if (status == STATUS_OK && (parts.older != MEMORY_NONE || image->is_delete))
         status = garbage_take(fragment->owner, MEMORY_APPLY, &parts.garbage);

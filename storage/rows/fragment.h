@@ -55,6 +55,8 @@ struct fragments_options {
     uint32_t fragment_count_max;
     /* Tests set this to assert L2, which costs a lookup in the files for each missing key. */
     bool checks_loads;
+    /* Tests set this to let every second transaction spill, however small it is (L11). */
+    bool spills_small;
 };
 struct fragments *fragments_open(const struct fragments_options *options);
 /* Frees all fragments at once, when the shard stops or leaves the node. */
@@ -192,7 +194,7 @@ static inline struct fragment_key fragment_key_of(struct slice bytes) {
 
 /* Returns whether the key has no row and no pending write. */
 bool fragment_key_is_vacant(const struct fragment *fragment, const struct fragment_key *key);
-/* A key that was found by its hash. `row` is a recent version that is no tombstone, or empty. */
+/* A key that was found by its hash. `row` is a recent version that is in memory, or empty. */
 struct fragment_hashed {
     struct slice key, row;
     bool is_vacant; /* whether the key has neither a row nor a pending write */
@@ -246,9 +248,11 @@ struct fragment_written {
     const struct fragment *fragment;
     uint32_t table_id;
     struct slice key;
-    struct slice row; /* empty when is_delete */
+    struct slice row; /* empty when is_delete, and until fragment_written_read if it is spilled */
     bool is_delete;
+    uint32_t anchor;
     const struct version *newest; /* the pending version that has `row` */
+    struct slice spilled;         /* the record that fragment_written_read has found */
 };
 /* Returns the committed row that the write replaces or deletes (S3). It is empty if there is none,
  * and also for an entry of a unique or global index or a piece of a long row. If the writer has
@@ -272,7 +276,8 @@ struct fragment_pending {
     bool is_delete, restates;
 };
 /* Lists all write_count pending versions of an ACTIVE writer in `arena`, in the order of the
- * writes. Unlike fragment_written_next, it includes those that later statements have replaced. */
+ * writes. Unlike fragment_written_next, it includes those that later statements have replaced. None
+ * may be spilled. */
 struct fragment_pending *fragment_pending_of(const struct fragments *fragments, uint32_t writer,
                                              struct arena *arena);
 

@@ -20,6 +20,7 @@
 #include "base/map.h"
 #include "row/format/stub.h"
 #include "storage/rows/fragment_private.h"
+#include "storage/rows/fragment_spill.h"
 
 static struct fragment *entry_fragment(const struct fragments *fragments,
                                        const struct writer_entry *entry) {
@@ -75,8 +76,9 @@ bool fragment_written_next(const struct fragments *fragments, uint32_t writer,
             .fragment = fragment,
             .table_id = fragment->table_id,
             .key = row_key(row_at(fragments->memory, entry->row)),
-            .row = version_row(newest),
+            .row = version_is_spilled(newest) ? SLICE_EMPTY : version_row(newest),
             .is_delete = is_delete,
+            .anchor = entry->row,
             .newest = newest,
         };
         return true;
@@ -95,8 +97,11 @@ struct slice fragment_written_before(const struct fragment_written *written) {
         first = below;
         below = version_at(fragment_memory(written->fragment), version_older(first));
     }
-    if (version_is_tombstone(below) || row_is_part(version_row(below))) return SLICE_EMPTY;
-    return version_row(version_restates(first) ? first : below);
+    const struct memory *memory = fragment_memory(written->fragment);
+    if (version_is_tombstone(below) || anchor_is_part(row_at(memory, written->anchor)))
+        return SLICE_EMPTY;
+    return spilled_version_row(memory, written->newest, version_restates(first) ? first : below,
+                               written->spilled);
 }
 
 /* A part never changes (STUB-3), so any version other than a tombstone has its bytes. */
@@ -200,16 +205,24 @@ static void commit_entry(struct fragments *fragments, uint32_t writer,
     garbage_note(fragment, entry->row, slot->timestamp, entry->garbage);
 }
 
+/* Returns false if the writer's next row is spilled, and cannot be loaded now. */
+static bool next_row_load(struct fragments *fragments, uint32_t writer) {
+    return fragments->spilled_count == 0 || writer_load_next(fragments, writer) == STATUS_OK;
+}
+
 bool fragment_commit(struct fragments *fragments, uint32_t writer, uint32_t budget) {
-    CHECK(writer_at(&fragments->writers, writer)->state == WRITER_COMMITTED);
+    const struct writer_slot *slot = writer_at(&fragments->writers, writer);
+    CHECK(slot->state == WRITER_COMMITTED);
     CHECK(budget > 0);
     struct writer_entry entry;
     const uint64_t work_end = fragments_search_work(fragments) + budget;
     for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
-        if (writer_take_oldest(&fragments->writers, writer, &entry) != STATUS_OK) return true;
+        if (!next_row_load(fragments, writer)) break;
+        if (writer_take_oldest(&fragments->writers, writer, &entry) != STATUS_OK) break;
         commit_entry(fragments, writer, &entry);
     }
-    return writer_at(&fragments->writers, writer)->write_count == 0;
+    if (slot->spill != MEMORY_NONE) writer_spill_follow(fragments, writer);
+    return slot->write_count == 0;
 }
 
 uint64_t fragment_changed_at(const struct fragment *fragment) { return fragment->changed_at; }
@@ -274,12 +287,14 @@ bool fragment_undo(struct fragments *fragments, uint32_t writer, uint32_t statem
     const uint64_t work_end = fragments_search_work(fragments) + budget;
     for (uint32_t count = 0; count + fragments_search_work(fragments) < work_end; count++) {
         const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
-        if (newest == NULL || newest->statement < statement) return true;
+        if (newest == NULL || newest->statement < statement) break;
+        if (!next_row_load(fragments, writer)) break;
         struct writer_entry entry;
         enum status status = writer_pop_entry(&fragments->writers, writer, &entry);
         CHECK(status == STATUS_OK);
         undo_entry(fragments, writer, &entry);
     }
+    if (slot->spill != MEMORY_NONE) writer_spill_follow(fragments, writer);
     const struct writer_entry *newest = writer_newest(&fragments->writers, writer);
     return newest == NULL || newest->statement < statement;
 }

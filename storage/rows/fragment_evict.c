@@ -97,8 +97,7 @@ bool row_is_flushed(const struct fragment *fragment, struct row_anchor *anchor) 
     return true;
 }
 
-/* Takes the fragment towards PARTIAL, and returns whether it has arrived (FRAGMENT-EVICT-2). */
-static bool fragment_prepare_eviction(struct fragment *fragment) {
+bool fragment_prepare_eviction(struct fragment *fragment) {
     const struct lsm_tree *tree = fragment->owner->tree;
     if (fragment->residency == RESIDENCY_WHOLE) {
         fragment->residency = RESIDENCY_FLUSHING;
@@ -134,7 +133,7 @@ void fragment_unpin_all(struct fragment_pins *pins) {
     pins->names.size = 0;
 }
 
-static bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor) {
+bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor) {
     const struct map *counts = &fragment->owner->pin_counts;
     if (counts->count == 0) return false;
     const struct slice key = row_key(anchor);

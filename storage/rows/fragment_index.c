@@ -417,7 +417,9 @@ enum status fragment_backfill(struct fragment *fragment, uint32_t index, uint32_
         if (cursor.row == MEMORY_NONE) {
             backfill_cold_row(fragment, index, &cursor.history, &horizon);
         } else {
-            status = backfill_row(fragment, index, cursor.row, need);
+            if (row_is_spilled(fragment, cursor.row))
+                status = spilled_row_load(fragment, cursor.row, SPILL_FORWARD, need);
+            if (status == STATUS_OK) status = backfill_row(fragment, index, cursor.row, need);
             if (status != STATUS_OK) break;
             row_persist_backfill(fragment, index, cursor.row);
         }

@@ -77,7 +77,7 @@ static struct slice kept_bytes(const struct loader *loader, struct slice key,
 static enum status version_install(struct fragment *fragment, uint32_t row,
                                    const struct lsm_version *stored, struct slice bytes) {
     const struct memory *memory = fragment_memory(fragment);
-    const struct version_make make = {bytes, stored->is_tombstone, MEMORY_APPLY};
+    const struct version_make make = {bytes, stored->is_tombstone, .need = MEMORY_APPLY};
     const uint32_t older = row_at(memory, row)->newest;
     uint32_t version;
     enum status status = version_make(fragment, row, &make, &version);
@@ -191,6 +191,7 @@ enum status fragment_load(struct fragment *fragment, const struct fragment_key *
     const uint32_t row = fragment_row_find(fragment, key->bytes, key->hash);
     if (row != MEMORY_NONE) {
         row_note_use(row_at(fragment_memory(fragment), row));
+        if (row_is_spilled(fragment, row)) return spilled_row_load(fragment, row, SPILL_ONE, need);
         fragment->owner->cache.hit_count++;
         return STATUS_OK;
     }
@@ -208,15 +209,19 @@ bool fragment_is_resident(const struct fragment *fragment, const struct fragment
 }
 
 void fragment_prefetch(const struct fragment *fragment, struct slice key) {
-    if (!fragment_has_cold_rows(fragment) ||
-        fragment_row_find(fragment, key, key_hash(key)) != MEMORY_NONE ||
-        !key_may_be_cold(fragment, key))
+    if (!fragment_has_cold_rows(fragment)) return;
+    const uint32_t row = fragment_row_find(fragment, key, key_hash(key));
+    if (row == MEMORY_NONE ? !key_may_be_cold(fragment, key) : !row_is_spilled(fragment, row))
         return;
     const struct fragment_horizon horizon = fragment_tree_horizon(fragment);
     struct lsm_history history;
+    struct slice record;
     struct arena scratch;
     arena_open(&scratch, fragment->owner->arena->source, 0);
-    (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    if (row == MEMORY_NONE)
+        (void)!cold_row_get(fragment, key, oldest_snapshot_of(&horizon), &scratch, &history);
+    else
+        (void)!spilled_row_read(fragment, row, SPILL_ONE, &scratch, &record);
     arena_close(&scratch);
 }
 
@@ -378,7 +383,8 @@ enum status fragment_warm(struct fragment *fragment, struct fragment_warm_up *wa
     if (pass.last_key.size > 0) buffer_replace(&warm_up->resume, pass.last_key);
     *budget_io -= (uint32_t)MIN((uint64_t)*budget_io, loader.work);
     arena_close(&scratch);
-    if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count)
+    if (status == STATUS_END && warm_up->eviction_count == fragment->eviction_count &&
+        fragment->spilled_count == 0) /* FRAGMENT-SPILL-3 */
         fragment->residency = RESIDENCY_WHOLE;
     return status;
 }

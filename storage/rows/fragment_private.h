@@ -157,6 +157,7 @@ struct fragment {
     uint64_t eviction_count;
     uint64_t counted_bytes;     /* its part of the allocator's total for its priority */
     uint64_t cold_count;        /* the part of row_count that is not resident */
+    uint64_t spilled_count;     /* the rows whose bytes are spilled (L11) */
     uint64_t stored_count;      /* the rows in the LSM tree, including its write buffers */
     bool tree_needs_definition; /* whether rows may have dropped columns or expire */
 };
@@ -202,7 +203,9 @@ struct fragments {
     uint64_t appended_entry_count; /* of secondary indexes; it measures the work of passes */
     struct map pin_counts;         /* by the name of a key (struct fragment_pins) */
     bool awaits_tree;
-    bool checks_loads;
+    bool checks_loads, spills_small;
+    struct list spills;     /* the state of each large writer (fragment_spill.c) */
+    uint64_t spilled_count; /* the sum over the fragments */
     struct fragment_cache_totals cache;
     uint64_t cold_pin_count;
 };
@@ -264,8 +267,48 @@ void row_note_appended(const struct fragment *fragment, uint32_t row);
 bool row_is_flushed(const struct fragment *fragment, struct row_anchor *anchor);
 /* Removes a row from memory and leaves gaps. Returns the work done, in rows. */
 uint32_t row_unload(struct fragment *fragment, uint32_t row);
+/* Takes the fragment towards PARTIAL, and returns whether it has arrived (FRAGMENT-EVICT-2). */
+bool fragment_prepare_eviction(struct fragment *fragment);
+bool row_has_pin(const struct fragment *fragment, const struct row_anchor *anchor);
 /* Applies CLOCK to one row, and returns whether it was evicted. */
 bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_eviction *eviction);
+
+/* ---- fragment_spill.c: the rows of large transactions ---- */
+
+/* Makes a writer a candidate for spilling. */
+void writer_spill_open(struct fragments *fragments, uint32_t writer);
+/* Must follow the removal of entries from such a writer's write set. */
+void writer_spill_follow(struct fragments *fragments, uint32_t writer);
+void writer_spills_abandon(struct fragments *fragments);
+
+bool row_has_spilled_version(const struct memory *memory, uint32_t row);
+static inline bool row_is_spilled(const struct fragment *fragment, uint32_t row) {
+    return fragment->spilled_count > 0 && row_has_spilled_version(fragment_memory(fragment), row);
+}
+/* Where the record of a spilled row is. */
+struct spill_place {
+    uint64_t space;
+    uint32_t number;       /* Its key is this number in 8 big-endian bytes. */
+    struct slice buffered; /* the record, or empty if it is in a file */
+};
+struct spill_place spilled_row_place(const struct fragment *fragment, uint32_t row);
+/* The order in which the caller will need the rows of a write set, for reading ahead. */
+enum spill_access { SPILL_ONE, SPILL_FORWARD, SPILL_BACKWARD };
+/* Finds the record of a spilled row, which is valid until the step ends. Returns OK, NOT_CACHED or
+ * DAMAGED. */
+MUST_USE enum status spilled_row_read(const struct fragment *fragment, uint32_t row,
+                                      enum spill_access access, struct arena *scratch,
+                                      struct slice *record_out);
+/* Like version_row for a version in the chain from `newest`, whose row may have this record. */
+struct slice spilled_version_row(const struct memory *memory, const struct version *newest,
+                                 const struct version *wanted, struct slice record);
+/* Replaces *version_io, which is spilled, by a complete copy in `arena`. It may fail likewise. */
+MUST_USE enum status spilled_version_read(const struct fragment *fragment, uint32_t row,
+                                          enum spill_access access, struct arena *arena,
+                                          const struct version **version_io);
+/* Brings the bytes of a spilled row back. It fails as spilled_row_read, or with FULL. */
+MUST_USE enum status spilled_row_load(struct fragment *fragment, uint32_t row,
+                                      enum spill_access access, enum memory_need need);
 
 /* ---- fragment_row.c: allocation of rows and versions ---- */
 
@@ -286,6 +329,7 @@ struct version_make {
     struct slice bytes;
     bool is_tombstone;
     enum memory_need need;
+    bool is_spilled; /* whether `bytes` are a reference (fragment_spill.c) */
 };
 /* Allocates a version for the row, inside the row's own allocation if there is room. The version is
  * not linked into the row's version chain yet, and its timestamp and position are 0. */
@@ -391,6 +435,9 @@ bool inverted_has_entry(const struct fragment *fragment, uint32_t index, struct 
 
 /* ---- fragment_reclaim.c: the space of dropped columns and of sparse pages ---- */
 
+/* Makes all index entries of `row` lead to `moved`, which has the same key. An index that is being
+ * built or dropped may lack some. Returns the number of entries. */
+uint32_t row_indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved);
 /* Removes the dropped columns from a row that the background scan had to skip, unless it is still
  * in use. The row may move or disappear. Returns the work done, in rows. */
 uint32_t row_reclaim_due(struct fragment *fragment, uint32_t row);

@@ -52,22 +52,23 @@ static size_t row_bytes_used(const struct memory *memory, uint32_t row) {
            memory_class_bytes(version_bytes(version_at(memory, anchor->newest)));
 }
 
-/* Makes all index entries of `row` lead to its copy `moved`. An index that is being built or
- * dropped may lack some. Returns the number of entries. */
-static uint32_t indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved) {
+uint32_t row_indexes_follow(struct fragment *fragment, uint32_t row, uint32_t moved) {
     const struct memory *memory = fragment_memory(fragment);
-    const struct row_anchor *anchor = row_at(memory, moved);
+    const struct row_anchor *anchor = row_at(memory, row);
     struct buffer *entry = &fragment->owner->key;
     uint32_t count = 1;
     hash_index_move(&fragment->hash, hash_bytes(row_key(anchor)), row, moved);
     ordered_index_move(&fragment->indexes[0].tree, row_key(anchor), moved);
-    for (uint32_t i = 1; i < fragment->index_count && !anchor_is_part(anchor); i++) {
-        struct fragment_entries entries = {.fragment = fragment,
-                                           .index = i,
-                                           .key = row_key(anchor),
-                                           .row = version_row(version_at(memory, anchor->newest))};
-        for (; fragment_entries_next(&entries, entry); count++)
-            ordered_index_move(&fragment->indexes[i].tree, buffer_slice(entry), moved);
+    if (anchor_is_part(anchor)) return count;
+    for (uint32_t at = anchor->newest; at != MEMORY_NONE;
+         at = version_older(version_at(memory, at))) {
+        const struct slice bytes = version_row(version_at(memory, at));
+        for (uint32_t i = 1; i < fragment->index_count && bytes.size > 0; i++) {
+            struct fragment_entries entries = {
+                .fragment = fragment, .index = i, .key = row_key(anchor), .row = bytes};
+            for (; fragment_entries_next(&entries, entry); count++)
+                ordered_index_move(&fragment->indexes[i].tree, buffer_slice(entry), moved);
+        }
     }
     return count;
 }
@@ -93,7 +94,8 @@ static enum status row_move(struct fragment *fragment, uint32_t row, struct slic
     row_at(memory, moved)->newest = version;
     row_at(memory, moved)->generation = anchor->generation;
     row_at(memory, moved)->is_used = anchor->is_used;
-    *work_io += indexes_follow(fragment, row, moved) + (uint32_t)(bytes.size / BYTES_PER_WORK_ROW);
+    *work_io +=
+        row_indexes_follow(fragment, row, moved) + (uint32_t)(bytes.size / BYTES_PER_WORK_ROW);
     version_free(fragment, row, anchor->newest);
     fragment_retire(fragment, row, row_allocation_bytes(anchor));
     return STATUS_OK;
@@ -144,7 +146,7 @@ uint32_t row_compact(struct fragment *fragment, uint32_t row) {
     if (row_has_inline(anchor, row, anchor->newest)) copy->newest = row_inline_version(copy, moved);
     if (PLANTED(COMPACT_RESTAMPS) && fragment->changed_at > 0)
         version_set_committed(version_at(memory, copy->newest), fragment->changed_at, 1);
-    const uint32_t work = indexes_follow(fragment, row, moved);
+    const uint32_t work = row_indexes_follow(fragment, row, moved);
     fragment->row_bytes += bytes;
     fragment_retire(fragment, row, bytes);
     return work;

@@ -123,6 +123,8 @@ static bool row_is_open(const struct fragment_scan *scan, uint32_t row) {
  * make a locking scan wait for the row. */
 static bool open_row_may_have(const struct fragment_scan *scan, const struct ordered_cursor *cursor,
                               uint32_t row) {
+    /* A spilled row has no older versions (FRAGMENT-SPILL-2). */
+    if (row_is_spilled(scan->fragment, row)) return true;
     const struct memory *memory = fragment_memory(scan->fragment);
     uint32_t at = row_at(memory, row)->newest;
     for (uint32_t count = 0; at != MEMORY_NONE; count++) {
@@ -172,29 +174,41 @@ struct last_read {
     struct version_read read;
 };
 
-/* Examines one index entry and adds its row to the batch if it qualifies. Returns false if the scan
- * must wait for the row's writer. */
-static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
-                       const struct ordered_cursor *cursor, uint32_t row, struct last_read *last) {
+/* Gives the visible version of a spilled row its bytes, for this call only (L11). */
+__attribute__((noinline)) static enum status scan_read_spilled(const struct fragment_scan *scan,
+                                                               struct fragment_batch *batch,
+                                                               struct last_read *last) {
+    enum spill_access access = scan->direction == SCAN_FORWARD ? SPILL_FORWARD : SPILL_BACKWARD;
+    if (scan->index > 0 || !scan->is_long) access = SPILL_ONE;
+    batch->chain_work++;
+    return spilled_version_read(scan->fragment, last->row, access, batch->arena,
+                                &last->read.version);
+}
+
+/* Examines one index entry and adds its row to the batch if it qualifies. Returns BUSY if the scan
+ * must wait for the row's writer, and otherwise as spilled_row_read. */
+static enum status scan_visit(const struct fragment_scan *scan, struct fragment_batch *batch,
+                              const struct ordered_cursor *cursor, uint32_t row,
+                              struct last_read *last) {
     const struct fragment *fragment = scan->fragment;
     CHECK(row != MEMORY_NONE);
     struct row_anchor *anchor = row_at(fragment_memory(fragment), row);
     if (!scan->is_long) row_note_use(anchor);
     /* Skip the internal records that hold pieces of long rows, unless the scan is copying the whole
      * fragment (FRAGMENT-ROW-2). */
-    if (anchor_is_part(anchor) && !scan->has_parts) return true;
+    if (anchor_is_part(anchor) && !scan->has_parts) return STATUS_OK;
     const struct version *newest = version_at(fragment_memory(fragment), anchor->newest);
     if (version_is_settled(newest, &scan->view)) {
         const struct version_read seen = {.version = newest,
                                           .timestamp = version_timestamp(newest),
                                           .position = version_position(newest)};
         batch_add(scan, batch, cursor, anchor, &seen);
-        return true;
+        return STATUS_OK;
     }
     if (scan->want == SCAN_CANDIDATES && row_is_open(scan, row)) {
         const struct version_read none = {0};
         if (open_row_may_have(scan, cursor, row)) batch_add(scan, batch, cursor, anchor, &none);
-        return true;
+        return STATUS_OK;
     }
     if (last->row != row) {
         last->row = row;
@@ -203,14 +217,18 @@ static bool scan_visit(const struct fragment_scan *scan, struct fragment_batch *
         batch->chain_work += last->read.passed_count / VERSIONS_PER_WORK_ROW;
     }
     switch (last->found) {
-    case VERSION_ABSENT: return true;
-    case VERSION_MUST_WAIT: batch->writer = last->read.writer; return false;
-    case VERSION_VISIBLE:
-        if (scan_entry_is_of(scan, cursor, row, last->read.version))
-            batch_add(scan, batch, cursor, anchor, &last->read);
-        return true;
+    case VERSION_ABSENT: return STATUS_OK;
+    case VERSION_MUST_WAIT: batch->writer = last->read.writer; return STATUS_BUSY;
+    case VERSION_VISIBLE: break;
     }
-    UNREACHABLE();
+    if (version_is_spilled(last->read.version)) {
+        if (PLANTED(SKIP_SPILLED_ROW)) return STATUS_OK;
+        const enum status status = scan_read_spilled(scan, batch, last);
+        if (status != STATUS_OK) return status;
+    }
+    if (scan_entry_is_of(scan, cursor, row, last->read.version))
+        batch_add(scan, batch, cursor, anchor, &last->read);
+    return STATUS_OK;
 }
 
 /* Sets the key after which the next call continues. That is the key at `last`, or the previous
@@ -225,6 +243,13 @@ static void scan_set_resume(const struct fragment_scan *scan, struct fragment_ba
     struct buffer key = buffer_of(batch->arena);
     ordered_key(last, &key);
     batch->resume = buffer_slice(&key);
+}
+
+static enum scan_result scan_result_of(enum status status) {
+    if (status == STATUS_OK) return SCAN_MORE;
+    if (status == STATUS_END) return SCAN_END;
+    if (status == STATUS_BUSY) return SCAN_MUST_WAIT;
+    return status == STATUS_NOT_CACHED ? SCAN_MUST_READ : SCAN_DAMAGED;
 }
 
 static bool batch_is_full(const struct fragment_batch *batch) {
@@ -254,7 +279,8 @@ static enum scan_result scan_walk(const struct fragment_scan *scan, struct fragm
             if (batch_is_full(batch)) return SCAN_MORE;
             if (batch->chain_work >= batch->examine_max && run.rows[i] != last_read.row)
                 return SCAN_MORE;
-            if (!scan_visit(scan, batch, &cursor, run.rows[i], &last_read)) return SCAN_MUST_WAIT;
+            const enum status status = scan_visit(scan, batch, &cursor, run.rows[i], &last_read);
+            if (status != STATUS_OK) return scan_result_of(status);
             batch->examined++;
             last_out->leaf = cursor.leaf;
             last_out->at = cursor.at;
@@ -404,13 +430,6 @@ static void cold_rows_prefetch(const struct fragment_scan *scan, struct fragment
     }
 }
 
-static enum scan_result scan_result_of(enum status status) {
-    if (status == STATUS_OK) return SCAN_MORE;
-    if (status == STATUS_END) return SCAN_END;
-    if (status == STATUS_BUSY) return SCAN_MUST_WAIT;
-    return status == STATUS_NOT_CACHED ? SCAN_MUST_READ : SCAN_DAMAGED;
-}
-
 /* Tells the tree about the work that a flush or a compaction would have saved. The files had
  * deleted_count of the skipped entries. */
 static void scan_note_waste(const struct fragment_scan *scan, const struct fragment_batch *batch,
@@ -442,8 +461,8 @@ static enum scan_result scan_merged(const struct fragment_scan *scan, const stru
         const uint32_t row_count = batch->row_count;
         if (cursor.row == MEMORY_NONE)
             visited = cold_visit(scan, batch, &cursor);
-        else if (!scan_visit(scan, batch, &cursor.resident, cursor.row, &last_read))
-            visited = STATUS_BUSY;
+        else
+            visited = scan_visit(scan, batch, &cursor.resident, cursor.row, &last_read);
         if (visited != STATUS_OK) break;
         batch->examined++;
         deleted_count += batch->row_count == row_count && cursor.row == MEMORY_NONE &&
@@ -452,7 +471,7 @@ static enum scan_result scan_merged(const struct fragment_scan *scan, const stru
     const struct buffer *last = visited == STATUS_OK ? &cursor.key : &cursor.previous_key;
     batch->resume = arena_copy(batch->arena, last->size > 0 ? buffer_slice(last) : scan->resume);
     scan_note_waste(scan, batch, deleted_count);
-    if (visited == STATUS_NOT_CACHED) cold_rows_prefetch(scan, batch, &cursor);
+    if (visited == STATUS_NOT_CACHED && scan->index > 0) cold_rows_prefetch(scan, batch, &cursor);
     return scan_result_of(visited == STATUS_OK ? moved : visited);
 }
 

@@ -13,7 +13,7 @@
  *       leaves a reserve below the limit. MEMORY_SHRINK, for memory that is held only briefly, may
  *       use that reserve. MEMORY_APPLY, for changes that are already decided, may use the whole
  *       region.
- *   (ROWS-MEMORY-6) Eviction cannot free a transaction's rows and locks, or a pinned table. Large
+ *   (ROWS-MEMORY-6) Eviction cannot free a transaction's keys and locks, or a pinned table. Large
  *       transactions therefore stop one margin earlier than small ones, and pinned data has a fixed
  *       share, so that neither can stop the other clients.
  *   - In AddressSanitizer builds, free slots and the bytes after the requested size are poisoned.
@@ -185,10 +185,13 @@ static inline bool memory_has_level(const struct memory *memory, enum memory_lev
 static inline bool memory_is_short(const struct memory *memory) {
     return !memory_has_level(memory, MEMORY_LEVEL_SHORT);
 }
+/* Returns the memory beyond which a transaction counts as large. */
+static inline uint64_t memory_large_bytes(const struct memory *memory) {
+    return memory->margin_page_count == 0 ? UINT64_MAX : memory_margin_bytes(memory) / 8;
+}
 /* Returns whether a transaction that holds `held_bytes` may take more (ROWS-MEMORY-6). */
 static inline bool memory_admits(const struct memory *memory, uint64_t held_bytes) {
-    return held_bytes <= memory_margin_bytes(memory) / 8 || memory->margin_page_count == 0 ||
-           !memory_is_short(memory);
+    return held_bytes <= memory_large_bytes(memory) || !memory_is_short(memory);
 }
 static inline uint64_t memory_pin_bytes(const struct memory *memory, enum memory_pin_level level) {
     return memory_limit_bytes(memory) / 100 * level;

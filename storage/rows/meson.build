@@ -14,6 +14,7 @@ sources = files(
     'fragment_row.c',
     'fragment_sample.c',
     'fragment_scan.c',
+    'fragment_spill.c',
     'hash_index.c',
     'lock.c',
     'lock_copy.c',

@@ -150,7 +150,7 @@ static const struct version *version_find_dirty(const struct writers *writers, u
             if (version_writer(version) == view->writer) return NULL;
             if (writer_at(writers, version_writer(version))->state == WRITER_ABORTED) continue;
         }
-        return row_is_stub(version_row(version)) ? NULL : version;
+        return !version_is_spilled(version) && row_is_stub(version_row(version)) ? NULL : version;
     }
     return NULL;
 }
@@ -238,6 +238,7 @@ void writer_close(struct writers *writers, uint32_t slot) {
     struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state != WRITER_FREE);
     CHECK(writer->write_count == 0 && writer->chunk_last == MEMORY_NONE);
+    CHECK(writer->spill == MEMORY_NONE);
     writer_move(writers, writer, WRITER_FREE);
     writer->next_free = writers->free_first;
     writers->free_first = slot;
@@ -365,8 +366,8 @@ enum status writer_pop_entry(struct writers *writers, uint32_t slot,
     return STATUS_OK;
 }
 
-const struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
-                                             uint32_t *chunk_io, uint32_t *index_io) {
+struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
+                                       uint32_t *chunk_io, uint32_t *index_io) {
     const struct writer_slot *writer = writer_at(writers, slot);
     CHECK(writer->state != WRITER_FREE);
     if (*chunk_io == MEMORY_NONE) {
@@ -374,7 +375,7 @@ const struct writer_entry *writer_entry_next(const struct writers *writers, uint
         *chunk_io = writer->chunk_first;
         *index_io = 0;
     }
-    const struct writer_chunk *chunk = chunk_at(writers, *chunk_io);
+    struct writer_chunk *chunk = chunk_at(writers, *chunk_io);
     if (*index_io == chunk->count) {
         if (chunk->newer == MEMORY_NONE) return NULL;
         *chunk_io = chunk->newer;

@@ -28,8 +28,8 @@ static_assert(sizeof(struct writer_entry) == 16, "63 entries and a header are 10
 
 /* Returns the next entry of the write set in the order of the writes, or NULL at the end. Set
  * *chunk_io and *index_io to 0 before the first call. */
-const struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
-                                             uint32_t *chunk_io, uint32_t *index_io);
+struct writer_entry *writer_entry_next(const struct writers *writers, uint32_t slot,
+                                       uint32_t *chunk_io, uint32_t *index_io);
 /* Moves the oldest entry of a COMMITTED writer's write set into entry_out. Returns NOT_FOUND if the
  * set is empty. */
 MUST_USE enum status writer_take_oldest(struct writers *writers, uint32_t slot,

@@ -364,6 +364,7 @@ void hand_over_advance(struct shard *shard, struct effects *out) {
         attempt_give_up(shard, "the successor is no longer in sync", out);
         return;
     }
+    if (attempt->machine.state <= HAND_OVER_SETTLING) carry_load_spilled(shard);
     if (attempt->machine.state == HAND_OVER_SETTLING && carry_is_settled(shard))
         attempt_log(shard, out);
     if (attempt->machine.state == HAND_OVER_LOGGING && shard->log.applied >= attempt->position) {

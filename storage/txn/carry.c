@@ -24,6 +24,7 @@
 #include "base/planted.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/lock_copy.h"
 #include "storage/state/rows.h"
 #include "storage/txn/chain.h"
@@ -54,7 +55,10 @@ static struct carry_size txn_size(const struct shard *shard, const struct shard_
     const struct writer_slot *writer = writer_at(shard->writers, txn->slot);
     uint64_t items = 1 + writer->write_count + lock_count_of(shard->locks, txn->slot) +
                      txn->statement_count + txn->table_count;
-    return (struct carry_size){writer->bytes + ITEM_BYTES * items, items};
+    /* Spilled rows are loaded together with the versions that they replace. */
+    const uint64_t loaded_bytes =
+        writer_has_spilled(shard->fragments, txn->slot) ? writer->replaced_bytes : 0;
+    return (struct carry_size){writer->bytes + loaded_bytes + ITEM_BYTES * items, items};
 }
 
 static void size_add(struct carry_size *sum, struct carry_size size) {
@@ -89,11 +93,29 @@ static bool txn_has_queued_roll_back(const struct shard_txn *txn) {
     return false;
 }
 
+/* Returns whether the transaction will be carried, but has rows on disk. */
+static bool txn_must_load(const struct shard *shard, const struct shard_txn *txn) {
+    return txn->machine.state == TXN_ACTIVE && writer_has_spilled(shard->fragments, txn->slot) &&
+           carry_fits(txn_size(shard, txn));
+}
+
+void carry_load_spilled(struct shard *shard) {
+    if (!fragments_have_spilled(shard->fragments)) return;
+    LIST_EACH(link, &shard->participants->transactions) {
+        const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
+        if (txn_must_load(shard, txn) &&
+            writer_load_all(shard->fragments, txn->slot) == STATUS_NOT_CACHED)
+            (void)shard_take_ticket(shard);
+    }
+}
+
 bool carry_is_settled(const struct shard *shard) {
     if (!list_is_empty(&shard->participants->requests.ready)) return false;
     LIST_EACH(link, &shard->participants->transactions) {
         const struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         if (txn_awaits_append(txn) || txn_has_queued_roll_back(txn)) return false;
+        if (txn->machine.state == TXN_ACTIVE && txn->undo_from != 0) return false;
+        if (txn_must_load(shard, txn)) return false;
     }
     return true;
 }

@@ -51,6 +51,8 @@ static inline bool carry_is_prompt(const struct carry_load *load) {
     return carry_fits(load->open) && load->large.bytes <= CARRY_PROMPT_BYTES_MAX &&
            load->large.items <= CARRY_PROMPT_ITEMS_MAX;
 }
+/* Loads the spilled rows of the transactions that can be carried, or requests their blocks. */
+void carry_load_spilled(struct shard *shard);
 /* Returns whether every transaction is in a state that carry_encode can describe. If no new request
  * is admitted, the shard reaches such a state by its own work. */
 bool carry_is_settled(const struct shard *shard);

@@ -19,6 +19,8 @@
 
 #include "base/grow.h"
 #include "base/planted.h"
+#include "storage/log/checkpoint.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/memory_compact.h"
 
 #define MEMORY_RETRY_US 1000   /* the shortest backoff of a request that lacks memory */
@@ -129,6 +131,7 @@ bool txn_awaits_deferred(const struct shard_txn *txn, uint32_t request_number) {
     return false;
 }
 
+/* The request has made its writes in this step, so none of them is spilled. */
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number) {
     CHECK(txn->machine.state == TXN_ACTIVE);
     while (!txn_undo_writes(shard, txn, request_number, STEP_ROWS_MAX)) {}
@@ -414,6 +417,17 @@ static bool roll_back_some(struct shard *shard, struct shard_txn *txn) {
     return is_done;
 }
 
+/* Continues an unfinished undo. If it needs a row that is lost, only an abort keeps the half-undone
+ * statement from being committed. */
+static struct run_end roll_back_continue(struct run *run) {
+    const enum status status = writer_load_next(run->shard->fragments, run->txn->slot);
+    if (status == STATUS_OK) return (struct run_end){RUN_AGAIN, WRITER_NONE};
+    if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
+    participant_answer_done(run, run->txn->id, STATUS_ABORTED, 0);
+    participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
+    return run_done();
+}
+
 static struct run_end on_roll_back(struct run *run) {
     CHECK(run->txn == NULL);
     const struct roll_back *roll_back = &run->message->roll_back;
@@ -428,8 +442,7 @@ static struct run_end on_roll_back(struct run *run) {
         status = roll_back_enter(run);
     if (status == STATUS_OK && txn->suspended != NULL)
         return (struct run_end){RUN_WAIT_TRANSACTION, txn->slot};
-    if (status == STATUS_OK && !roll_back_some(run->shard, txn))
-        return (struct run_end){RUN_AGAIN, WRITER_NONE};
+    if (status == STATUS_OK && !roll_back_some(run->shard, txn)) return roll_back_continue(run);
     participant_answer_done(run, id, status, 0);
     return run_done();
 }
@@ -633,6 +646,15 @@ static void participant_take_grants(struct shard *shard) {
     }
 }
 
+/* Lets the commits and aborts that wait for spilled rows use their blocks (LSM-CURSOR-2). */
+static void participant_load_spilled(struct shard *shard, struct effects *out) {
+    struct participants *participants = shard->participants;
+    participant_leave(shard);
+    LIST_EACH(link, &participants->stamping)
+    (void)slot_may_stamp(shard, CONTAINER_OF(link, struct shard_txn, work_link)->slot);
+    if (shard_leads(shard) && !participants->is_frozen) participant_log_waiting(shard, out);
+}
+
 /* The oldest request runs even without a budget, because only this step is sure to have its blocks
  * (LSM-CURSOR-2). Those that the budget does not cover take their chance in a later step. */
 void participant_on_tree(struct shard *shard, struct effects *out) {
@@ -650,6 +672,21 @@ void participant_on_tree(struct shard *shard, struct effects *out) {
         run_request(shard, request->message, request, out);
         participant_take_grants(shard);
     }
+    if (fragments_have_spilled(shard->fragments)) participant_load_spilled(shard, out);
+}
+
+/* Returns whether the cleanup of a spilled transaction pauses until eviction has caught up. It
+ * could otherwise load its rows faster than flushes let them leave. */
+static bool txn_awaits_eviction(struct shard *shard, const struct shard_txn *txn) {
+    const struct store_common *store = shard->store;
+    const struct memory_eviction *eviction = &store->memory.eviction;
+    if (txn->slot == WRITER_NONE || !writer_has_spilled(shard->fragments, txn->slot) ||
+        !memory_is_short(&store->memory) || eviction->futile_turn + 1 == eviction->turn ||
+        checkpoint_is_late(store->checkpoint))
+        return false;
+    if (shard->participants->memory_retry_us == 0)
+        shard->participants->memory_retry_us = store->now_us + MEMORY_RETRY_US;
+    return true;
 }
 
 /* Continues the cleanup of committed and aborted transactions that were too large to finish at
@@ -665,7 +702,7 @@ static void run_stamping(struct shard *shard) {
     while (participants->work_left > kept && !list_is_empty(&participants->stamping)) {
         struct shard_txn *txn =
             CONTAINER_OF(list_pop_first(&participants->stamping), struct shard_txn, work_link);
-        if (!slot_may_stamp(shard, txn->slot))
+        if (txn_awaits_eviction(shard, txn) || !slot_may_stamp(shard, txn->slot))
             list_push_last(&paused, &txn->work_link);
         else if (!txn_stamp(shard, txn, participants->work_left - kept))
             list_push_last(&participants->stamping, &txn->work_link);

@@ -32,7 +32,9 @@
 #include "row/format/stub.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/range_lock.h"
+#include "storage/state/rows.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
@@ -135,17 +137,18 @@ static enum status txn_add_before(const struct shard *shard, struct shard_txn *t
     return status;
 }
 
-/* Adds the transaction's writes that are not logged yet. */
+/* Adds the transaction's writes that are not logged yet. It may fail as fragment_written_read. */
 static enum status txn_add_writes(struct shard *shard, struct shard_txn *txn,
                                   struct part_ops *part) {
     struct fragment_written_cursor cursor = txn->logged;
     struct fragment_written written;
     while (fragment_written_next(shard->fragments, txn->slot, &cursor, &written)) {
+        enum status status = fragment_written_read(&written, part->ops.arena);
+        if (status != STATUS_OK) return part->count > 0 ? STATUS_END : status;
         struct record_op op = {.table_id = written.table_id,
                                .kind = written.is_delete ? RECORD_OP_DELETE : RECORD_OP_PUT,
                                .key = written.key,
                                .row = written.row};
-        enum status status = STATUS_OK;
         if (shard_has_binlog(shard)) status = txn_add_before(shard, txn, &written, part);
         if (status == STATUS_OK) status = part_ops_add(part, &op);
         if (status != STATUS_OK) return status;
@@ -385,6 +388,12 @@ static void txn_log(struct shard *shard, struct shard_txn *txn, struct effects *
     }
     struct part_ops ops = part_ops_open(shard, out->arena);
     enum status status = txn_ops(shard, txn, &ops);
+    if (status == STATUS_NOT_CACHED) {
+        (void)shard_take_ticket(shard);
+        txn_wait_for_log(shard, txn, TXN_AWAIT_LOG_SPACE);
+        return;
+    }
+    if (status == STATUS_DAMAGED) status = STATUS_ABORTED; /* A retry does not need that file. */
     if (shard->store->disks.is_any_full && txn->dictionary == NULL && status != STATUS_TOO_LARGE)
         status = txn_check_disks(shard, txn, &ops, status, out);
     if (status == STATUS_END && shard_has_binlog(shard) && txn->dictionary == NULL &&

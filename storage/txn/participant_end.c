@@ -17,6 +17,8 @@
 #include "storage/log/checkpoint.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_spill.h"
+#include "storage/state/rows.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -89,8 +91,18 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
     return is_done;
 }
 
+/* Loads the next row of a decided transaction, or arranges another attempt (L11). */
+static bool slot_load_next(struct shard *shard, uint32_t slot) {
+    const enum status status = writer_load_next(shard->fragments, slot);
+    if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
+    if (status == STATUS_DAMAGED && shard->log.retry_us == 0) shard_log_note_damage(shard);
+    if (status == STATUS_FULL) store_want_turn_end(shard->store);
+    return status == STATUS_OK;
+}
+
 bool slot_may_stamp(struct shard *shard, uint32_t slot) {
     if (slot == WRITER_NONE) return true;
+    if (fragments_have_spilled(shard->fragments) && !slot_load_next(shard, slot)) return false;
     const struct writer_slot *writer = writer_at(shard->writers, slot);
     if (writer->state != WRITER_COMMITTED || writer->write_count == 0) return true;
     /* A large commit leaves the rest of the write buffer to small ones. They cannot starve it,

@@ -471,7 +471,9 @@ static void participant_time_out(struct shard *shard, struct request *request,
     struct participants *participants = shard->participants;
     uint32_t slot = request->writer_slot;
     struct shard_txn *txn = slot == WRITER_NONE ? NULL : participants->by_slot[slot];
-    if (message_is_deferred(request->message)) { /* PARTICIPANT-WRITE-6 */
+    /* Neither a lost write (PARTICIPANT-WRITE-6) nor half a statement may be committed. */
+    if (message_is_deferred(request->message) ||
+        request->message->header.kind == MESSAGE_ROLL_BACK) {
         participant_end(shard, txn, STATUS_ABORTED, out);
         return;
     }

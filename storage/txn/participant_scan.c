@@ -25,6 +25,7 @@
 #include "base/planted.h"
 #include "base/work_budget.h"
 #include "row/format/stub.h"
+#include "storage/rows/fragment_spill.h"
 #include "storage/rows/lock_view.h"
 #include "storage/state/rows.h"
 #include "storage/txn/bucket_use.h"
@@ -359,9 +360,10 @@ static bool scan_passes_live(const struct position_scan *scan, struct slice key_
     switch (fragment_read(scan->table->fragment, &key, &scan->view, &read)) {
     case VERSION_MUST_WAIT: return false;
     case VERSION_ABSENT: return true;
-    case VERSION_VISIBLE: return scan_expiry_rejects(scan, version_row(read.version));
+    case VERSION_VISIBLE: break;
     }
-    UNREACHABLE();
+    return !version_is_spilled(read.version) &&
+           scan_expiry_rejects(scan, version_row(read.version));
 }
 
 /* Locks and reads one row, and filters it if it still has the index entry `entry`. For a primary
@@ -509,8 +511,8 @@ static enum scan_stop scan_count_rows(struct position_scan *scan,
 static enum scan_stop scan_candidate(struct position_scan *scan, const struct fragment_batch *batch,
                                      uint32_t at) {
     const struct fragment_row *row = &batch->rows[at];
-    const enum scan_stop stop =
-        batch->cold_count > 0 ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
+    const bool loads = batch->cold_count > 0 || fragment_has_spilled(scan->table->fragment);
+    const enum scan_stop stop = loads ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
     if (stop == SCAN_STOP_NONE) return scan_locked_key(scan, row->key, row->entry);
     uint32_t budget = scan->status == STATUS_NOT_CACHED ? batch->row_count : 0;
     while (++at < batch->row_count)

@@ -159,7 +159,8 @@ void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum out
 /* Wakes the waiters of a decided transaction and starts its cleanup (PARTICIPANT-END-1). This frees
  * a small transaction at once. */
 void txn_stamp_begin(struct shard *shard, struct shard_txn *txn);
-/* Returns false if the cleanup of a decided transaction waits for room in the write buffer (L9). */
+/* Returns false if the cleanup of a decided transaction waits for room in the write buffer (L9),
+ * or for a spilled row (L11). */
 bool slot_may_stamp(struct shard *shard, uint32_t slot);
 /* Does up to `budget` rows of a decided transaction's cleanup. Returns true if it has freed the
  * transaction. */

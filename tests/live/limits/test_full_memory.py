@@ -54,14 +54,43 @@ def test_rows_of_changing_sizes_exceed_the_memory(server):
 
 
 def test_an_oversized_transaction_fails_alone(server):
+    """The values of a transaction can spill, but its keys cannot."""
+    server("CREATE TABLE wide_keys (b VARBINARY(1000) PRIMARY KEY)")
     server("BEGIN")
     with pytest.raises(pymysql.Error, match=f"{ER_RECORD_FILE_FULL}.*The memory of store.*split the transaction"):
-        server.insert("t", 100)
+        for _ in range(200):
+            server("INSERT INTO wide_keys VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 500))
     other = Server(server.cluster)
     for _ in range(500):
         other("INSERT INTO t (b) VALUES (REPEAT('y', 8000))")
     server("COMMIT")
-    assert other("SELECT SUM(LENGTH(b)) FROM t") > 0.85 * server.cache()["limit_bytes"]
+    assert other("SELECT SUM(LENGTH(b)) FROM wide_keys") > 0.7 * server.cache()["limit_bytes"]
+
+
+def test_the_rows_of_a_transaction_exceed_the_memory(server):
+    def sums(session, hint=""):
+        return session(f"SELECT CONCAT_WS(' ', COUNT(*), SUM(LENGTH(b)), SUM(c >= 1), SUM(b LIKE '%y')) FROM t {hint} WHERE c >= 0")
+
+    other, old, new = Server(server.cluster), "20000 80000000 0 0", "20000 80020000 20000 20000"
+    server("BEGIN")
+    server.insert("t", 80)
+    server("COMMIT")
+    assert server.cache()["limit_bytes"] < 80000000
+    server("BEGIN")
+    server("UPDATE t SET b = CONCAT(b, 'y'), c = c + 1")
+    server("SAVEPOINT updated")
+    server("DELETE FROM t WHERE a % 4 > 0")
+    server("ROLLBACK TO updated")
+    assert sums(server) == sums(server, "FORCE INDEX (c)") == new
+    assert sums(other) == old and other("SELECT LENGTH(b) FROM t WHERE a = 1") == 4000
+    server("COMMIT")
+    assert sums(other) == new
+    server("BEGIN")
+    server("DELETE FROM t")
+    server("ROLLBACK")
+    server.cluster.tool("kill", "sql1")
+    server.cluster.tool("start", "sql1")
+    assert sums(Server(server.cluster), "FORCE INDEX (c)") == new
 
 
 def test_pinned_tables_stay_in_memory_and_leave_room_for_the_others(server):

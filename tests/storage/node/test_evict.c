@@ -1,5 +1,6 @@
 /* test_evict.c: tests a store whose rows exceed its memory: eviction, the limits, and the warm-up.
  */
+#include "storage/rows/fragment_spill.h"
 #include "tests/storage/shard_world.h"
 
 #include <criterion/criterion.h>
@@ -88,7 +89,38 @@ Test(evict, an_old_snapshot_outlives_more_versions_than_fit) {
     world_close(world);
 }
 
-/* ROWS-MEMORY-6 */
+/* L11 */
+Test(evict, a_transaction_spills_rows_that_do_not_fit) {
+    for (uint32_t commits = 0; commits < 2; commits++) {
+        struct shard_world *world = small_world(2);
+        const struct memory *memory = &world->nodes[0].store->common.memory;
+        for (uint32_t id = 0; id < ROW_COUNT / 2; id++) put(world, id, 1);
+        struct world_write write = {.shard = 1,
+                                    .txn = 1,
+                                    .statement = 1,
+                                    .kind = WRITE_PUT,
+                                    .k = 2,
+                                    .note_bytes = ROW_BYTES};
+        while (write.request < ROW_COUNT / 2) {
+            write.id = write.request++;
+            cr_assert_eq(write_patiently(world, &write), STATUS_OK);
+            cr_assert_leq(memory_page_bytes_used(memory), memory_limit_bytes(memory));
+        }
+        cr_assert(fragment_has_spilled(table_of(world)));
+        cr_assert_eq(world_read(world, 1, 0, 0), 1);
+        if (commits)
+            cr_assert_eq(world_commit(world, 1, 1, write.request), STATUS_OK);
+        else
+            world_depose(world, 1);
+        world_run_for(world, 3000000);
+        cr_assert_not(fragment_has_spilled(table_of(world)));
+        for (uint32_t id = 0; id < ROW_COUNT / 2; id += 7)
+            cr_assert_eq(world_read(world, 1, id, 0), 1 + commits);
+        world_close(world);
+    }
+}
+
+/* ROWS-MEMORY-6. Each row gets so many versions that it cannot spill. */
 Test(evict, a_transaction_that_does_not_fit_fails_and_the_others_go_on) {
     struct shard_world *world = small_world(1);
     for (uint32_t id = 0; id < 300; id++) put(world, id, 1);
@@ -96,7 +128,7 @@ Test(evict, a_transaction_that_does_not_fit_fails_and_the_others_go_on) {
         .shard = 1, .txn = 1, .statement = 1, .kind = WRITE_PUT, .k = 1, .note_bytes = ROW_BYTES};
     enum status status = STATUS_OK;
     while (status == STATUS_OK) {
-        write.id = 1000 + write.request++;
+        write.id = 1000 + write.request++ / 16;
         status = write_patiently(world, &write);
     }
     cr_assert_eq(status, STATUS_FULL);

@@ -206,8 +206,7 @@ Test(restart, a_replay_needs_less_memory_than_its_rows) {
     world_close(world);
 }
 
-/* Writes rows in one transaction until memory is full. Returns the number of requests that it made.
- */
+/* Writes as many bytes in one transaction as the memory has. Returns its number of requests. */
 static uint32_t fill(struct shard_world *world, uint16_t shard) {
     struct world_write write = {.shard = shard,
                                 .txn = shard,
@@ -215,14 +214,12 @@ static uint32_t fill(struct shard_world *world, uint16_t shard) {
                                 .kind = WRITE_PUT,
                                 .k = 1,
                                 .note_bytes = ROW_BYTES};
-    enum status status = STATUS_OK;
-    while (status == STATUS_OK) {
+    while (write.request < world->memory_bytes / ROW_BYTES) {
         write.id = 1000 * shard + write.request++;
         struct message *request = world_write_message(world, &write);
         if (world_ask(world, request) == NULL) world_run_for(world, 2000000);
-        status = (enum status)world_answer(world, request)->written.status;
+        cr_assert_eq(world_answer(world, request)->written.status, STATUS_OK);
     }
-    cr_assert_eq(status, STATUS_FULL);
     return write.request;
 }
 

@@ -11,6 +11,7 @@
 #include "storage/lsm/private.h"
 #include "storage/rows/fragment_cache.h"
 #include "storage/rows/fragment_persist.h"
+#include "storage/rows/fragment_spill.h"
 #include "tests/storage/lsm/tree_world.h"
 #include "tests/storage/test_table.h"
 
@@ -31,6 +32,8 @@ struct model {
     struct fragment_key keys[ROWS_MAX];
     struct model_version *committed[ROWS_MAX], *pending[ROWS_MAX];
     uint32_t writer; /* the open transaction, or WRITER_NONE */
+    uint32_t statement;
+    uint64_t spilled_count;
     bool is_inverted;
 };
 
@@ -60,7 +63,8 @@ static void table_open(struct model *model) {
                                               .tree = model->world->tree,
                                               .writer_count = 4,
                                               .fragment_count_max = 4,
-                                              .checks_loads = true};
+                                              .checks_loads = true,
+                                              .spills_small = true};
     model->table.fragments = fragments_open(&options);
     test_fragment_open(&model->table, definition_of(model, 3, INDEX_PUBLIC));
 }
@@ -168,7 +172,9 @@ static void act_write(struct model *model) {
     if (model->writer == WRITER_NONE) model->writer = test_writer(&model->table, model->now);
     struct model_version *version = version_draw(model, id);
     struct fragment_write write = {
-        .key = model->keys[id], .row = version->row, .writer = model->writer, .statement = 1};
+        .key = model->keys[id], .row = version->row, .writer = model->writer};
+    model->statement += draw(model, 2);
+    write.statement = model->statement + 1;
     write.kind = version->row.size == 0 ? WRITE_DELETE
                  : draw(model, 2)       ? WRITE_INSERT
                                         : WRITE_UPDATE;
@@ -178,14 +184,35 @@ static void act_write(struct model *model) {
     if (status == STATUS_OK) model->pending[id] = version;
 }
 
+/* Checks the rows that a commit would log, with the rows that they replace. */
+static void written_check(struct model *model) {
+    struct fragment_written_cursor cursor = {0};
+    struct fragment_written written;
+    while (fragment_written_next(model->table.fragments, model->writer, &cursor, &written)) {
+        while (has_waited(model, fragment_written_read(&written, &model->action_arena))) {}
+        uint32_t id = 0;
+        while (!slice_equal(model->keys[id].bytes, written.key)) id++;
+        const struct model_version *before = model->committed[id];
+        EXPECT(model, slice_equal(written.row, model->pending[id]->row));
+        EXPECT(model, slice_equal(fragment_written_before(&written),
+                                  before == NULL ? SLICE_EMPTY : before->row));
+    }
+}
+
 static void act_end_transaction(struct model *model) {
     if (model->writer == WRITER_NONE) return;
+    struct fragments *fragments = model->table.fragments;
     const bool commits = draw(model, 4) > 0;
+    written_check(model);
     model->now++;
     if (commits)
-        test_commit(&model->table, model->writer, model->now, model->now);
+        writer_decide_commit(fragments_writers(fragments), model->writer, model->now, model->now);
     else
-        test_abort(&model->table, model->writer);
+        writer_decide_abort(fragments_writers(fragments), model->writer);
+    while (!(commits ? fragment_commit(fragments, model->writer, 3)
+                     : fragment_undo(fragments, model->writer, 0, 3)))
+        while (has_waited(model, writer_load_next(fragments, model->writer))) {}
+    writer_close(fragments_writers(fragments), model->writer);
     for (uint32_t id = 0; id < model->id_count && commits; id++) {
         if (model->pending[id] == NULL) continue;
         model->committed[id] = model->pending[id];
@@ -224,6 +251,13 @@ static void evict_some(struct model *model) {
     fragment_evict(model->table.fragment, &some);
 }
 
+static void spill_some(struct model *model) {
+    struct fragment_spilling some = {.budget = 1 + draw(model, 20)};
+    fragments_spill(model->table.fragments, &some);
+    model->spilled_count += some.spilled_count;
+    if (some.spilled_count > 0 && draw(model, 2)) flush(model);
+}
+
 static void act_disturb(struct model *model) {
     const uint32_t choice = draw(model, 40);
     if (choice == 0)
@@ -234,6 +268,8 @@ static void act_disturb(struct model *model) {
         evict_some(model);
     else if (choice < 20)
         collect(model);
+    else if (choice < 26)
+        spill_some(model);
     else
         tree_world_complete(model->world);
     fragments_free_retired(model->table.fragments);
@@ -498,7 +534,7 @@ static const struct {
 Test(fragment_cache, random_histories_agree_with_the_model) {
     const char *asked = getenv("TESSERA_SEEDS");
     const uint32_t seed_count = asked != NULL ? (uint32_t)atoi(asked) : 24;
-    uint64_t miss_count = 0;
+    uint64_t miss_count = 0, spilled_count = 0;
     for (uint32_t seed = 0; seed < seed_count; seed++) {
         struct model *model = model_open(seed, 3u << seed % 4 * 2, seed % 3 == 0 ? 0 : 64 * KIB);
         for (uint32_t round = 0; round < 1000; round++) {
@@ -509,9 +545,11 @@ Test(fragment_cache, random_histories_agree_with_the_model) {
         }
         act_end_transaction(model);
         miss_count += fragments_cache_totals(model->table.fragments).miss_count;
+        spilled_count += model->spilled_count;
         model_close(model);
     }
     cr_assert_gt(miss_count, 20 * seed_count);
+    cr_assert_gt(spilled_count, 5 * seed_count);
 }
 
 /* Returns a table whose rows have the even ids, and are all cold. */
