@@ -7,6 +7,7 @@
 #include "sql/session/named_lock.h"
 
 #include "cluster/rpc/sql_peer.h"
+#include "row/table/backup_item.h"
 #include "row/text/collation.h"
 #include "sql/expr/function.h"
 #include "sql/session/metadata_wait.h"
@@ -185,6 +186,19 @@ enum status named_lock_call(void *context, const struct waiting_call *call, stru
     if (slice_equal(function, SLICE_LITERAL("IS_USED_LOCK")))
         return call_question(session, name, IS_USED, out);
     return diagnostics_unsupported(session->frame->diagnostics, call->function->name);
+}
+
+/* An archiver never releases its lock, and may lose it at any time (ARCHIVER-1). */
+bool named_lock_delays_restart(const struct session *session) {
+    if (list_is_empty(&session->lock_owner.requests)) return false;
+    if (session->quota.held[QUOTA_NAMED_LOCKS] != 1) return true;
+    struct arena arena;
+    struct slice *names;
+    arena_open(&arena, session_source(session), 0);
+    const bool is_archiver = named_lock_owner_names(&session->lock_owner, &arena, &names) == 1 &&
+                             slice_has_prefix(names[0], SLICE_LITERAL(ARCHIVER_LOCK_PREFIX));
+    arena_close(&arena);
+    return !is_archiver;
 }
 
 void named_lock_release_all(struct session *session) {

@@ -11,6 +11,8 @@ void named_lock_open(struct session *session);
  * callback of struct eval_context. */
 MUST_USE enum status named_lock_call(void *session, const struct waiting_call *call,
                                      struct value *out);
+/* Returns whether the session has a named lock for which a restart of its daemon should wait. */
+bool named_lock_delays_restart(const struct session *session);
 /* Releases all named locks of a session that ends or is reset. */
 void named_lock_release_all(struct session *session);
 

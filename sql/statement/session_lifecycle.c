@@ -342,7 +342,7 @@ bool session_must_close(const struct session *session) {
 
 bool session_has_work_open(const struct session *session) {
     return (transaction_flags(session) & RESULT_IN_TRANSACTION) != 0 ||
-           table_lock_is_held(session) || !list_is_empty(&session->lock_owner.requests);
+           table_lock_is_held(session) || named_lock_delays_restart(session);
 }
 
 struct session_work session_work_of(const struct session *session) {
@@ -350,7 +350,7 @@ struct session_work session_work_of(const struct session *session) {
     const struct txn_numbers numbers = txn == NULL ? (struct txn_numbers){0} : txn_numbers_of(txn);
     const char *kind = (transaction_flags(session) & RESULT_IN_TRANSACTION) != 0 ? "a transaction"
                        : table_lock_is_held(session)                             ? "a table lock"
-                       : !list_is_empty(&session->lock_owner.requests)           ? "a named lock"
+                       : named_lock_delays_restart(session)                      ? "a named lock"
                                                                                  : "a statement";
     return (struct session_work){kind, numbers.number, numbers.snapshot};
 }

@@ -32,6 +32,7 @@
 #include "io/crash.h"
 #include "io/file.h"
 #include "io/log_file.h"
+#include "row/table/backup_item.h"
 #include "server/process/daemon.h"
 #include "server/process/program.h"
 #include "tool/backup/archive/uploader.h"
@@ -131,7 +132,7 @@ static bool lock_take(struct archiver *archiver) {
     /* Hosts may reach one bucket through different endpoints. */
     const char *location = archiver->schedule.location;
     uint64_t hash = hash_bytes(slice_of(location, strcspn(location, "?")));
-    const char *name = arena_printf(arena, "'tessera_archiver_%016" PRIx64 "'", hash);
+    const char *name = arena_printf(arena, "'" ARCHIVER_LOCK_PREFIX "%016" PRIx64 "'", hash);
     const char *query = archiver->role == ARCHIVER_ACTIVE
                             ? arena_printf(arena, "SELECT IS_USED_LOCK(%s) = CONNECTION_ID()", name)
                             : arena_printf(arena, "SELECT GET_LOCK(%s, 0)", name);

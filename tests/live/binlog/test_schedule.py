@@ -298,6 +298,13 @@ def test_the_schedule_outlives_restarts_and_a_new_stream_and_expires_only_its_ow
         assert run(connect(cluster), "SELECT * FROM e.t") == ((1, 1), (2, 2))
 
 
+def test_a_rolling_restart_does_not_wait_for_the_archiver():
+    with Cluster("--binlog") as cluster:
+        scheduled(cluster)[1].close()
+        assert "named lock" not in cluster.tool("restart", "--rolling", "--timeout", "60")
+        await_span(cluster)
+
+
 @pytest.mark.slow
 def test_another_host_takes_the_schedule_over():
     def host(name):
