@@ -10,6 +10,7 @@
 #include "io/log.h"
 #include "io/memory.h"
 #include "tool/host/host.h"
+#include "tool/host/up.h"
 #include "tool/link/admin_request.h"
 #include "tool/tool.h"
 
@@ -23,7 +24,7 @@ static const char usage[] =
     "any number of hosts until it expires. A host can read all data, so keep the token secret.";
 
 static void invitation_print(const struct host_record *host, const struct invite_token *token,
-                             time_t expires_at, const char *master_key) {
+                             time_t expires_at, const char *master_key, const char *fingerprint) {
     char endpoint[HOST_ENDPOINT_BYTES], text[TOKEN_TEXT_BYTES], when[64] = "";
     struct tm local;
     host_endpoint(host->address, host->port, endpoint);
@@ -33,7 +34,8 @@ static void invitation_print(const struct host_record *host, const struct invite
     token_format(token, text);
     if (localtime_r(&expires_at, &local) != NULL) strftime(when, sizeof when, "%F %T %Z", &local);
     const char *quote = endpoint[0] == '[' ? "'" : ""; /* A shell takes brackets for a pattern. */
-    printf("tessera join %s%s%s --token %s --address ADDRESS%s%s\n", quote, endpoint, quote, text,
+    printf("tessera join %s%s%s --token %s%s%s --address ADDRESS%s%s\n", quote, endpoint, quote,
+           text, fingerprint[0] == '\0' ? "" : "-", fingerprint,
            master_key[0] == '\0' ? "" : " --master-key ", master_key);
     fflush(stdout);
     fprintf(stderr,
@@ -51,6 +53,9 @@ static int invite(const struct deployment *deployment, uint64_t lifetime_s, stru
         log_error("cannot read the CA in %s: %s", directory, certificate_status_text(status));
         return 1;
     }
+    char fingerprint[UP_KEY_FINGERPRINT_TEXT_BYTES] = "";
+    if (deployment_master_key(deployment) != NULL && !up_key_fingerprint(deployment, fingerprint))
+        return 1;
     if (!host_announce(deployment)) return 1;
     struct invite_token token = {.authority = authority.key};
     const struct slice random = slice_of(token.random, sizeof token.random);
@@ -69,7 +74,7 @@ static int invite(const struct deployment *deployment, uint64_t lifetime_s, stru
     host_read(&reader, &host);
     /* Any controller will do, and the operator expects the address of this host. */
     if (reader.failed || deployment->meta != 0) host = deployment_host_record(deployment);
-    invitation_print(&host, &token, (time_t)request.number, deployment->master_key);
+    invitation_print(&host, &token, (time_t)request.number, deployment->master_key, fingerprint);
     return 0;
 }
 

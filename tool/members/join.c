@@ -7,8 +7,8 @@
  *   (TOOL-JOIN-2) The command never overwrites the files of another cluster.
  *   (TOOL-JOIN-3) If the cluster refuses a key that this command has created, the command removes
  *       its files again.
- *   (TOOL-JOIN-4) The command checks its options and ports before it asks, because a host that is
- *       admitted but never starts has to be removed by hand.
+ *   (TOOL-JOIN-4) The command checks its options, ports and master key before it asks, because a
+ *       host that is admitted but never starts has to be removed by hand.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,6 +50,7 @@ struct join_call {
     const char *contact; /* The argument HOST[:PORT]. */
     char *token_text;
     struct invite_token token;
+    const char *key_fingerprint; /* It follows the token of an encrypted cluster, or is NULL. */
     uint64_t storage, sql, memory_bytes;
     bool is_witness, is_not_started;
     struct heap heap;
@@ -84,13 +85,20 @@ static void join_settings(struct join_call *join, struct setting rows_out[JOIN_S
     etcd_options_settings(&join->up.etcd, rows_out + JOIN_SETTING_COUNT - ETCD_SETTING_COUNT);
 }
 
+static bool join_parse_token(struct join_call *join) {
+    const char *dash = strchr(join->token_text, '-');
+    const struct slice token = slice_of(join->token_text, strcspn(join->token_text, "-"));
+    join->key_fingerprint = dash == NULL ? NULL : dash + 1;
+    return token_parse(arena_text(&join->arena, token), &join->token);
+}
+
 static bool join_check(struct join_call *join) {
     if (join->contact == NULL || join->contact[0] == '\0' || join->token_text == NULL ||
         join->given.address[0] == '\0')
         log_error(
             "give a host of the cluster, --token and --address. `tessera invite` on a host of "
             "the cluster prints the command.");
-    else if (!token_parse(join->token_text, &join->token))
+    else if (!join_parse_token(join))
         log_error("the token must have %d hexadecimal digits. Copy it again from the output of "
                   "`tessera invite`.",
                   TOKEN_TEXT_BYTES - 1);
@@ -313,6 +321,9 @@ static int join_first(struct join_call *join, const char *directory) {
     (void)host_open_to_clients(&deployment->host, &join->up.clients);
     deployment->clients = join->up.clients.options;
     if (!join_check_ports(join) || !up_key_choose(deployment, directory, join->up.master_key))
+        return 1;
+    if (!join->is_witness && join->key_fingerprint != NULL &&
+        !up_key_has_fingerprint(deployment, join->key_fingerprint))
         return 1;
     bool is_directory_new = !file_exists(directory);
     if (!up_make_directory(deployment, directory)) return 1;

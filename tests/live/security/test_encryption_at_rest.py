@@ -169,13 +169,19 @@ def test_mistakes_around_a_rotation_are_caught(key):
         fails(*verify, saying="cannot read the earlier keys")
 
 
-def test_a_host_joins_only_with_a_key(key):
+def test_a_host_joins_only_with_the_key(key):
     with Directories("--master-key", str(key), "--address", "127.0.0.1", "--cluster-port", str(free_port())) as cluster:
         words = cluster.tool("invite").splitlines()[0].replace("ADDRESS", "127.0.0.1").split()
         data = ("--data", f"{cluster.directory}/second")
         options = (*data, "--name", "second", "--cluster-port", str(free_port()), "--port", "0", "--memory", "400M",
                    "--storage", "2", "--sql", "1")
         fails(TESSERA, *words[1:-2], *options, saying="cluster is encrypted")
+        other = key.with_name("other.key")
+        other.touch(0o600)
+        other.write_text(NEW + "\n")
+        fails(TESSERA, *words[1:-1], str(other), *options, saying="lacks the master key")
+        assert not os.path.exists(data[1])
+        fails(TESSERA, *words[1:4], words[4].split("-")[0], *words[5:-2], *options, saying="cluster is encrypted")
         try:
             succeeds(TESSERA, *words[1:], *options)
             load(cluster, 1)
