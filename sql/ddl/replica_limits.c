@@ -49,8 +49,8 @@ enum status ddl_report_divergence(struct session *session, const char *action) {
     ddl_note_obstacle(session, action);
     if (!session->frame->repeats_mysql) return STATUS_OK;
     return diagnostics_error_text(session->frame->diagnostics, ER_NOT_SUPPORTED_YET,
-                                  "A replica of MySQL cannot %s. Copy the table again, and skip "
-                                  "this transaction",
+                                  "A replica of MySQL cannot %s. Dump the table again, filter it "
+                                  "out up to the GTIDs of that dump, and load it there",
                                   action);
 }
 

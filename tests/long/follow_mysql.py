@@ -9,6 +9,7 @@ import contextlib
 import lzma
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -139,6 +140,22 @@ class Pair:
         run_all(self.tessera, "INSERT INTO errors.t VALUES (2, 1)\nSTART REPLICA")
         self.compare("errors")
 
+    def copies_a_table_again(self):
+        """Follows the steps in docs/operating/replication.md."""
+        self.make("again", "CREATE TABLE t (n INT)\nCREATE TABLE other (n INT)\n"
+                  "INSERT INTO t WITH RECURSIVE r AS (SELECT 1 n UNION ALL SELECT n + 1 FROM r WHERE n < 900) TABLE r\n"
+                  "ALTER TABLE t ADD id INT AUTO_INCREMENT PRIMARY KEY\nDELETE FROM t WHERE id = 1\nINSERT INTO other VALUES (1)")
+        shown = stopped_status(self.tessera)
+        expect(shown["Last_SQL_Errno"] == 1235 and "load it there" in shown["Last_SQL_Error"], str(shown))
+        dump = self.tool("mysqldump", "--single-transaction", "--set-gtid-purged=COMMENTED", "again", "t")
+        gtids = re.search(rb"GTID_PURGED='\+([^']+)'", dump)[1].decode()
+        run(self.mysql, "UPDATE again.t SET n = 0 WHERE id = 2")
+        run_all(self.tessera, f"CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (again.t)\nSTART REPLICA UNTIL SQL_AFTER_GTIDS = '{gtids}'\n"
+                f"DO WAIT_FOR_EXECUTED_GTID_SET('{gtids}', 120)\nSTOP REPLICA")
+        self.load(b"USE again;\n" + dump, self.tessera.port)
+        run_all(self.tessera, "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = ()\nSTART REPLICA")
+        self.compare("again")
+
     def tool(self, name, *arguments):
         return subprocess.run([os.path.join(launch.mysql_directory(), "bin", name), "--no-defaults", "-h127.0.0.1", f"-P{self.port}",
                                "-uroot", *arguments], capture_output=True, check=True, timeout=300).stdout
@@ -251,6 +268,7 @@ def stages(pair, seconds):
     if os.environ.get("RECORD"):
         yield "the changes are recorded", pair.record
     yield "an error stops at its transaction, which can be skipped", pair.stops_at_the_culprit
+    yield "a table that MySQL has numbered in place is copied again", pair.copies_a_table_again
     yield "the output of mysqlbinlog loads once", pair.takes_mysqlbinlog
     for name in ("full", "compressed"):
         yield f"a large transaction, {name}", pair.bounds_memory, name
