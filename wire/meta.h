@@ -70,8 +70,8 @@ enum ddl_kind {
  *     rename       For an ALTER TABLE with RENAME TO, one struct pack_rename. Otherwise empty.
  *     confirms     The change must not commit before the requester has answered a BUSY. A CREATE
  *                  TABLE .. SELECT then fills its table, and an ALTER TABLE locks its table again.
- *     logged       What the binlog gets for the change (S5): a Query event, and another that takes
- *                  it back if a CREATE TABLE .. SELECT fails. Each has a varint size, which is 0 if
+ *     logged       What the binlog gets (S5): a Query event, and those for the failure and for the
+ *                  success of a CREATE TABLE .. SELECT (A4). Each has a varint size, which is 0 if
  *                  there is none. A change with a `statement` but without this cannot be replayed.
  *
  * The reply is DDL_DONE, once the change is public on every live SQL daemon. Its `revision`

@@ -67,7 +67,8 @@ enum status binlog_change_decode(struct slice body, struct arena *arena,
     if (!slice_equal(reader_take(&reader, TAG.size), TAG)) return STATUS_CORRUPT;
     while (reader_left(&reader) > 0) {
         const uint8_t kind = reader_u8(&reader);
-        if (kind > CHANGE_DROP_OBJECT || change_out->count == ITEM_COUNT_MAX) return STATUS_CORRUPT;
+        if (kind > CHANGE_FINISH_TABLE || change_out->count == ITEM_COUNT_MAX)
+            return STATUS_CORRUPT;
         struct change_item item = {.kind = (enum change_item_kind)kind};
         struct slice *fields[] = {&item.entry.database, &item.entry.name, &item.other.database,
                                   &item.other.name,     &item.before,     &item.after,

@@ -15,7 +15,8 @@
 
 /* The values are stored. */
 enum change_item_kind {
-    CHANGE_CREATE_TABLE, /* `after` is the definition. */
+    /* `after` is the definition. `details` is CHANGE_UNFINISHED for a CREATE TABLE .. SELECT. */
+    CHANGE_CREATE_TABLE,
     /* `before` and `after` are definitions, in which a column, index or partition that stays has
      * the same id. `details` says how the rows were converted (sql/ddl/alter_replay.h). */
     CHANGE_ALTER_TABLE,
@@ -29,12 +30,15 @@ enum change_item_kind {
     CHANGE_PUT_OBJECT,
     CHANGE_PUT_GRANTS, /* `after` is an account without its passwords, which have not changed. */
     CHANGE_DROP_OBJECT,
+    CHANGE_FINISH_TABLE, /* The CREATE TABLE .. SELECT of the table has committed (A4). */
 };
+#define CHANGE_UNFINISHED SLICE_LITERAL("\1")
+
 static inline bool change_is_of_table(enum change_item_kind kind) {
-    return kind <= CHANGE_EXCHANGE;
+    return kind <= CHANGE_EXCHANGE || kind == CHANGE_FINISH_TABLE;
 }
 static inline bool change_is_of_object(enum change_item_kind kind) {
-    return kind >= CHANGE_ADD_OBJECT;
+    return kind >= CHANGE_ADD_OBJECT && kind <= CHANGE_DROP_OBJECT;
 }
 
 struct change_name {

@@ -16,7 +16,7 @@ enum logged_state { LOGGED_WAITING = 1, LOGGED_PUBLISHED = 2 };
 
 struct logged {
     uint8_t state; /* An enum logged_state, or 0 if the request has no binlog event. */
-    struct slice event, undo;
+    struct slice event, undo, finish;
 };
 
 static struct slice logged_key(struct decision *decision, uint64_t nonce) {
@@ -31,12 +31,14 @@ static void logged_put(struct decision *decision, uint64_t nonce, const struct l
     buffer_append_byte(&value, logged->state);
     buffer_append_sized(&value, logged->event);
     buffer_append_sized(&value, logged->undo);
+    buffer_append_sized(&value, logged->finish);
     decision_put(decision, logged_key(decision, nonce), buffer_slice(&value));
 }
 
 static struct logged logged_read(uint8_t state, struct reader *reader) {
     struct logged logged = {.state = state, .event = reader_slice(reader)};
     logged.undo = reader_slice(reader);
+    if (reader_left(reader) > 0) logged.finish = reader_slice(reader);
     return reader->failed ? (struct logged){0} : logged;
 }
 
@@ -70,7 +72,8 @@ void stream_on_visible(struct decision *decision, uint64_t nonce) {
     const struct logged logged = logged_find(decision, nonce);
     if (logged.state != LOGGED_WAITING) return;
     publish(decision, STREAM_STATEMENT_EVENT, logged.event);
-    logged_put(decision, nonce, &(struct logged){LOGGED_PUBLISHED, SLICE_EMPTY, logged.undo});
+    logged_put(decision, nonce,
+               &(struct logged){LOGGED_PUBLISHED, SLICE_EMPTY, logged.undo, logged.finish});
 }
 
 void stream_on_done(struct decision *decision, const struct meta_done *done) {
@@ -83,7 +86,7 @@ void stream_on_done(struct decision *decision, const struct meta_done *done) {
     }
     if (has_succeeded && logged.state == LOGGED_WAITING)
         publish(decision, STREAM_STATEMENT_EVENT, logged.event);
-    if (!has_succeeded && logged.state == LOGGED_PUBLISHED)
-        publish(decision, STREAM_STATEMENT_EVENT, logged.undo);
+    if (logged.state == LOGGED_PUBLISHED)
+        publish(decision, STREAM_STATEMENT_EVENT, has_succeeded ? logged.finish : logged.undo);
     decision_put(decision, logged_key(decision, done->nonce), SLICE_EMPTY);
 }

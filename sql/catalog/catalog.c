@@ -13,6 +13,7 @@
 #include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/parse/body_scan.h"
 #include "sql/session/user_variable.h"
 
@@ -36,7 +37,7 @@ static enum status find_table(const struct bind_catalog *base, struct slice sche
     *base_out = NULL;
     *virtual_out = built_in_table(session, schema, name);
     if (*virtual_out != NULL) return STATUS_OK;
-    *base_out = schema_table(session->schema, schema, name);
+    *base_out = unfinished_find_visible(session, schema, name);
     if (*base_out != NULL) return STATUS_OK;
     session->frame->missing_database = arena_copy(session->frame->arena, schema);
     session->frame->missing_table = arena_copy(session->frame->arena, name);

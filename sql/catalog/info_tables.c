@@ -20,6 +20,7 @@
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/system_table.h"
 #include "sql/catalog/tablespace.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/common/engine.h"
 #include "sql/session/encryption.h"
 
@@ -114,7 +115,7 @@ static enum status each_named(struct info_row *row, struct slice database, info_
             bool is_listed =
                 !system_table_is_named(database, table) || slice_equal(row->table, table);
             const struct table *base = is_listed && may_see(row, database, table)
-                                           ? schema_table(schema, database, table)
+                                           ? unfinished_find_visible(row->session, database, table)
                                            : NULL;
             if (base != NULL) status = visit(row, base->definition, base);
             has_table = schema_next_table(schema, database, &tables, &table);

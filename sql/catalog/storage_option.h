@@ -32,6 +32,7 @@ enum storage_option {
     /* This one is never shown. It is set if a MySQL replica may have added or dropped a column of
      * the table instantly, after which InnoDB refuses EXCHANGE PARTITION. */
     STORAGE_OPTION_INSTANT_COLUMNS,
+    STORAGE_OPTION_UNFINISHED, /* This one is never shown either (unfinished.h). */
     STORAGE_OPTION_COUNT,
 };
 

@@ -12,6 +12,7 @@
 #include "cluster/dictionary.h"
 #include "cluster/temp_tables.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/unfinished.h"
 
 const struct table *temporary_find(const struct session *session, struct slice database,
                                    struct slice name) {
@@ -22,7 +23,7 @@ const struct table *temporary_find(const struct session *session, struct slice d
 const struct table *catalog_find(const struct session *session, struct slice database,
                                  struct slice name) {
     const struct table *own = temporary_find(session, database, name);
-    return own != NULL ? own : schema_table(session->schema, database, name);
+    return own != NULL ? own : unfinished_find_visible(session, database, name);
 }
 
 enum status temporary_create(struct session *session, const struct table_definition *definition,

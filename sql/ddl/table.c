@@ -11,6 +11,7 @@
 #include "cluster/dictionary.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/ndb.h"
 #include "sql/ddl/ndb_comment.h"
@@ -440,6 +441,16 @@ static enum status table_exists(struct session *session, const struct ast_create
     return STATUS_OK;
 }
 
+/* IF NOT EXISTS fails too, because a migration would otherwise never fill the table (A4). */
+static enum status refuse_unfinished(struct session *session,
+                                     const struct ast_create_table *create) {
+    return diagnostics_error_text(
+        session->frame->diagnostics, ER_TABLE_EXISTS_ERROR,
+        "Table '%s' is hidden, because the source has not finished its CREATE TABLE .. SELECT; "
+        "if the source is lost, remove it with DROP TABLE",
+        arena_text(session->frame->arena, create->table.object));
+}
+
 enum status ddl_name_fits(struct session *session, struct slice name) {
     /* MySQL cannot parse such a name, and the dictionary's keys use the byte as a separator. */
     if (name.size > 0 && memchr(name.data, 0, name.size) != NULL)
@@ -491,9 +502,11 @@ static enum status create_table(struct session *session, const struct ast_statem
                                  arena_text(session->frame->arena, database));
     }
     if (create->is_temporary) return create_temporary(session, create, database);
-    bool is_there = schema_table(session->schema, database, create->table.object) != NULL ||
-                    catalog_view(session, database, create->table.object, &ignored);
-    if (is_there) return table_exists(session, create);
+    const struct table *old = schema_table(session->schema, database, create->table.object);
+    if (old != NULL && unfinished_is_marked(old->definition))
+        return refuse_unfinished(session, create);
+    if (old != NULL || catalog_view(session, database, create->table.object, &ignored))
+        return table_exists(session, create);
     ddl_table_open(&table, session, database, create->table.object);
     status = create->is_like ? copy_definition(&table, create) : create_definition(&table, create);
     if (status == STATUS_OK) status = ddl_table_finish(&table, &definition);

@@ -12,6 +12,7 @@
 #include "row/type/convert.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/common/quote.h"
 
 /* Error messages show this much of a name or a value that a client has sent. */
@@ -66,7 +67,7 @@ static enum status find_table(struct session *session, const struct key_target *
     if (!privilege_any_on_table(session, given->database, given->table)) /* KEYS-TARGET-1 */
         return privilege_refuse_table(session, "SELECT",
                                       slice_part(given->table, 0, SHOWN_BYTES_MAX));
-    const struct table *table = schema_table(session->schema, given->database, given->table);
+    const struct table *table = unfinished_find_visible(session, given->database, given->table);
     if (catalog_is_virtual(given->database) ||
         (table == NULL && catalog_view(session, given->database, given->table, &object)))
         return diagnostics_error_text(

@@ -15,6 +15,7 @@
 #include "sql/catalog/binlog.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/system_table.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/ddl/install.h"
 #include "sql/statement/backup.h"
 
@@ -112,7 +113,8 @@ static enum status send_table(const struct listing *listing, const struct table 
                                .number = definition->id,
                                .database = definition->database,
                                .key = definition->name};
-    if ((definition->options & TABLE_HIDDEN) != 0) item.kind = ITEM_UNFINISHED_TABLE;
+    if ((definition->options & TABLE_HIDDEN) != 0) unfinished_mark(settled, listing->arena);
+    if (unfinished_is_marked(settled)) item.kind = ITEM_UNFINISHED_TABLE;
     enum status status = counter_read(session, table, &settled->auto_increment);
     if (status == STATUS_OK && table_row_id_column(definition) >= 0)
         status = cluster_row_ids_raise(session_cluster(session), session->waiter, table,

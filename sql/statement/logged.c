@@ -2,7 +2,8 @@
  *
  * Most statements keep their text (logged_text.c). These get a generated one:
  *
- *     CREATE TABLE .. SELECT       the table's definition, which its rows follow as row events
+ *     CREATE TABLE .. SELECT       the table's definition, which its rows follow as row events,
+ *                                  and at last LOGGED_FINISH or a DROP TABLE (A4)
  *     CREATE TABLE .. LIKE         the definition, if the other table is temporary
  *     CREATE TABLE                 the definition, if a variable may have given it an invisible
  *                                  primary key, or if it follows the rules of NDB
@@ -237,7 +238,7 @@ enum status logged_attach(struct session *session, struct ddl_change *change) {
 enum status logged_attach_query(struct session *session, struct ddl_change *change,
                                 const struct binlog_query *given) {
     struct arena *arena = session->frame->arena;
-    struct binlog_query query = *given, undo = {0};
+    struct binlog_query query = *given, undo = {0}, finish = {0};
     change->logged = SLICE_EMPTY;
     /* The event has one byte for the size of the database's name. */
     if (query.text.size > TEXT_BYTES_MAX || query.database.size > UINT8_MAX) {
@@ -252,13 +253,16 @@ enum status logged_attach_query(struct session *session, struct ddl_change *chan
         query.change = logged_change(session, change);
     if (query.text.size + query.change.size > TEXT_BYTES_MAX) query.change = SLICE_EMPTY;
     if (query.text.size > 0 && change->kind == DDL_CREATE_TABLE && change->confirms) {
-        undo = query;
+        undo = finish = query;
         undo.change = logged_change_drop(change, arena);
         undo.text = text_with_name("DROP TABLE ", change->name, arena);
+        finish.change = logged_change_finish(change, arena);
+        finish.text = LOGGED_FINISH;
     }
     struct buffer out = buffer_of(arena);
     event_append(&query, session->origin, (uint64_t)session->command->now_us, &out);
     event_append(&undo, NULL, (uint64_t)session->command->now_us, &out);
+    event_append(&finish, NULL, (uint64_t)session->command->now_us, &out);
     change->logged = buffer_slice(&out);
     return STATUS_OK;
 }

@@ -55,6 +55,8 @@ void logged_put_account(const struct session *session, const struct ast_account 
 struct slice logged_change(struct session *session, const struct ddl_change *change);
 /* Returns the change that drops the table or object which the request names. */
 struct slice logged_change_drop(const struct ddl_change *change, struct arena *arena);
+/* Returns the change that shows the table of a CREATE TABLE .. SELECT (A4). */
+struct slice logged_change_finish(const struct ddl_change *change, struct arena *arena);
 
 /* ---- logged_account.c ---- */
 
@@ -64,5 +66,8 @@ struct slice logged_account_print(struct session *session, const struct ast_stat
 
 /* A stream node begins a new file when it meets this text, and writes no event for it. */
 #define LOGGED_ROTATION "FLUSH BINARY LOGS"
+/* This statement stands for the commit of a CREATE TABLE .. SELECT. It has no effect on MySQL. */
+#define LOGGED_FINISH                                                                              \
+    SLICE_LITERAL("FLUSH OPTIMIZER_COSTS /* CREATE TABLE .. SELECT has finished */")
 
 #endif

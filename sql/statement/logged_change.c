@@ -9,6 +9,7 @@
 #include "cluster/table.h"
 #include "row/table/dictionary_table.h"
 #include "sql/catalog/account.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/ddl/install.h"
 #include "sql/statement/logged.h"
 
@@ -84,13 +85,20 @@ static bool describe_whole(struct session *session, const struct ddl_change *cha
     switch ((int)change->kind) {
     case DDL_CREATE_DATABASE: item->kind = CHANGE_CREATE_DATABASE; return true;
     case DDL_DROP_DATABASE: item->kind = CHANGE_DROP_DATABASE; return true;
-    case DDL_CREATE_TABLE: item->kind = CHANGE_CREATE_TABLE; return true;
+    case DDL_CREATE_TABLE:
+        item->kind = CHANGE_CREATE_TABLE;
+        if (change->confirms || unfinished_is_marked(change->definition))
+            item->details = CHANGE_UNFINISHED;
+        return true;
     case DDL_TRUNCATE_TABLE: item->kind = CHANGE_TRUNCATE_TABLE; return true;
     case DDL_EXCHANGE_PARTITION: return describe_exchange(session->schema, change, item);
     case DDL_ALTER_TABLE:
     case DDL_REBUILD_TABLE:
         item->kind = CHANGE_ALTER_TABLE;
         if (old != NULL) item->before = definition_bytes(*old->definition, arena);
+        if (old != NULL && unfinished_is_marked(old->definition) &&
+            !unfinished_is_marked(change->definition))
+            *item = (struct change_item){.kind = CHANGE_FINISH_TABLE, .entry = item->entry};
         return old != NULL;
     }
     return false;
@@ -121,6 +129,12 @@ struct slice logged_change(struct session *session, const struct ddl_change *cha
 struct slice logged_change_drop(const struct ddl_change *change, struct arena *arena) {
     struct change_item item = {.kind = change->definition != NULL ? CHANGE_DROP_TABLE
                                                                   : CHANGE_DROP_OBJECT,
+                               .entry = {change->database, change->name}};
+    return binlog_change_encode(&(struct binlog_change){.items = &item, .count = 1}, arena);
+}
+
+struct slice logged_change_finish(const struct ddl_change *change, struct arena *arena) {
+    struct change_item item = {.kind = CHANGE_FINISH_TABLE,
                                .entry = {change->database, change->name}};
     return binlog_change_encode(&(struct binlog_change){.items = &item, .count = 1}, arena);
 }

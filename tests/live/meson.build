@@ -4,6 +4,7 @@
 #   alone     It measures a response time or uses all processors, so no other test runs beside it.
 live_tests = {
     'binlog/compare': ['extended'],
+    'binlog/create_select': ['extended'],
     'binlog/cut_over': [],
     'binlog/expiry_replica': [],
     'binlog/images': [],

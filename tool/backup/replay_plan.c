@@ -13,6 +13,8 @@
  *   (REPLAY-PLAN-3) A lineage that exchanges a partition with a needed one is needed as well.
  *   (REPLAY-PLAN-4) A change has the whole new state of an object, which would bring back the
  *       effect of a skipped transaction. The later statements about such an object are run instead.
+ *   (REPLAY-PLAN-5) The lineage of a CREATE TABLE .. SELECT gets its name only when that statement
+ *       commits (A4). If it has not done so at the end, its table is dropped.
  */
 #include "tool/backup/replay_plan.h"
 
@@ -30,6 +32,7 @@ struct lineage {
     struct lineage *parent; /* Union-find over exchanges. A root has NULL, and has `is_needed`. */
     bool is_needed;
     bool has_skipped_rows;
+    bool is_unfinished; /* REPLAY-PLAN-5 */
     uint32_t ordinal;
     struct planned_txn drop, conflict;
     /* A table with foreign keys has its definition, in which they follow their parents. */
@@ -151,7 +154,7 @@ static void span_begin(struct replay_plan *plan, struct lineage *lineage,
         plan->spans};
     plan->spans = lineage->span = span;
     (void)slice_map_put(&plan->tables, key_of(name, plan->arena), lineage);
-    if (is_chosen_name(plan, name)) plan->chosen = lineage;
+    if (is_chosen_name(plan, name) && !lineage->is_unfinished) plan->chosen = lineage;
 }
 
 static void span_end(struct replay_plan *plan, struct lineage *lineage, uint64_t last) {
@@ -159,10 +162,13 @@ static void span_end(struct replay_plan *plan, struct lineage *lineage, uint64_t
     (void)slice_map_remove(&plan->tables, key_of(&lineage->span->name, &plan->event_arena));
 }
 
+enum table_birth { BORN_FINISHED, BORN_UNFINISHED };
+
 static struct lineage *lineage_begin(struct replay_plan *plan, const struct change_name *name,
-                                     uint64_t first) {
+                                     uint64_t first, enum table_birth birth) {
     struct lineage *lineage = arena_new(plan->arena, struct lineage);
     lineage->ordinal = ++plan->lineage_count;
+    lineage->is_unfinished = birth == BORN_UNFINISHED;
     span_begin(plan, lineage, name, first);
     return lineage;
 }
@@ -279,7 +285,7 @@ static void put_key(const struct replay_plan *plan, const struct lineage *child,
 /* Appends the statements that give the restored tables' keys the parents that they have at last. */
 static void put_stale_keys(const struct replay_plan *plan, struct buffer *out) {
     for (const struct lineage *child = plan->children; child != NULL; child = child->next_child) {
-        if (child->definition == NULL || !child->has_stale_keys) continue;
+        if (child->definition == NULL || !child->has_stale_keys || child->is_unfinished) continue;
         const struct change_name local = local_name(plan, child->span, plan->arena);
         if (!is_inside(plan, &child->span->name) && !is_chosen_name(plan, &local)) continue;
         for (uint32_t i = 0; i < child->definition->foreign_key_count; i++) {
@@ -308,7 +314,10 @@ struct replay_plan *replay_plan_open(const struct restore_options *options,
         const struct backup_item *item = &backup->definitions.items[i];
         const struct change_name name = {item->database, item->name};
         plan->has_database |= item->kind == ITEM_DATABASE && is_inside(plan, &name);
-        if (item_is_table(item)) keep_definition(plan, lineage_begin(plan, &name, 0), item->bytes);
+        if (!item_is_table(item)) continue;
+        const enum table_birth birth =
+            item->kind == ITEM_UNFINISHED_TABLE ? BORN_UNFINISHED : BORN_FINISHED;
+        keep_definition(plan, lineage_begin(plan, &name, 0, birth), item->bytes);
     }
     return plan;
 }
@@ -347,9 +356,14 @@ static void note_database(struct replay_plan *plan, const struct change_item *it
 static struct lineage *note_table(struct replay_plan *plan, const struct change_item *item,
                                   const struct planned_txn *txn) {
     if (item->kind == CHANGE_CREATE_TABLE && find(plan, &plan->tables, &item->entry) == NULL)
-        (void)lineage_begin(plan, &item->entry, txn->number);
+        (void)lineage_begin(plan, &item->entry, txn->number,
+                            item->details.size > 0 ? BORN_UNFINISHED : BORN_FINISHED);
     struct lineage *table = lineage_use(plan, &item->entry, txn);
     if (table == NULL) return NULL;
+    if (item->kind == CHANGE_FINISH_TABLE) {
+        table->is_unfinished = false;
+        if (is_chosen_name(plan, &item->entry)) plan->chosen = table;
+    }
     if (item->kind == CHANGE_ALTER_TABLE) keys_follow(plan, item);
     if (item->after.size > 0) keep_definition(plan, table, item->after);
     if (item->kind == CHANGE_DROP_TABLE) lineage_end(plan, table, txn);
@@ -449,9 +463,28 @@ static void spans_choose(struct replay_plan *plan, struct planned_txn *conflict_
     }
 }
 
-static void outline_tables(struct replay_plan *plan, struct replay_outline *outline) {
+/* Appends the statements that drop unfinished tables, and names them (REPLAY-PLAN-5). */
+static void put_unfinished(const struct replay_plan *plan, struct replay_outline *outline,
+                           struct buffer *out) {
+    const bool is_whole = plan->options->database == NULL;
+    struct buffer names = buffer_of(plan->arena);
+    for (const struct span *span = plan->spans; span != NULL; span = span->next) {
+        if (!span->lineage->is_unfinished || span->last != UINT64_MAX ||
+            !(is_whole || is_inside(plan, &span->name)))
+            continue;
+        struct buffer statement = buffer_of(plan->arena);
+        put_name(&statement, "DROP TABLE IF EXISTS ",
+                 is_whole ? span->name : local_name(plan, span, plan->arena));
+        buffer_append_sized(out, buffer_slice(&statement));
+        put_name(&names, names.size > 0 ? ", " : "", span->name);
+    }
+    outline->unfinished = buffer_slice(&names);
+}
+
+static void outline_tables(struct replay_plan *plan, struct replay_outline *outline,
+                           struct buffer cleanup) {
     struct restored_tables *loaded = &outline->loaded;
-    struct buffer setup = buffer_of(plan->arena), cleanup = buffer_of(plan->arena);
+    struct buffer setup = buffer_of(plan->arena);
     struct slice_map databases;
     uint32_t capacity = 0;
     slice_map_open(&databases, plan->arena->source, plan->hash);
@@ -478,9 +511,12 @@ static void outline_tables(struct replay_plan *plan, struct replay_outline *outl
 bool replay_plan_finish(struct replay_plan *plan, struct replay_outline *outline_out) {
     const struct lineage *chosen = plan->chosen;
     *outline_out = (struct replay_outline){0};
+    struct buffer cleanup = buffer_of(plan->arena);
+    put_unfinished(plan, outline_out, &cleanup);
+    outline_out->cleanup = buffer_slice(&cleanup);
     if (plan->options->database == NULL) return true;
     spans_choose(plan, &outline_out->conflict);
-    outline_tables(plan, outline_out);
+    outline_tables(plan, outline_out, cleanup);
     outline_out->skips_nothing = !plan->has_skipped;
     if (chosen == NULL) return plan->has_database;
     outline_out->drop = chosen->drop;

@@ -1,7 +1,8 @@
 /* replay_plan.h: decides which tables a point-in-time restore needs, and under which names (B4).
  *
  * The plan reads the backup's definitions and then all transactions up to the target, before the
- * restore begins. Transactions are identified by their numbers in the stream.
+ * restore begins. A restore of everything needs the plan only for its cleanup, and lets it read
+ * along. Transactions are identified by their numbers in the stream.
  */
 #ifndef TOOL_BACKUP_REPLAY_PLAN_H
 #define TOOL_BACKUP_REPLAY_PLAN_H
@@ -33,6 +34,8 @@ struct replay_outline {
     /* A transaction that needs a rename which is skipped. Its number is 0 if there is none. */
     struct planned_txn conflict;
     bool skips_nothing; /* The skipped transactions have only rows of tables that are not needed. */
+    /* A list of the quoted names of the tables whose CREATE TABLE .. SELECT has not committed. */
+    struct slice unfinished;
     struct slice cleanup; /* The statements to run after the replay, for job_run_all. */
     uint64_t hash;        /* A restore can continue only with a plan that has the same. */
 };

@@ -38,7 +38,8 @@ struct replay {
     const struct restore_options *options;
     struct replay_range range;
     struct arena replay_arena, statement_arena;
-    struct replay_plan *plan; /* NULL if the whole binlog is applied as it is. */
+    struct replay_plan *plan;
+    uint64_t noted_number; /* The last change that the plan has read, if is_plain. */
     struct replay_outline outline;
     struct gtid_set found;           /* The skipped transactions that the segments have. */
     struct gtid_set skipped_numbers; /* The same by their numbers in the stream, without a UUID. */
@@ -119,6 +120,11 @@ static bool has_segment(const struct replay *replay) {
 
 /* ---- the plan ---- */
 
+/* Returns whether the whole binlog is applied as it is. */
+static bool is_plain(const struct replay *replay) {
+    return replay->options->database == NULL && replay->range.skipped.count == 0;
+}
+
 static enum status event_plan(struct replay *replay, const struct binlog_event *event,
                               struct slice bytes) {
     (void)bytes;
@@ -185,10 +191,10 @@ static bool end_choose(struct replay *replay, const struct manifest *manifest,
 static bool plan_make(struct replay *replay, struct restore_options *first_io) {
     struct arena *arena = &replay->replay_arena;
     struct stored_backup *backup = arena_new(arena, struct stored_backup);
-    if (replay->options->database == NULL && replay->range.skipped.count == 0) return true;
     if (!backup_read(replay->job->archive, replay->range.backup.name, arena, backup)) return false;
     if (!end_choose(replay, &backup->manifest, first_io)) return false;
     replay->plan = replay_plan_open(replay->options, backup, arena);
+    if (is_plain(replay)) return true;
     for (; has_segment(replay); replay->segment_index++)
         if (segment_visit(replay, event_plan) != STATUS_OK) return false;
     if (!plan_check(replay)) return false;
@@ -272,7 +278,12 @@ static enum status change_forward(struct replay *replay, const struct binlog_eve
 
 static enum status event_forward(struct replay *replay, const struct binlog_event *event,
                                  struct slice bytes) {
-    if (replay->plan == NULL || event->header.type == BINLOG_FORMAT_DESCRIPTION)
+    if (is_plain(replay) && binlog_is_change(event) && replay->txn.number > replay->noted_number) {
+        replay->noted_number = replay->txn.number; /* A segment may be sent again. */
+        const enum status status = event_plan(replay, event, bytes);
+        if (status != STATUS_OK) return status;
+    }
+    if (is_plain(replay) || event->header.type == BINLOG_FORMAT_DESCRIPTION)
         return events_add(replay, bytes);
     if (replay->txn.is_skipped) return STATUS_OK;
     if (binlog_is_change(event)) return change_forward(replay, event);
@@ -439,6 +450,9 @@ static void replay_report(struct replay *replay) {
         job_print(access, "The table had been renamed to %s.%s by then.\n",
                   arena_text(arena, outline->last_name.database),
                   arena_text(arena, outline->last_name.name));
+    if (outline->unfinished.size > 0)
+        job_print(access, "Left out, because CREATE TABLE .. SELECT had not finished: %s.\n",
+                  arena_text(arena, outline->unfinished));
     if (outline->drop.number != 0)
         job_print(access, "The table is restored as it was when transaction %s dropped it.\n",
                   gtid_text(&outline->drop.gtid, arena));
@@ -465,6 +479,7 @@ static bool replay_steps(struct replay *replay) {
     (void)!job_connect(replay->job);
     if (!restore_run(replay->job->access, &first)) return false;
     if (progress_begin(replay) && segments_replay(replay) &&
+        (!is_plain(replay) || plan_check(replay)) &&
         job_run_all(replay->job, replay->outline.cleanup))
         return progress_end(replay);
     log_error("the restore is unfinished. Run the command with --backup %s to continue it, or "

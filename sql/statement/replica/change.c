@@ -14,9 +14,11 @@
 #include "base/planted.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
+#include "row/table/table_settle.h"
 #include "sql/catalog/account.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/privilege.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/ddl/install.h"
 #include "sql/query/transaction.h"
 #include "sql/statement/authorize.h"
@@ -77,6 +79,8 @@ static bool item_fits(const struct replayed_change *change, const struct change_
         return table != NULL && are_alike(change, *table->definition, *change->table.before);
     case CHANGE_TRUNCATE_TABLE:
     case CHANGE_DROP_TABLE: return table != NULL;
+    /* A dump, or a replay that has run the CREATE TABLE as a statement, leaves nothing to do. */
+    case CHANGE_FINISH_TABLE: return table != NULL && unfinished_is_marked(table->definition);
     case CHANGE_RENAME:
     case CHANGE_EXCHANGE: return true;
     case CHANGE_CREATE_DATABASE: return !has_database;
@@ -208,6 +212,8 @@ static enum status create_table(const struct replayed_change *change) {
                                  .name = definition.name,
                                  .definition = &definition};
     definition.restore_id = restore_id_of(change);
+    if (change->local.items[0].details.size > 0)
+        unfinished_mark(&definition, change->session->frame->arena);
     const enum status status = check_definition(change);
     return status == STATUS_OK ? dictionary_change(change->session, &request) : status;
 }
@@ -221,6 +227,21 @@ static enum status alter_table(struct replayed_change *change) {
         status = ddl_rename_plan(change->session, &rename, &change->table.rename);
     }
     return status == STATUS_OK ? alter_replay_run(change->session, &change->table) : status;
+}
+
+/* Shows the table to clients, with an ALTER that changes nothing else (A4). */
+static enum status finish_table(struct session *session, const struct change_item *item) {
+    struct arena *arena = session->frame->arena;
+    struct buffer bytes = buffer_of(arena);
+    const uint16_t *sources;
+    table_encode(table_settle(table_named(session, &item->entry)->definition, arena, &sources),
+                 &bytes);
+    struct table_definition *before; /* This copy outlives the session's version of the schema. */
+    const enum status status = table_decode(buffer_slice(&bytes), arena, &before);
+    CHECK(status == STATUS_OK);
+    struct table_definition after = *before;
+    storage_option_set(&after, STORAGE_OPTION_UNFINISHED, SLICE_EMPTY, arena);
+    return alter_replay_run(session, &(struct alter_replay){.before = before, .after = &after});
 }
 
 static enum status rename_tables(const struct replayed_change *change) {
@@ -323,6 +344,7 @@ static enum status attempt(struct replayed_change *change) {
     switch (first->kind) {
     case CHANGE_CREATE_TABLE: return create_table(change);
     case CHANGE_ALTER_TABLE: return alter_table(change);
+    case CHANGE_FINISH_TABLE: return finish_table(change->session, first);
     case CHANGE_RENAME: return rename_tables(change);
     case CHANGE_EXCHANGE: return exchange_partition(change->session, first);
     case CHANGE_CREATE_DATABASE: return create_database(change->session, first);

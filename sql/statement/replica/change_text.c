@@ -60,6 +60,7 @@ static struct slice printed_text(struct replayed_change *change) {
     case CHANGE_CREATE_TABLE:
         return logged_definition(change->session, after, after->auto_increment);
     case CHANGE_ALTER_TABLE: put_alter(change, &out); break;
+    case CHANGE_FINISH_TABLE: put_name(&out, "ALTER TABLE ", &items[0].entry); break;
     case CHANGE_TRUNCATE_TABLE: put_name(&out, "TRUNCATE TABLE ", &items[0].entry); break;
     case CHANGE_DROP_TABLE:
         for (uint32_t i = 0; i < change->local.count; i++)
@@ -131,6 +132,11 @@ enum status change_choose_text(struct replayed_change *change) {
     const struct slice text = statement_in_utf8(change->session, change->query.text);
     const bool is_same = change->is_trusted && !change->is_partial && !filter_renames(filter);
     const bool moves_event = change->is_partial && routine_key_is_of(first->entry.name, AST_EVENT);
+    if (first->kind == CHANGE_FINISH_TABLE) {
+        const enum status status = choose_printed(change);
+        change->query.text = LOGGED_FINISH;
+        return status;
+    }
     if (!is_same && (change_is_of_table(first->kind) || moves_event)) return choose_printed(change);
     if (parse(change, text, change->session->settings->parse_mode))
         return is_same ? STATUS_OK : choose_renamed(change, text);

@@ -143,6 +143,9 @@ def test_gtid_next_gives_each_kind_of_transaction_its_gtid(source, replica):
     for side, (file, position, *_) in starts.items():
         events = run(side, f"SHOW BINLOG EVENTS IN '{file}' FROM {position}")
         shown = [row[5].split("'")[1] if row[2] == "Gtid" else row[2] for row in events if row[2] not in ("Table_map", "Ignorable")]
+        finish = shown.index(f"{OTHER}:6") - 2  # The commit of CREATE TABLE .. SELECT has a GTID of the cluster (A4).
+        assert shown[finish].startswith(value(source, "SELECT @@tessera_binlog_uuid")) and shown[finish + 1] == "Query"
+        del shown[finish:finish + 2]
         assert " ".join(shown) == " ".join(f"{OTHER}:{number} {kinds}" for number, kinds in enumerate(scripts.values(), 1))
 
 

@@ -78,7 +78,7 @@ def test_create_select_commits_in_pieces_only_if_it_is_large_and_is_atomic_even_
         assert error == 1062 and count > 2
         assert "DROP TABLE" in run(connection, "SHOW BINLOG EVENTS")[-1][-1]
         for word, width, largest in ("IGNORE", 300, 89), ("IGNORE", 3000, 89), ("REPLACE", 3000, 99):
-            assert (create(word, width) == (None, 2)) == (width == 300)
+            assert (create(word, width) == (None, 3)) == (width == 300)
             assert run(connection, "SELECT COUNT(*), MAX(i) FROM d.x")[0] == (9000, largest)
             run(connection, "DROP TABLE d.x")
 
