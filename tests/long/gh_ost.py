@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """gh_ost.py: gh-ost migrates a table on 8 shards while eight writers change it, and loses no write.
 
-It runs the program that GH_OST names, or `gh-ost` on the PATH, in version 1.1.7 or later. Without one, the test is skipped.
+It runs the program that GH_OST names, or `gh-ost` on the PATH, in version 1.1.8 or later. Without one, the test is skipped.
 The last line is "N passed, M failed".
 """
 import os
