@@ -376,6 +376,22 @@ Test(restart, a_damaged_sorted_file_is_named) {
     world_close(world);
 }
 
+Test(restart, a_replay_that_needs_a_damaged_block_names_its_file) {
+    struct shard_world *world = world_open_logged(1, 16 * MIB);
+    world_create_table(world);
+    put_row(world, 1, 1, 100);
+    checkpoint(world);
+    put_row(world, 1, 2, 100);
+    put_row(world, 2, 2, 100); /* Its batch records that the update is confirmed. */
+    world_kill(world, 0);
+    fake_disk_file(world->nodes[0].disk, DISK_SORTED, 1)->now[20] ^= 1;
+    world_start(world, 0);
+    world_run(world);
+    cr_assert_str_eq(world->nodes[0].store->directory.damage,
+                     "the file sorted/00000000000000000001.sorted is damaged or missing");
+    world_close(world);
+}
+
 Test(restart, a_disk_without_any_space_offers_none) {
     struct shard_world *world = world_open(1, 1);
     struct store *store = world->nodes[0].store;
