@@ -11,6 +11,7 @@ base_sources = files(
     'codec/lz4_block.c',
     'codec/zstd_reader.c',
     'deadline.c',
+    'external_sort.c',
     'fiber.c',
     'fiber_switch.S',
     'float_digits.c',

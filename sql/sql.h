@@ -14,6 +14,7 @@
 #ifndef SQL_SQL_H
 #define SQL_SQL_H
 
+#include "base/spill_files.h"
 #include "base/wait.h"
 #include "row/mysql_error.h"
 #include "row/type/value.h"
@@ -21,7 +22,6 @@
 #include "sql/common/log_files.h"
 #include "sql/common/redis_client.h"
 #include "sql/common/source_link.h"
-#include "sql/common/spill.h"
 
 struct cluster;
 struct meter;

@@ -1,4 +1,4 @@
-/* server/front/spill.h: implements spill files (sql/common/spill.h) as unnamed files in the data
+/* server/front/spill.h: implements spill files (base/spill_files.h) as unnamed files in the data
  * directory. */
 #ifndef SERVER_FRONT_SPILL_H
 #define SERVER_FRONT_SPILL_H

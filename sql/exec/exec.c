@@ -10,9 +10,9 @@
 #include "sql/exec/spill.h"
 #include "sql/sql.h"
 
+#include "base/spill_files.h"
 #include "cluster/binlog/budget.h"
 #include "sql/common/binlog_budget.h"
-#include "sql/common/spill.h"
 #include "sql/exec/match.h"
 #include "sql/exec/measure.h"
 #include "sql/function/function.h"

@@ -9,7 +9,7 @@
 #ifndef SQL_EXEC_EXEC_H
 #define SQL_EXEC_EXEC_H
 
-#include "sql/common/spill.h"
+#include "base/spill_files.h"
 #include "sql/parse/ast.h"
 
 struct cluster;

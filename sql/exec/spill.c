@@ -20,7 +20,7 @@
 #include "base/work_budget.h"
 #include "base/yielding_copy.h"
 
-#include "sql/common/spill.h"
+#include "base/spill_files.h"
 
 #define BLOCK_BYTES ((size_t)64 * 1024)
 /* Once a statement has used half of its memory budget, each operator spills beyond 1/16 of the

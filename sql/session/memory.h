@@ -17,7 +17,7 @@
 #define SQL_SESSION_MEMORY_H
 
 #include "base/meter.h"
-#include "sql/common/spill.h"
+#include "base/spill_files.h"
 #include "sql/session/quota.h"
 
 enum memory_limit {

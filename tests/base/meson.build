@@ -40,3 +40,8 @@ foreach name : base_tests
             dependencies: [base_dep, criterion_dep]),
         suite: ['unit', 'base'], timeout: 120)
 endforeach
+
+test('external_sort',
+    executable('test_external_sort', 'test_external_sort.c', '../sql/spill_memory.c',
+        dependencies: [base_dep, criterion_dep]),
+    suite: ['unit', 'base'], timeout: 120)

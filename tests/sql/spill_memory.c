@@ -1,4 +1,4 @@
-/* spill_memory.c: implements the spill files of sql/common/spill.h in memory. */
+/* spill_memory.c: implements the spill files of base/spill_files.h in memory. */
 #include "tests/sql/spill_memory.h"
 
 #include <stdlib.h>

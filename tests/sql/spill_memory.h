@@ -3,7 +3,7 @@
 #ifndef TESTS_SQL_SPILL_MEMORY_H
 #define TESTS_SQL_SPILL_MEMORY_H
 
-#include "sql/common/spill.h"
+#include "base/spill_files.h"
 
 struct spill_memory {
     struct spill_files files;

@@ -1,11 +1,11 @@
-/* sql/common/spill.h: the interface to temporary files, for rows that exceed a statement's memory.
+/* base/spill_files.h: the interface to temporary files, for rows that exceed a statement's memory.
  *
  * server/ implements the files as unlinked files in the daemon's data directory, and tests
  * implement them in memory. A file has one writer, which only appends, and it can be read at any
  * offset. A file disappears when it is closed or when the process exits.
  */
-#ifndef SQL_COMMON_SPILL_H
-#define SQL_COMMON_SPILL_H
+#ifndef BASE_SPILL_FILES_H
+#define BASE_SPILL_FILES_H
 
 #include "base/bytes.h"
 #include "base/status.h"
