@@ -20,6 +20,8 @@
  *   (BACKFILL-4) After several chunks in a row have found none of their derived rows in the target,
  *       the next ones insert without looking. A refusal then proves nothing, so the chunk is rolled
  *       back and repeated with the lookup.
+ *   (BACKFILL-5) A chunk of given rows ends only when it has locked all their keys in the target.
+ *       An earlier attempt with an unknown outcome has then ended too.
  */
 #include "cluster/dictionary/backfill.h"
 
@@ -116,6 +118,7 @@ static enum status scan_partition(struct backfill *backfill, const struct backfi
                                    .partitions =
                                        wanted->table->partitions == NULL ? NULL : &partition,
                                    .order = SCAN_INDEX_ORDER,
+                                   .reads_ahead = wanted->reads_all,
                                    .takes_stubs = !wanted->needs_values};
     struct scan *scan;
     struct scan_batch batch;
@@ -144,6 +147,7 @@ enum status backfill_scan_run(struct backfill *backfill, struct backfill_scan *s
 /* ---- one chunk ---- */
 
 struct chunk {
+    enum backfill_action action;
     struct backfill_key *keys; /* They belong to one partition. */
     uint32_t key_count;
     uint32_t *locked; /* The positions in `keys` of the rows that the chunk has locked and read. */
@@ -206,14 +210,26 @@ static enum status chunk_lock_rows(struct backfill *backfill, struct chunk *chun
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Notes which derived rows the target has already (BACKFILL-2). */
+static void chunk_take_given(struct chunk *chunk) {
+    for (uint32_t i = 0; i < chunk->key_count && !chunk->is_full; i++) {
+        const struct slice row = chunk->keys[i].derived;
+        chunk->locked[chunk->locked_count++] = i;
+        chunk->writes[chunk->write_count++] = (struct row_write){.kind = ROW_INSERT, .row = row};
+        chunk->bytes += row.size;
+        chunk->is_full = chunk->bytes >= CHUNK_BYTES_MAX;
+    }
+}
+
+/* Notes which derived rows the target has already (BACKFILL-2). A given row may be outdated, so
+ * another row with its key proves no duplicate. */
 static enum status chunk_compare(struct backfill *backfill, const struct chunk *chunk,
                                  const struct scan_batch *batch, uint8_t *is_there) {
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct slice derived = chunk->writes[batch->rows[i].ordinal].row;
-        if (!slice_equal(batch->rows[i].bytes, derived))
+        const bool is_equal = slice_equal(batch->rows[i].bytes, derived);
+        if (!is_equal && chunk->action == BACKFILL_FROM_SOURCE)
             return backfill->methods->report_duplicate(backfill, derived);
-        is_there[batch->rows[i].ordinal] = 1;
+        is_there[batch->rows[i].ordinal] = is_equal || chunk->action == BACKFILL_INSERT_GIVEN;
     }
     return STATUS_OK;
 }
@@ -246,10 +262,17 @@ bool backfill_is_optimistic(const struct backfill *backfill) {
     return backfill->fresh_chunk_count >= FRESH_CHUNKS_MIN;
 }
 
+static enum status chunk_write(struct backfill *backfill, const struct chunk *chunk,
+                               const struct write_spec *spec) {
+    if (chunk->action == BACKFILL_FROM_SOURCE) return backfill->methods->insert(backfill, spec);
+    const enum status status = txn_write(backfill->txn, spec, backfill->arena);
+    return status == STATUS_DUPLICATE ? STATUS_LOCK_NOWAIT : status;
+}
+
 static enum status chunk_insert_all(struct backfill *backfill, const struct chunk *chunk) {
     const struct write_spec spec = {
         .table = backfill->target, .writes = chunk->writes, .count = chunk->write_count};
-    enum status status = backfill->methods->insert(backfill, &spec);
+    enum status status = chunk_write(backfill, chunk, &spec);
     if (status != STATUS_DUPLICATE && status != STATUS_LOCK_NOWAIT) return status;
     if (PLANTED(TRUST_REFUSAL))
         return backfill->methods->report_duplicate(backfill, chunk->writes[0].row);
@@ -266,10 +289,22 @@ static enum status chunk_insert_missing(struct backfill *backfill, const struct 
     struct write_spec spec = {.table = backfill->target, .writes = chunk->writes};
     for (uint32_t i = 0; i < chunk->write_count; i++)
         if (!is_there[i]) chunk->writes[spec.count++] = chunk->writes[i];
-    status = backfill->methods->insert(backfill, &spec);
+    status = chunk_write(backfill, chunk, &spec);
     const bool is_fresh = status == STATUS_OK && spec.count == chunk->write_count;
     backfill->fresh_chunk_count = is_fresh ? backfill->fresh_chunk_count + 1 : 0;
     return status;
+}
+
+static enum status chunk_delete_equal(struct backfill *backfill, const struct chunk *chunk) {
+    uint8_t *is_there = arena_alloc_zeroed(backfill->arena, chunk->write_count);
+    const enum status status = chunk_find_existing(backfill, chunk, is_there);
+    if (status != STATUS_OK) return status;
+    struct write_spec spec = {.table = backfill->target, .writes = chunk->writes};
+    for (uint32_t i = 0; i < chunk->write_count; i++)
+        if (is_there[i])
+            chunk->writes[spec.count++] =
+                (struct row_write){.kind = ROW_DELETE, .old_row = chunk->keys[i].derived};
+    return chunk_write(backfill, chunk, &spec);
 }
 
 /* Sets the states of the keys after the commit. A key without a row was either locked or deleted,
@@ -287,15 +322,22 @@ static enum status chunk_work(struct backfill *backfill, void *context) {
     const bool waits = chunk->keys[0].state == BACKFILL_SKIPPED;
     const uint64_t since_us = backfill->cluster->now_us;
     const uint32_t count = chunk->key_count;
-    *chunk = (struct chunk){.keys = chunk->keys,
+    *chunk = (struct chunk){.action = chunk->action,
+                            .keys = chunk->keys,
                             .key_count = count,
                             .locked = arena_array(backfill->arena, uint32_t, count),
                             .writes = arena_array(backfill->arena, struct row_write, count)};
     /* Only the first lock of a chunk may be waited for (BACKFILL-1). */
     if (!waits) txn_begin_attempt(backfill->txn);
-    enum status status = chunk_lock_rows(backfill, chunk, waits ? WAIT_TIMEOUT : WAIT_SKIP_LOCKED);
+    enum status status = STATUS_OK;
+    if (chunk->action == BACKFILL_FROM_SOURCE)
+        status = chunk_lock_rows(backfill, chunk, waits ? WAIT_TIMEOUT : WAIT_SKIP_LOCKED);
+    else
+        chunk_take_given(chunk);
     if (waits) txn_begin_attempt(backfill->txn);
-    if (status == STATUS_OK) status = chunk_insert_missing(backfill, chunk);
+    if (status == STATUS_OK)
+        status = chunk->action == BACKFILL_DELETE_GIVEN ? chunk_delete_equal(backfill, chunk)
+                                                        : chunk_insert_missing(backfill, chunk);
     if (status == STATUS_LOCK_NOWAIT) chunk->key_count = MAX(count / 2, 1u);
     if (status != STATUS_OK) return status;
     txn_end_attempt(backfill->txn);
@@ -318,6 +360,11 @@ void backfill_keys_add(struct backfill_keys *keys, const struct backfill_scan *s
     keys->items[keys->count++] = (struct backfill_key){
         .key = buffer_slice(&key), .row_number = row_number, .partition = scan->partition};
     keys->bytes += key.size;
+}
+
+bool backfill_keys_are_full(const struct backfill *backfill, const struct backfill_keys *keys) {
+    const uint32_t count_max = 4 * cluster_batch_rows(backfill->cluster, SEGMENT_KEYS_MAX);
+    return keys->count >= MIN(count_max, SEGMENT_KEYS_MAX) || keys->bytes >= SEGMENT_BYTES_MAX;
 }
 
 /* Returns how many of the `count` keys the next chunk takes. A skipped row goes alone. */
@@ -360,7 +407,7 @@ enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *k
     enum status status = STATUS_OK;
     backfill->chunk_rows = MAX(backfill->chunk_rows, CHUNK_ROWS_MIN);
     for (uint32_t at = 0; at < keys->count && status == STATUS_OK;) {
-        struct chunk chunk = {.keys = keys->items + at};
+        struct chunk chunk = {.action = keys->action, .keys = keys->items + at};
         chunk.key_count = chunk_key_count(backfill, chunk.keys, keys->count - at);
         const bool waits = chunk.keys[0].state == BACKFILL_SKIPPED;
         status = backfill_step(backfill, chunk_work, &chunk);
@@ -383,14 +430,14 @@ struct segment {
     struct backfill_key previous; /* The last key of the previous segment. */
     struct backfill_scan scan;
     struct backfill_keys keys;
-    uint32_t count_max;
+    const struct backfill *backfill;
     bool is_last;
 };
 
 static enum status segment_add(void *context, struct slice row) {
     struct segment *segment = context;
     struct backfill_keys *keys = &segment->keys;
-    if (keys->count == segment->count_max || keys->bytes >= SEGMENT_BYTES_MAX) return STATUS_BUSY;
+    if (backfill_keys_are_full(segment->backfill, keys)) return STATUS_BUSY;
     backfill_keys_add(keys, &segment->scan, row, segment->previous.row_number + keys->count + 1);
     return STATUS_OK;
 }
@@ -415,9 +462,7 @@ static enum status segment_list(struct backfill *backfill, void *context) {
 enum status backfill_table(struct backfill *backfill) {
     struct cluster *cluster = backfill->cluster;
     struct call_arena *keys = call_arena_take(cluster), *position = call_arena_take(cluster);
-    struct segment segment = {
-        .keys.arena = &keys->arena,
-        .count_max = MIN(SEGMENT_KEYS_MAX, 4 * cluster_batch_rows(cluster, SEGMENT_KEYS_MAX))};
+    struct segment segment = {.keys.arena = &keys->arena, .backfill = backfill};
     enum status status = STATUS_OK;
     while (status == STATUS_OK && !segment.is_last) {
         status = backfill_step(backfill, segment_list, &segment);

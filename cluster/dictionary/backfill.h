@@ -68,6 +68,7 @@ struct backfill_scan {
     uint16_t partition; /* The first partition to read, and later the current one. */
     struct slice after; /* The scan begins after this key, or at the start if it is empty. */
     bool needs_values;  /* Without this flag, only the key columns of a row may be read. */
+    bool reads_all;     /* `visit` will not stop the scan, so the scan may read ahead. */
     /* Is called for each row, and returns OK to continue. */
     enum status (*visit)(void *context, struct slice row);
     void *context;
@@ -78,12 +79,20 @@ MUST_USE enum status backfill_scan_run(struct backfill *backfill, struct backfil
 /* A row of the source whose derived row may be missing. */
 struct backfill_key {
     struct slice key;
-    uint32_t row_number; /* The row's position in the table, for messages such as "at row 3". */
+    struct slice derived; /* Only the actions that do not read the source use it. */
+    uint32_t row_number;  /* The row's position in the table, for messages such as "at row 3". */
     uint16_t partition;
     enum { BACKFILL_UNTRIED, BACKFILL_SKIPPED, BACKFILL_DONE } state;
 };
+enum backfill_action {
+    BACKFILL_FROM_SOURCE, /* Lock each row that still exists, and insert its derived row. */
+    /* These two neither read nor lock the source, and need a target without partitions. */
+    BACKFILL_INSERT_GIVEN, /* Insert `derived` if its key is free. This suspends BACKFILL-2. */
+    BACKFILL_DELETE_GIVEN, /* Delete `derived` if the target has exactly that row. */
+};
 struct backfill_keys {
     struct arena *arena;
+    enum backfill_action action;
     struct backfill_key *items;
     uint32_t count, capacity;
     size_t bytes;
@@ -92,8 +101,12 @@ struct backfill_keys {
 void backfill_keys_add(struct backfill_keys *keys, const struct backfill_scan *scan,
                        struct slice row, uint32_t row_number);
 
-/* These insert the missing derived rows of the listed rows that still exist, or of all rows. */
+/* Returns whether the list has reached the size that a backfill keeps in memory. */
+bool backfill_keys_are_full(const struct backfill *backfill, const struct backfill_keys *keys);
+/* Performs the list's action. The list is in the key order of the table that the action reads
+ * first. After OK, none of its transactions is in doubt. */
 MUST_USE enum status backfill_keys_run(struct backfill *backfill, struct backfill_keys *keys);
+/* Inserts the missing derived rows of all rows. */
 MUST_USE enum status backfill_table(struct backfill *backfill);
 
 #endif

@@ -244,14 +244,15 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                         const struct ddl_change *change) {
     struct call_arena *memory = call_arena_take(cluster);
     struct arena *arena = &memory->arena;
-    struct ddl_call call = {
-        .cluster = cluster,
-        .waiter = waiter,
-        .incarnation = cluster->incarnation,
-        .caller_helps = change->copying != NULL,
-        .ignores_kill = change->ignores_kill,
-        .backfill = {change->wait_s, change->backfilled_rows, change->duplicate_out},
-        .waits_for_controller = change->waits_for_controller || relies_on_caller(change)};
+    struct ddl_call call = {.cluster = cluster,
+                            .waiter = waiter,
+                            .incarnation = cluster->incarnation,
+                            .caller_helps = change->copying != NULL,
+                            .ignores_kill = change->ignores_kill,
+                            .backfill = {change->wait_s, change->backfilled_rows,
+                                         change->duplicate_out, change->spill_files},
+                            .waits_for_controller =
+                                change->waits_for_controller || relies_on_caller(change)};
     call.ddl = (struct ddl){
         .ddl_kind = (uint8_t)change->kind,
         .nonce = random_u64(&cluster->random),
@@ -282,21 +283,22 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         *change->excess_out = (enum ddl_excess)call.done.table_id;
     if (status == STATUS_BUSY)
         *change->copying =
-            (struct ddl_copying){call.done.nonce, call.done.table_id, call.incarnation,
-                                 call.done.version, change->wait_s};
+            (struct ddl_copying){call.done.nonce,   call.done.table_id, call.incarnation,
+                                 call.done.version, change->wait_s,     change->spill_files};
     return status;
 }
 
 enum status cluster_ddl_copied(struct cluster *cluster, struct waiter *waiter,
                                struct ddl_copying *copying, enum status outcome) {
-    struct ddl_call call = {.cluster = cluster,
-                            .waiter = waiter,
-                            .ddl = {.nonce = copying->nonce, .wait_s = copying->wait_s},
-                            .backfill = {.wait_s = copying->wait_s},
-                            .caller_helps = true,
-                            .incarnation = copying->incarnation,
-                            .is_sent = true,
-                            .waits_for_controller = true};
+    struct ddl_call call = {
+        .cluster = cluster,
+        .waiter = waiter,
+        .ddl = {.nonce = copying->nonce, .wait_s = copying->wait_s},
+        .backfill = {.wait_s = copying->wait_s, .spill_files = copying->spill_files},
+        .caller_helps = true,
+        .incarnation = copying->incarnation,
+        .is_sent = true,
+        .waits_for_controller = true};
     ddl_report(&call, outcome, copying->version);
     (void)ddl_defer_kill(&call);
     enum status status = ddl_run(&call);

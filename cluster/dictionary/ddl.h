@@ -12,6 +12,7 @@
 
 struct cluster;
 struct schema;
+struct spill_files;
 struct table;
 
 /* A schema change that waits for the caller to do its part. After DDL_REBUILD_TABLE or
@@ -24,7 +25,8 @@ struct ddl_copying {
     /* The daemon's registration number at the time when it requested the change. */
     uint32_t incarnation;
     uint32_t version; /* The dictionary version of the step that waits for the caller. */
-    uint32_t wait_s;  /* As in struct ddl_change. */
+    uint32_t wait_s;  /* This and the next field are as in struct ddl_change. */
+    struct spill_files *spill_files;
 };
 
 /* A key that two rows have, so that a new unique index cannot be built. */
@@ -88,6 +90,7 @@ struct ddl_change {
     struct ddl_copying *copying;
     /* cluster_ddl adds the rows of its backfills to this counter while it runs. It may be NULL. */
     uint64_t *backfilled_rows;
+    struct spill_files *spill_files; /* As in struct backfill_options. */
     /* The dictionary version to which the caller holds a reference, or NULL. cluster_ddl releases
      * it, so that a long wait does not keep that version in memory. */
     struct schema *held;
@@ -136,6 +139,8 @@ struct backfill_options {
     uint32_t wait_s;                 /* The longest wait for one locked row. 0 means no limit. */
     uint64_t *row_count;             /* The rows of the first pass are added here, unless NULL. */
     struct ddl_duplicate *duplicate; /* Receives the cause of DUPLICATE, unless NULL. */
+    /* The entries are sorted in these files. If it is NULL, large tables take a slower way. */
+    struct spill_files *spill_files;
 };
 /* Gives every row its entries in the table's uncommitted unique indexes, which all statements must
  * already maintain. Returns OK if those indexes were complete at some snapshot, DUPLICATE if two

@@ -167,6 +167,23 @@ static bool check_index(struct check *check, const char *index, const char *colu
     return true;
 }
 
+/* Takes the row of CHECK TABLE, and sets the first number to whether its message is "OK". */
+static enum status take_verdict(struct result_sink *sink, const struct value *values,
+                                uint32_t count) {
+    struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
+    answer->numbers[0] = slice_equal(value_slice(&values[count - 1]), SLICE_LITERAL("OK"));
+    return STATUS_OK;
+}
+
+/* No query shows an entry of the index table that has no row. */
+static bool check_index_table(struct check *check) {
+    struct sql_client_answer answer = sql_answer_new(&check->client->sql_client);
+    answer.sink.row = take_verdict;
+    if (!sql_run(&answer, "CHECK TABLE %s", check->name)) return false;
+    if (answer.numbers[0] == 0) find(check, FOUND_INDEX, "differs from its index table");
+    return true;
+}
+
 /* ---- The whole check ---- */
 
 /* Locks the table under whichever of its two names it has. */
@@ -186,7 +203,8 @@ static bool check_locked(struct check *check) {
     bool is_read =
         read_features(check) && check_constraints(check) &&
         (!has(check, MIGRATION_FEATURE_INDEX) || check_index(check, "by_value", "value")) &&
-        (!has(check, MIGRATION_FEATURE_UNIQUE) || check_index(check, "once", "serial")) &&
+        (!has(check, MIGRATION_FEATURE_UNIQUE) ||
+         (check_index(check, "once", "serial") && check_index_table(check))) &&
         (!has(check, MIGRATION_FEATURE_FOREIGN_KEY) || check_index(check, "by_kind", "kind")) &&
         read_rows(check);
     if (!is_read) return false;

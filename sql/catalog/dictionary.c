@@ -149,6 +149,7 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
         session_stage_begin(session, STAGE_ALTER, old == NULL ? NULL : old->definition);
     }
     change->backfilled_rows = &session->stage->rows_done;
+    change->spill_files = session->memory.spill_files;
     change->statement = history_text(session);
     change->current_database = session->frame->database;
     change->held = session->schema;

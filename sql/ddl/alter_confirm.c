@@ -65,7 +65,8 @@ static enum status check_rows(const struct ddl_alter *alter, struct slice name) 
     const struct table *table = table_of(alter);
     struct ddl_duplicate duplicate = {.arena = alter->table.arena};
     const struct backfill_options options = {.wait_s = session->settings->table_lock_wait_s,
-                                             .duplicate = &duplicate};
+                                             .duplicate = &duplicate,
+                                             .spill_files = session->memory.spill_files};
     if (table == NULL) return STATUS_ABORTED;
     enum status status =
         cluster_backfill(session_cluster(session), session->waiter, table, &options);

@@ -4,6 +4,7 @@
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/dictionary/ddl.h"
+#include "cluster/read.h"
 #include "cluster/table.h"
 #include "cluster/transaction.h"
 #include "meta/core/context.h"
@@ -310,6 +311,84 @@ static void idle_for(struct test_cluster_fiber *fiber, uint64_t duration_us) {
     while (fiber->waiter.now_us < until_us)
         CHECK(cluster_wait_change(fiber->cluster, &fiber->waiter, WAIT_RETRY, until_us) ==
               STATUS_OK);
+}
+
+static bool is_write_only(const struct table_definition *definition) {
+    return definition->index_count == 3 && definition->indexes[2].state == INDEX_WRITE_ONLY;
+}
+
+/* Stops the backfill at one key. It meanwhile deletes every second one of the later rows, and gives
+ * some of their keys to other rows. */
+static void change_sorted_rows(struct test_cluster_fiber *fiber) {
+    while (!is_write_only(test_cluster_table(fiber->cluster, "t")->definition))
+        CHECK(cluster_wait_change(fiber->cluster, &fiber->waiter, WAIT_RETRY,
+                                  fiber->waiter.now_us + 1000) == STATUS_OK);
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct slice row = test_cluster_row(fiber, table, 100, 1100), holder;
+    const struct entry_spec spec = {.table = table,
+                                    .index = 2,
+                                    .rows = &row,
+                                    .count = 1,
+                                    .lock_mode = LOCK_SHARED,
+                                    .primary_keys_out = &holder};
+    struct txn *blocker = test_cluster_begin(fiber, TXN_EXPLICIT);
+    CHECK(txn_lock_entries(blocker, &spec, &fiber->arena) == STATUS_OK && holder.size == 0);
+    idle_for(fiber, 2000000);
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    for (int64_t id = 300; id < 700; id += 2) {
+        CHECK(test_cluster_delete(fiber, txn, table, id) == STATUS_OK);
+        if (id % 6 == 0)
+            CHECK(test_cluster_update(fiber, txn, table, id + 1, 1000 + id) == STATUS_OK);
+    }
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+    CHECK(test_cluster_commit(blocker) == STATUS_OK);
+}
+
+static void expect_undamaged(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
+    bool is_damaged;
+    CHECK(table->definition->indexes[2].state == INDEX_PUBLIC);
+    CHECK(txn_check_index_table(txn, table, 2, &fiber->arena, &is_damaged) == STATUS_OK);
+    CHECK(!is_damaged);
+    CHECK(test_cluster_commit(txn) == STATUS_OK);
+}
+
+static struct test_cluster *open_with_small_batches(void) {
+    struct test_cluster_options options = wide;
+    options.batch_rows = 8;
+    struct test_cluster *test_cluster = test_cluster_open(&options);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, create_plain, NULL);
+    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_rows, NULL);
+    return test_cluster;
+}
+
+Test(ddl, a_sorted_backfill_repairs_the_entries_of_changed_rows) {
+    struct test_cluster *test_cluster = open_with_small_batches();
+    enum status status = STATUS_BUSY;
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST, add_unique, &status);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, change_sorted_rows, NULL);
+    test_cluster_run_fibers(test_cluster, 60000000);
+    cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
+    test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_undamaged, NULL);
+    test_cluster_close(test_cluster);
+}
+
+static void insert_duplicate(struct test_cluster_fiber *fiber) {
+    const struct table *table = test_cluster_table(fiber->cluster, "t");
+    CHECK(test_cluster_insert_now(fiber, table, 900, *(int64_t *)fiber->argument) == STATUS_OK);
+}
+
+Test(ddl, a_sorted_backfill_finds_a_duplicate_at_any_place) {
+    int64_t values[] = {1000, 1031, 1032, 1699};
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        struct test_cluster *test_cluster = open_with_small_batches();
+        enum status status = STATUS_BUSY;
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_duplicate, &values[i]);
+        test_cluster_call(test_cluster, NODE_SQL_FIRST, add_unique, &status);
+        cr_assert_eq(status, STATUS_DUPLICATE, "%s", status_name(status));
+        test_cluster_close(test_cluster);
+    }
 }
 
 /* Inserts a row with a plan in which the index is delete-only, and commits it much later. The pins
