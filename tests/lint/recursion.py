@@ -48,6 +48,7 @@ OTHERS = {
         "sql/statement/statement.c:run_in_routine",
     "the pointer has the type of other functions, but only leads to the search for deadlocks": "cluster/dictionary/ddl.c:ddl_wait",
     "side work calls a library and runs no SQL": "base/wait.c:waiter_run_on_helper",
+    "the step of a pass runs the steps of chunks, which start no pass": "cluster/dictionary/index_backfill.c:list_run",
     "a JSON value leads to its scalars, and documents have JSON_DEPTH_MAX levels":
         "row/json/json_order.c:compare_values row/json/json_order.c:json_text_truth row/json/json_order.c:json_text_hash",
     "the scan of a unique index starts no further scan": "cluster/txn/absent.c:absent_lock cluster/scan/scan_unique.c:unique_key_try",
