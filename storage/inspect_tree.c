@@ -166,6 +166,7 @@ static const char *cold_difference(struct tree_check *check) {
 static const char *fragment_difference(struct tree_check *check, const struct fragment *fragment) {
     check->fragment = fragment;
     check->index = 0;
+    if (fragment->residency == RESIDENCY_BULK) return NULL; /* FRAGMENT-BULK-1 */
     if (inspect_rows_of(fragment, check->disk, check->arena, &check->rows) != STATUS_OK)
         return unreadable;
     for (; check->index < fragment->index_count; check->index++) {

@@ -57,6 +57,7 @@
     M(21, NAMED_LOCK, named_lock, NAMED_LOCK_FIELDS)                                               \
     M(22, STATISTICS, statistics, STATISTICS_FIELDS)                                               \
     M(23, STATISTICS_REPLY, statistics_reply, STATISTICS_REPLY_FIELDS)                             \
+    M(162, BULK, bulk_request, BULK_FIELDS)                                                        \
     M(160, SIZES, sizes, SIZES_FIELDS)                                                             \
     M(161, SIZES_REPLY, sizes_reply, SIZES_REPLY_FIELDS)                                           \
     M(33, BRANCH_TABLES, branch_tables, BRANCH_TABLES_FIELDS)                                      \

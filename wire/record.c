@@ -18,6 +18,7 @@
 #include "base/codec/crc32c.h"
 #include "row/format/stub.h"
 #include "wire/bucket_set.h"
+#include "wire/pack.h"
 
 #define RECORD_CHECKED_FROM 8 /* offset at which the checksummed bytes begin */
 
@@ -108,6 +109,14 @@ static bool rows_are_whole(struct slice rows) {
     return !reader.failed;
 }
 
+static bool inserts_are_whole(struct slice ops) {
+    struct reader reader = reader_of(ops);
+    for (struct pack_op op; unpack_op(&reader, &op);)
+        if (op.key.size == 0 || op.key.size > KEY_ENCODED_BYTES_MAX || op.row.size == 0)
+            return false;
+    return !reader.failed;
+}
+
 static bool move_is_sound(const struct record_move *move) {
     return move->step >= MOVE_STEP_BEGIN && move->step <= MOVE_STEP_ASSIGN && move->peer != 0 &&
            move->buckets.size == BUCKET_SET_BYTES && move->owned.size == BUCKET_SET_BYTES;
@@ -129,11 +138,13 @@ static bool record_is_sound(const struct record *record) {
         return record->hand_over.state < PART_VOID ||
                (record->hand_over.state == PART_VOID && record->hand_over.offset == 0);
     case RECORD_IMPORT: return rows_are_whole(record->import.rows);
+    case RECORD_BULK_ROWS: return inserts_are_whole(record->bulk_rows.ops);
     case RECORD_MOVE: return move_is_sound(&record->move);
     case RECORD_BINLOG:
         return record->binlog.binlog_id != 0 && record->binlog.step >= BINLOG_STEP_ON &&
                record->binlog.step <= BINLOG_STEP_OFF;
     case RECORD_LOW_WATERMARK: return numbers_rise(record->low_watermark.exceptions);
+    case RECORD_BULK_END:
     case RECORD_COMPLETE:
     case RECORD_ABORT_MARKER:
     case RECORD_SCHEMA:

@@ -117,6 +117,10 @@ enum part_state {
 #define RECORD_RANGES_RELEASED_FIELDS(F) F(u32, ownership_version)
 /* IMPORT holds row versions (struct record_row) that another shard has sent for a move (E4). */
 #define RECORD_IMPORT_FIELDS(F) F(bytes, rows)
+/* BULK_ROWS holds the inserts of a BULK request (struct pack_op), and BULK_END stands for the last
+ * request of that table (L12). */
+#define RECORD_BULK_ROWS_FIELDS(F) F(u32, table_id) F(u64, number) F(bytes, ops)
+#define RECORD_BULK_END_FIELDS(F)  F(u32, table_id) F(u64, number)
 /* MOVE is a step of a move of buckets (E5). `peer` is the other shard, and `buckets` are those
  * that the step concerns. `owned` and ownership_version describe the shard after the step. The
  * remaining fields are those of the message CESSION, in the steps that need them. */
@@ -188,6 +192,8 @@ enum record_binlog_step {
     R(25, IMPORT, import, RECORD_IMPORT_FIELDS)                                                    \
     R(26, MOVE, move, RECORD_MOVE_FIELDS)                                                          \
     R(31, BINLOG, binlog, RECORD_BINLOG_FIELDS)                                                    \
+    R(32, BULK_ROWS, bulk_rows, RECORD_BULK_ROWS_FIELDS)                                           \
+    R(33, BULK_END, bulk_end, RECORD_BULK_END_FIELDS)                                              \
     R(64, CONFIRMED, confirmed, RECORD_NOTHING_FIELDS)                                             \
     R(65, CUT, cut, RECORD_NOTHING_FIELDS)                                                         \
     R(66, RESET, reset, RECORD_RESET_FIELDS)                                                       \
@@ -218,6 +224,8 @@ MESSAGE_STRUCT(record_hand_over, RECORD_HAND_OVER_FIELDS)
 MESSAGE_STRUCT(record_import, RECORD_IMPORT_FIELDS)
 MESSAGE_STRUCT(record_move, RECORD_MOVE_FIELDS)
 MESSAGE_STRUCT(record_binlog, RECORD_BINLOG_FIELDS)
+MESSAGE_STRUCT(record_bulk_rows, RECORD_BULK_ROWS_FIELDS)
+MESSAGE_STRUCT(record_bulk_end, RECORD_BULK_END_FIELDS)
 MESSAGE_STRUCT(record_confirmed, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_cut, RECORD_NOTHING_FIELDS)
 MESSAGE_STRUCT(record_reset, RECORD_RESET_FIELDS)

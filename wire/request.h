@@ -485,6 +485,20 @@ enum named_lock_kind { NAMED_LOCK_GET = 1, NAMED_LOCK_RELEASE = 2, NAMED_LOCK_IS
     F(u32, incarnation)                                                                            \
     F(u64, owner) F(u8, named_lock_kind) F(u32, wait_ms) F(bytes, name) F(u64, sequence)
 
+/* BULK: SQL daemon -> primary. It stores rows in a table that nothing else may use yet, without a
+ * transaction (L12). `ops` lists inserts as in a WRITE, and `number` counts the requests for this
+ * table and shard from 1. The last request has no operations, and makes the rows readable.
+ *
+ * The reply is DONE. A request may be repeated, and is applied once. The statuses are:
+ *
+ *     OK           The request is applied. After the last one, the shard has no key twice.
+ *     BUSY         The request must be sent again.
+ *     WRONG_ORDER  An earlier request is missing.
+ *     DUPLICATE    Two of the inserts had the same key.
+ *     UNSUPPORTED  The table is in use, buckets are moving or have moved, or there is a binlog.
+ */
+#define BULK_FIELDS(F) F(u32, table_id) F(u64, number) F(bytes, ops)
+
 /* STATISTICS: SQL daemon -> primary. It requests the statistics of the shard's fragment of a table,
  * for the planner and for SHOW TABLE STATUS. The reply is STATISTICS_REPLY:
  *
@@ -550,6 +564,7 @@ MESSAGE_STRUCT(sequence_reply, SEQUENCE_REPLY_FIELDS)
 MESSAGE_STRUCT(live, LIVE_FIELDS)
 MESSAGE_STRUCT(low_watermark, LOW_WATERMARK_FIELDS)
 MESSAGE_STRUCT(named_lock, NAMED_LOCK_FIELDS)
+MESSAGE_STRUCT(bulk_request, BULK_FIELDS)
 MESSAGE_STRUCT(sizes, SIZES_FIELDS)
 MESSAGE_STRUCT(sizes_reply, SIZES_REPLY_FIELDS)
 MESSAGE_STRUCT(statistics, STATISTICS_FIELDS)

@@ -134,6 +134,7 @@ static void export_offer(struct shard *shard, struct effects *out) {
     bucket_use_watch(shard);
     if (shard->move->ledger.cession_bytes.size > 0 || !move_is_due(shard, export->not_before_us))
         return;
+    if (shard->log.applied < shard->bulk_position) return; /* BULK-2 */
     uint64_t bucket_bytes = move_bucket_bytes(shard) + 1;
     const uint64_t bytes = portion_bytes(shard, bucket_bytes);
     const uint64_t count = MAX(bytes / bucket_bytes, (uint64_t)1);

@@ -16,6 +16,7 @@
  */
 #include "storage/move/private.h"
 #include "storage/replica/replica.h"
+#include "storage/rows/fragment_bulk.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/state/rows.h"
 #include "storage/txn/inherited_range.h"
@@ -177,6 +178,8 @@ enum status move_apply_import(struct shard *shard, const struct record *record) 
         if (table == NULL || table->table_id != row.table_id)
             table = schema_find(&shard->schema, row.table_id);
         if (table == NULL) continue; /* The table has been dropped since. */
+        /* Either this move or the load will fail (BULK-2). */
+        if (fragment_bulk_is_loading(table->fragment)) continue;
         const struct fragment_image image = {.key = fragment_key_of(row.key),
                                              .row = row.row,
                                              .is_delete = row.row.size == 0,

@@ -110,9 +110,9 @@ static uint64_t count_scan_sum(const struct fragment_count_scan *count_scan,
     return sum;
 }
 
-/* Counts stored rows in buckets that the shard does not own. Returns BUSY while it scans. */
-static enum status count_hidden(struct shard *shard, struct shard_table *table,
-                                uint64_t *count_out) {
+/* Counts the stored rows of some buckets. Returns BUSY while it scans. */
+static enum status count_buckets(struct shard *shard, struct shard_table *table,
+                                 const struct bucket_set *buckets, uint64_t *count_out) {
     struct row_counts *counts = shard->row_counts;
     struct table_count_scan *entry = map_find(&counts->by_table, table->table_id);
     bool is_small = false;
@@ -131,9 +131,23 @@ static enum status count_hidden(struct shard *shard, struct shard_table *table,
         count_scan_end(shard, entry);
         return STATUS_DAMAGED;
     }
-    *count_out = count_scan_sum(&entry->count_scan, &shard->ownership.hidden);
+    *count_out = count_scan_sum(&entry->count_scan, buckets);
     if (is_small) count_scan_end(shard, entry);
     return STATUS_OK;
+}
+
+static enum status count_hidden(struct shard *shard, struct shard_table *table,
+                                uint64_t *count_out) {
+    return count_buckets(shard, table, &shard->ownership.hidden, count_out);
+}
+
+enum status row_count_recount(struct shard *shard, struct shard_table *table, uint64_t *count_out) {
+    struct bucket_set all = {0};
+    for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++) bucket_set_add(&all, bucket);
+    const enum status status = count_buckets(shard, table, &all, count_out);
+    struct table_count_scan *entry = map_find(&shard->row_counts->by_table, table->table_id);
+    if (status == STATUS_OK && entry != NULL) count_scan_end(shard, entry);
+    return status;
 }
 
 uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t stored_count) {

@@ -19,6 +19,10 @@ void row_count_on_request(struct shard *shard, const struct message *message, st
 /* Returns a table's row count for statistics. Rows that a bucket move hides are subtracted from
  * `stored_count` only if the table is small enough to scan at once. The table must exist. */
 uint64_t row_count_estimate(struct shard *shard, uint32_t table_id, uint64_t stored_count);
+/* Counts all stored rows of a table by reading them. Returns BUSY while the scan runs, so the
+ * caller must call it again. It may also return DAMAGED. */
+MUST_USE enum status row_count_recount(struct shard *shard, struct shard_table *table,
+                                       uint64_t *count_out);
 /* Continues a counting scan for `budget` rows, and frees counts that were not requested recently.
  * Returns whether more work can be done now. */
 bool row_count_work(struct shard *shard, uint32_t budget);

@@ -240,6 +240,7 @@ enum status fragments_await_flush(struct fragments *fragments, uint64_t *generat
 void fragment_save(const struct fragment *fragment, struct buffer *out) {
     static const struct distinct none;
     buffer_append_varint(out, fragment->stored_count);
+    buffer_append_varint(out, fragment->bulk_number * 2 + (fragment->residency == RESIDENCY_BULK));
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         const struct fragment_index *index = &fragment->indexes[i];
         const struct distinct *sketch = &none;
@@ -254,13 +255,18 @@ void fragment_save(const struct fragment *fragment, struct buffer *out) {
 
 enum status fragment_restore(struct fragment *fragment, struct slice saved) {
     struct reader reader = reader_of(saved);
-    fragment->row_count = fragment->cold_count = fragment->stored_count = reader_varint(&reader);
+    fragment->stored_count = reader_varint(&reader);
+    const uint64_t bulk = reader_varint(&reader);
+    const bool is_loading = bulk % 2 == 1; /* FRAGMENT-BULK-1 */
+    fragment->bulk_number = bulk / 2;
+    if (is_loading) fragment->residency = RESIDENCY_BULK;
+    fragment->row_count = fragment->cold_count = is_loading ? 0 : fragment->stored_count;
     for (uint32_t i = 0; i < fragment->index_count; i++) {
         struct fragment_index *index = &fragment->indexes[i];
         index->space = reader_varint(&reader);
         index->has_omitted_key = reader_u8(&reader) != 0;
         if (index->space != 0) lsm_space_restore(fragment->owner->tree, index->space);
-        if (fragment->indexes[0].space != 0) {
+        if (fragment->indexes[0].space != 0 && !is_loading) {
             fragment->residency = RESIDENCY_PARTIAL;
             ordered_index_open_gap(&index->tree);
         }

@@ -132,6 +132,7 @@ enum residency {
     RESIDENCY_WHOLE,    /* all rows are resident */
     RESIDENCY_FLUSHING, /* they still are, but eviction begins after a flush */
     RESIDENCY_PARTIAL,
+    RESIDENCY_BULK, /* the tree receives rows that no reader sees yet (fragment_bulk.h) */
 };
 
 struct fragment {
@@ -153,7 +154,8 @@ struct fragment {
     uint64_t pending_count;                 /* write set entries that refer to this slot */
     struct fragment_count_scan *count_scan; /* borrowed; NULL unless rows are counted by bucket */
     uint64_t changed_at; /* the largest timestamp of a commit here that wrote to the table, or 0 */
-    uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING */
+    uint64_t awaited_generation; /* the flush that ends RESIDENCY_FLUSHING or _BULK */
+    uint64_t bulk_number;        /* the last applied record of a bulk load, or 0 */
     uint64_t eviction_count;
     uint64_t counted_bytes;     /* its part of the allocator's total for its priority */
     uint64_t cold_count;        /* the part of row_count that is not resident */

@@ -1,6 +1,7 @@
 sources = files(
     'distinct.c',
     'fragment.c',
+    'fragment_bulk.c',
     'fragment_count_scan.c',
     'fragment_collect.c',
     'fragment_commit.c',

@@ -1,4 +1,5 @@
 sources = files(
+    'bulk.c',
     'hand_over.c',
     'hand_over_hold.c',
     'shard.c',

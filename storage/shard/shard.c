@@ -19,6 +19,7 @@
 #include "storage/replica/durable.h"
 #include "storage/report/compare.h"
 #include "storage/report/table_sizes.h"
+#include "storage/shard/bulk.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
 #include "storage/system/system_shard.h"
@@ -117,6 +118,7 @@ struct shard *shard_open(struct store_common *store, uint16_t id) {
     shard->inheritances = inherited_range_open(shard);
     if (id == SHARD_SYSTEM) shard->system = system_shard_open(shard);
     shard_service_open(shard);
+    shard->bulk_requests = bulk_open(shard);
     return shard;
 }
 
@@ -124,6 +126,7 @@ void shard_close(struct shard *shard) {
     CHECK(shard != NULL);
     log_tail_reset(&shard->log.tail, 0);
     shard_service_close(shard);
+    bulk_close(shard);
     system_shard_close(shard->system);
     compare_close(shard->comparison);
     hand_over_close(shard);
@@ -265,6 +268,7 @@ void shard_on_request(struct shard *shard, const struct message *message, struct
     case MESSAGE_LOCK_WAITS: wait_list_on_request(shard, message, out); return;
     case MESSAGE_LOCK_REPORT: lock_report_on_request(shard, message, out); return;
     case MESSAGE_LOW_WATERMARK: shard_on_low_watermark(shard, message, out); return;
+    case MESSAGE_BULK: bulk_on_request(shard, message, out); return;
     case MESSAGE_SIZES: table_sizes_on_request(shard, message, out); return;
     case MESSAGE_STATISTICS: shard_on_statistics(shard, message, out); return;
     case MESSAGE_DICTIONARY_WRITE: shard_dictionary_on_write(shard, message, out); return;
@@ -329,6 +333,7 @@ static bool kind_needs_primary(uint8_t kind) {
     case MESSAGE_FETCH:
     case MESSAGE_FENCE:
     case MESSAGE_LOW_WATERMARK:
+    case MESSAGE_BULK:
     case MESSAGE_SIZES:
     case MESSAGE_STATISTICS:
     case MESSAGE_DICTIONARY_WRITE:
@@ -414,6 +419,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     move_work(shard, out);
     shard_receive_copy(shard, out);
     if (!shard_leads(shard)) return;
+    bulk_turn_end(shard, out);
     shard_read_copies(shard, out);
     replica_turn_end(shard, out);
     shard_settle(shard, out);
@@ -462,6 +468,7 @@ bool shard_is_quiescent(const struct shard *shard) {
     if (shard->is_collect_due && shard->horizon.complete_below > 0) return false;
     if (!list_is_empty(&shard->participants->requests.all)) return false;
     if (!hand_over_is_idle(shard) || !move_is_quiescent(shard)) return false;
+    if (!bulk_is_quiescent(shard)) return false;
     if (shard->feed != NULL && !feed_is_quiescent(shard)) return false;
     if (shard_is_primary(shard)) return replica_is_quiescent(shard);
     return shard->role.state == SHARD_BACKUP && backup_replica_is_complete(shard) &&

@@ -138,6 +138,8 @@ void shard_warm_up_work(struct shard *shard);
 uint64_t shard_warm_up_deadline(const struct shard *shard);
 /* Begins another warm-up if there are cold rows and memory for them. */
 void shard_warm_up_on_beat(struct shard *shard);
+/* Makes another warm-up due as soon as memory is ample, because a table has gained cold rows. */
+void shard_warm_up_want(struct shard *shard);
 bool shard_warm_up_is_running(const struct shard *shard);
 /* Returns whether the replica should not yet take over from a healthy primary (WARM-UP-3). */
 bool shard_warm_up_is_cold(const struct shard *shard);

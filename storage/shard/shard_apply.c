@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "storage/feed/feed.h"
 #include "storage/move/move.h"
+#include "storage/shard/bulk.h"
 #include "storage/shard/shard.h"
 #include "storage/system/system_shard.h"
 #include "storage/txn/carry.h"
@@ -124,6 +125,8 @@ enum status shard_apply_record(struct shard *shard, const struct record *record,
         return system_apply_named_lock(shard, record->named_lock.name,
                                        record->named_lock.incarnation, record->named_lock.owner);
     case RECORD_IMPORT: return move_apply_import(shard, record);
+    case RECORD_BULK_ROWS: return bulk_apply_rows(shard, record);
+    case RECORD_BULK_END: return bulk_apply_end(shard, record);
     case RECORD_MOVE: return move_apply_step(shard, record, bytes);
     case RECORD_RANGES_RELEASED:
         inherited_range_apply_release(shard, record->ranges_released.ownership_version);

@@ -19,6 +19,7 @@
 #include "storage/replica/backup_replica.h"
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
+#include "storage/shard/bulk.h"
 #include "storage/shard/hand_over.h"
 #include "storage/shard/shard.h"
 #include "storage/state/rows.h"
@@ -78,6 +79,7 @@ static void shard_step_down(struct shard *shard, struct effects *out) {
     carried_forget(shard);
     participant_step_down(shard, out);
     shard_service_step_down(shard, out);
+    bulk_step_down(shard, out);
     replica_step_down(shard);
     if (list_holds(&shard->failover->term_waiter.link))
         list_remove(&shard->failover->term_waiter.link);

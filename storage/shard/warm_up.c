@@ -163,6 +163,8 @@ uint64_t shard_warm_up_deadline(const struct shard *shard) {
     return MAX(shard->loader->resume_us, shard->store->now_us);
 }
 
+void shard_warm_up_want(struct shard *shard) { shard->loader->eviction_count = UINT64_MAX; }
+
 void shard_warm_up_on_beat(struct shard *shard) {
     struct shard_loader *loader = shard->loader;
     const struct memory *memory = &shard->store->memory;

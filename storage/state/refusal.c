@@ -18,6 +18,7 @@ uint8_t refusal_kind_of(const struct message *request) {
     case MESSAGE_COMMIT:
     case MESSAGE_ABORT:
     case MESSAGE_SCHEMA:
+    case MESSAGE_BULK:
     case MESSAGE_DICTIONARY_WRITE:
     case MESSAGE_DICTIONARY_READ:
     case MESSAGE_BRANCH:

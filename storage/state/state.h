@@ -123,6 +123,9 @@ struct shard {
     struct system_shard *system;       /* NULL unless this is the system shard */
     struct inheritances *inheritances; /* range locks that moved here with their buckets (E6) */
     struct row_counts *row_counts;
+    struct bulk_requests *bulk_requests;
+    uint64_t
+        bulk_position; /* the last record of a bulk load that this primary has appended, or 0 */
     struct shard_ownership ownership;
     struct shard_binlog binlog;
     struct feed *feed; /* NULL until a binlog writer reads this replica's log */

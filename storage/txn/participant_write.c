@@ -26,6 +26,7 @@
 #include "row/format/entry_row.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
+#include "storage/rows/fragment_bulk.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
 #include "storage/txn/participant_scan.h"
@@ -308,6 +309,8 @@ static enum status write_use_table(struct run *run, uint32_t table_id,
     if (table_id_is_dictionary(table_id)) return STATUS_DENIED; /* only the controller writes it */
     enum status status =
         schema_use(&run->shard->schema, table_id, run->message->header.schema_version, table_out);
+    if (status == STATUS_OK && fragment_bulk_is_loading((*table_out)->fragment))
+        return STATUS_DENIED;
     return status == STATUS_OK ? txn_use_table(run->txn, *table_out) : status;
 }
 

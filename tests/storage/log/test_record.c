@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "tests/base/chunks.h"
 #include "wire/bucket_set.h"
+#include "wire/pack.h"
 #include "wire/record.h"
 
 static struct chunks chunks;
@@ -58,6 +59,8 @@ static const uint8_t kinds[] = {RECORD_RANGES_RELEASED,
                                 RECORD_IDENTITY,
                                 RECORD_HAND_OVER,
                                 RECORD_IMPORT,
+                                RECORD_BULK_ROWS,
+                                RECORD_BULK_END,
                                 RECORD_MOVE,
                                 RECORD_BINLOG};
 
@@ -89,6 +92,9 @@ static struct record random_record(struct random *random, uint8_t kind) {
                                        random_slice(random, 300)};
         record_row_append(&ops, &row);
         record.import.rows = buffer_slice(&ops);
+    } else if (kind == RECORD_BULK_ROWS) {
+        pack_op(&ops, &(struct pack_op){WRITE_INSERT, SLICE_LITERAL("key"), SLICE_LITERAL("row")});
+        record.bulk_rows = (struct record_bulk_rows){7, random_u64(random), buffer_slice(&ops)};
     } else if (kind == RECORD_MOVE) {
         const struct slice set =
             bucket_set_encode(&arena, &(struct bucket_set){{random_u64(random)}});
