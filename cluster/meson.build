@@ -4,6 +4,7 @@ cluster_sources = files(
     'rpc/rpc.c',
     'rpc/rpc_time.c',
     'txn/branch.c',
+    'txn/bulk.c',
     'txn/cached_run.c',
     'scan/cached_scan.c',
     'txn/change.c',

@@ -51,6 +51,7 @@
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/deferred_write.h"
 #include "cluster/txn/reroute.h"
+#include "cluster/txn/write_divide.h"
 #include "row/format/key_list.h"
 #include "row/format/stub.h"
 #include "row/table/partition.h"
@@ -437,12 +438,13 @@ static enum status batch_place_row(struct write_batch *batch, const struct row_w
     return status;
 }
 
-static enum status batch_build(struct write_batch *batch) {
+static enum status batch_build(struct write_batch *batch, struct route_map *map) {
     const struct table *table = batch->spec->table;
     const struct partitioning *partitioning = table->definition->partitioning;
     uint32_t partition_count = partitioning == NULL ? 1 : partitioning->count;
+    route_map_hold(map);
     if (batch->map != NULL) route_map_release(batch->map);
-    batch->map = route_map_hold(route_map_of(&batch->txn->cluster->route, table));
+    batch->map = map;
     batch->partitions = arena_array(batch->arena, struct write_targets *, partition_count);
     memset(batch->partitions, 0, partition_count * sizeof(struct write_targets *));
     batch->group_count = batch->group_capacity = batch->long_count = batch->long_capacity = 0;
@@ -692,10 +694,9 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
 
 /* ---- the parts of long rows (WRITE-6) ---- */
 
-/* Sends one part of a long row's separately stored values, and waits for the reply. Its WRITE
- * request replaces the batch's list of requests. */
-static enum status part_send(struct write_batch *batch, const struct long_row *row,
-                             const struct stub_part *part) {
+/* Replaces the batch's list of requests by one for a part of a long row. */
+static void part_build(struct write_batch *batch, const struct long_row *row,
+                       const struct stub_part *part) {
     struct buffer key = buffer_of(batch->arena), bytes = key;
     stub_part_key(&row->stub, row->key, part, &key);
     stub_part_encode(stub_part_place(batch->spec->table->layout, row->row, part), &bytes);
@@ -703,6 +704,12 @@ static enum status part_send(struct write_batch *batch, const struct long_row *r
     batch->group_count = 0;
     batch->group_bytes = key.size + bytes.size + OP_HEAD_BYTES;
     group_put(group_add(batch, row->target, row->shard), &op, row->write);
+}
+
+/* Sends one part, and waits for the reply. */
+static enum status part_send(struct write_batch *batch, const struct long_row *row,
+                             const struct stub_part *part) {
+    part_build(batch, row, part);
     batch->lock_round = txn_lock_round(batch->txn);
     return batch_send_at_once(batch);
 }
@@ -771,7 +778,7 @@ static uint32_t batch_lock_round(const struct write_batch *batch) {
  * the caller must try again. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     struct txn *txn = batch->txn;
-    enum status status = batch_build(batch);
+    enum status status = batch_build(batch, route_map_of(&txn->cluster->route, batch->spec->table));
     if (status != STATUS_OK) return status;
     bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
     batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
@@ -912,6 +919,41 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
     return txn_hides_expired(txn, spec->table) ? expiry_write(txn, spec, arena)
                                                : txn_write_stored(txn, spec, arena);
+}
+
+/* ---- writes without a transaction ---- */
+
+static enum status groups_give(const struct write_batch *batch, struct write_taker *taker) {
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < batch->group_count && status == STATUS_OK; i++) {
+        const struct write_group *group = batch->groups[i];
+        status = taker->take_ops(taker, &(struct divided_ops){group->target->table_id, group->shard,
+                                                              buffer_slice(&group->ops)});
+    }
+    return status;
+}
+
+enum status write_divide(struct txn *txn, const struct write_spec *spec, struct write_taker *taker,
+                         struct arena *arena) {
+    struct write_batch batch = {.txn = txn,
+                                .spec = spec,
+                                .entry = schema_table_of(spec->table),
+                                .arena = arena,
+                                .write_end = spec->count,
+                                .locked_at = UINT32_MAX};
+    enum status status = batch_build(&batch, taker->map);
+    if (status == STATUS_OK) status = groups_give(&batch, taker);
+    for (uint32_t i = 0; i < batch.long_count; i++) {
+        struct stub_part part = {0};
+        while (status == STATUS_OK && stub_next_part(&batch.long_rows[i].stub, &part)) {
+            const struct arena_mark mark = arena_mark(arena);
+            part_build(&batch, &batch.long_rows[i], &part);
+            status = groups_give(&batch, taker);
+            arena_release(arena, &mark);
+        }
+    }
+    route_map_release(batch.map);
+    return status;
 }
 
 void txn_pass_freeze(struct txn *txn) { txn->passes_freeze = true; }
