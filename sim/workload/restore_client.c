@@ -11,6 +11,9 @@
 #define ATTEMPTS_MAX 8
 #define RETRY_US     30000
 
+/* A bulk load whose outcome is unknown may still succeed, so no file may follow it. */
+enum copy_method { COPY_IN_BULK, COPY_IN_DOUBT, COPY_BY_FILES };
+
 struct copy {
     struct sql_client_answer answer;
     const char *table;
@@ -18,6 +21,7 @@ struct copy {
     uint64_t cluster_id, snapshot, table_id;
     struct slice item, files[FILES_MAX];
     uint32_t file_count, loaded_count;
+    enum copy_method method;
     uint64_t row_count, checksum;
     /* The result of the last call that has read rows. */
     struct buffer bytes;
@@ -59,6 +63,17 @@ static enum status on_row(struct result_sink *sink, const struct value *values, 
         return text_parse_u64(value_slice(&values[2]), &copy->read_checksum);
     }
     return STATUS_OK;
+}
+
+/* A bulk load may be refused, and the rows of a backup may not fit. */
+static void on_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
+                     struct slice message) {
+    struct sql_client_answer *answer = &copy_of(sink)->answer;
+    const bool is_bulk =
+        slice_has_prefix(answer->text, SLICE_LITERAL("CALL mysql.tessera_restore_table"));
+    answer->judged_error =
+        is_bulk && number == ER_NOT_SUPPORTED_YET ? ER_NOT_SUPPORTED_YET : ER_RECORD_FILE_FULL;
+    sql_answer_new(answer->sql_client).sink.error(sink, number, sqlstate, message);
 }
 
 static enum status on_infile_open(struct result_sink *sink, struct slice name) {
@@ -123,6 +138,27 @@ static bool file_load(struct copy *copy) {
            sql_run(answer, "COMMIT");
 }
 
+static bool copy_measure(struct copy *copy) {
+    return sql_run(&copy->answer, "CALL mysql.tessera_restore_checksum('kept', 'copy_%u')",
+                   copy->number);
+}
+
+/* Loads all files in one call (L12). Returns true also if they must be loaded one by one. */
+static bool table_load(struct copy *copy) {
+    struct buffer rows = buffer_of(copy->bytes.arena);
+    for (uint32_t i = 0; i < copy->file_count; i++) buffer_append(&rows, copy->files[i]);
+    copy->unsent = buffer_slice(&rows);
+    if (!sql_run(&copy->answer, "CALL mysql.tessera_restore_table('kept', 'copy_%u', %lu, %lu)",
+                 copy->number, (unsigned long)copy->row_count, (unsigned long)copy->checksum)) {
+        const bool is_refused = copy->answer.error == ER_NOT_SUPPORTED_YET;
+        copy->method = is_refused && copy->method == COPY_IN_BULK ? COPY_BY_FILES : COPY_IN_DOUBT;
+        if (copy->method == COPY_BY_FILES) return true;
+        if (!is_refused || !copy_measure(copy) || copy->read_count == 0) return false;
+    }
+    copy->loaded_count = copy->file_count;
+    return true;
+}
+
 static bool copy_restore(struct copy *copy) {
     struct sql_client_answer *answer = &copy->answer;
     copy->unsent = copy->item;
@@ -134,13 +170,14 @@ static bool copy_restore(struct copy *copy) {
         sql_run(answer,
                 "CALL mysql.tessera_restore_item('" RESTORE_TABLE_PREFIX "%u', '', 'copy_%u', %u)",
                 copy->number, copy->number, (unsigned)RESTORE_COPIES_TABLE);
+    if (is_done && copy->method != COPY_BY_FILES && copy->loaded_count == 0)
+        is_done = table_load(copy);
     while (is_done && copy->loaded_count < copy->file_count && (is_done = file_load(copy)))
         copy->loaded_count++;
     if (answer->error == ER_WRONG_ARGUMENTS || answer->error == ER_DUP_ENTRY ||
         answer->error == ER_TABLE_EXISTS_ERROR)
         copy_report(copy, "is refused");
-    return is_done &&
-           sql_run(answer, "CALL mysql.tessera_restore_checksum('kept', 'copy_%u')", copy->number);
+    return is_done && copy_measure(copy);
 }
 
 /* BACKUP-CLIENT-5 */
@@ -174,10 +211,11 @@ void restore_client_turn(struct backup_client *client) {
                         .number = client->history->copy_count++,
                         .bytes = buffer_of(&sql_client->arena)};
     copy.table = copy.number % 3 == 0 ? "visits" : "accounts";
+    copy.method = copy.number % 4 == 1 ? COPY_BY_FILES : COPY_IN_BULK;
     copy.answer.sink.row = on_row;
     copy.answer.sink.infile_open = on_infile_open;
     copy.answer.sink.infile_read = on_infile_read;
-    copy.answer.judged_error = ER_RECORD_FILE_FULL;
+    copy.answer.sink.error = on_error;
     if ((copy.number % 3 == 0 && !visits_make(&copy.answer)) || !copy_take(&copy)) return;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && sql_client_reconnect(sql_client); i++) {
         if (copy_restore(&copy)) {

@@ -146,6 +146,15 @@ static enum status run_restore(struct session *session, const struct argument *a
     return status == STATUS_OK ? restore_rows(session, table) : status;
 }
 
+static enum status run_table(struct session *session, const struct argument *arguments) {
+    const struct restore_sums expected = {arguments[2].number, arguments[3].number};
+    const struct table *table = NULL;
+    enum status status =
+        table_find(session, arguments, PRIVILEGE(INSERT) | PRIVILEGE(CREATE), &table);
+    if (status == STATUS_OK) status = restore_authorize(session);
+    return status == STATUS_OK ? restore_table(session, table, &expected) : status;
+}
+
 static enum status run_checksum(struct session *session, const struct argument *arguments) {
     const struct table *table = NULL;
     enum status status = table_find(session, arguments, PRIVILEGE(SELECT), &table);
@@ -197,6 +206,7 @@ static const struct procedure {
     {"tessera_backup_end", "nn", true, run_end},
     {"tessera_restore_item", "bbbn", false, run_item},
     {"tessera_restore_rows", "bb", false, run_restore},
+    {"tessera_restore_table", "bbnn", false, run_table},
     {"tessera_restore_checksum", "bb", false, run_checksum},
     {"tessera_report_progress", "bbbbnnnn", false, run_report},
 };

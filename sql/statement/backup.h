@@ -6,10 +6,11 @@
  *     mysql.tessera_backup_end(cluster, snapshot)
  *     mysql.tessera_restore_item(progress, database, table, flags)  installs a definition
  *     mysql.tessera_restore_rows(database, table)             inserts rows that the client sends
+ *     mysql.tessera_restore_table(database, table, row_count, checksum)  loads all rows in bulk
  *     mysql.tessera_restore_checksum(database, table)
  *     mysql.tessera_report_progress(kind, target, step, unit, done, total, gained, elapsed_us)
  *
- * The first four need BACKUP_ADMIN and SELECT on everything. The next three need the privileges of
+ * The first four need BACKUP_ADMIN and SELECT on everything. The next four need the privileges of
  * CREATE, INSERT and SELECT for their object, and those that write also need INSERT on `mysql`. The
  * last one makes the connection a row of tessera.operations, and needs BACKUP_ADMIN, SUPER or
  * INSERT on `mysql`.
@@ -52,10 +53,27 @@ MUST_USE enum status backup_send_checksum(struct session *session, const struct 
 
 /* ---- restore_rows.c ---- */
 
+struct bulk_load;
+struct restore_sums {
+    uint64_t row_count, checksum;
+};
+
 MUST_USE enum status restore_rows(struct session *session, const struct table *table);
+/* Passes the rows that the client sends to a bulk load of the table. */
+MUST_USE enum status restore_rows_in_bulk(struct session *session, const struct table *hidden,
+                                          struct bulk_load *bulk, struct restore_sums *sums_out);
 /* Asks the client for a file that has one item, and reads it into the frame's arena. */
 MUST_USE enum status restore_receive(struct session *session, struct slice *bytes_out);
 /* Returns whether an unfinished restore has created the table. */
 bool restore_owns(const struct schema *schema, const struct table_definition *table);
+/* Reports an error unless that is so. */
+MUST_USE enum status restore_check_owner(struct session *session, const struct table *table);
+
+/* ---- restore_table.c ---- */
+
+MUST_USE enum status restore_table(struct session *session, const struct table *table,
+                                   const struct restore_sums *expected);
+/* Reports a status of cluster/bulk.h, unless it is OK. */
+MUST_USE enum status restore_report_bulk(struct session *session, enum status status);
 
 #endif

@@ -14,6 +14,7 @@ sources = files(
     'restore_item.c',
     'restore_logged.c',
     'restore_rows.c',
+    'restore_table.c',
     'describe.c',
     'event_guard.c',
     'event_scheduler.c',

@@ -325,8 +325,7 @@ static enum status object_install(struct installation *installation) {
                              : programs_install(installation, present.size);
 }
 
-/* Does for the call what statement.c does before DDL. */
-static enum status installation_admit(struct session *session) {
+enum status restore_admit_change(struct session *session) {
     if (transaction_reads_only(session))
         return diagnostics_error(session->frame->diagnostics,
                                  ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
@@ -340,7 +339,7 @@ static enum status installation_admit(struct session *session) {
 
 static enum status installation_run(struct installation *installation) {
     struct session *session = installation->session;
-    enum status status = installation_admit(session);
+    enum status status = restore_admit_change(session);
     if (status != STATUS_OK) return status;
     struct frame *frame = frame_push(session);
     frame->statement = &installation->statement;

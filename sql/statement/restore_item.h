@@ -15,6 +15,8 @@ struct restore_request {
 /* Installs the item that the client sends as a file. After any failure the call can be repeated,
  * because it accepts what an earlier call has installed. */
 MUST_USE enum status restore_item(struct session *session, const struct restore_request *request);
+/* Does for a call what statement.c does before DDL. */
+MUST_USE enum status restore_admit_change(struct session *session);
 
 /* ---- restore_logged.c ---- */
 

@@ -9,6 +9,7 @@
  *   (RESTORE-ROWS-2) As in LOAD DATA, all chunks are in one transaction, and the server reads all
  *       that the client sends before it replies (LOAD-2, LOAD-3).
  */
+#include "base/hash.h"
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -29,6 +30,7 @@ struct restore {
     /* A copy of the client's last packet, which itself is valid only until the fiber waits. */
     struct buffer packet;
     struct slice piece; /* The unread part of that copy. */
+    uint64_t checksum;  /* Of the rows so far, in a bulk load (BACKUP-ROWS-1). */
 };
 
 /* ---- the client's bytes ---- */
@@ -121,46 +123,76 @@ static enum status chunk_read(struct restore *restore, struct stored_rows *chunk
         if (status == STATUS_OK) status = input_take(restore, load_le32(size.data), &row);
         chunk->rows[chunk->count++] = row;
         bytes += row.size;
+        if (chunk->bulk != NULL) restore->checksum += hash_bytes(row);
     }
     const bool is_read = status == STATUS_OK || status == STATUS_END || status == STATUS_CORRUPT;
     return is_read ? STATUS_OK : ddl_refused(restore->session, status);
 }
 
-static enum status chunks_insert(struct session *session, const struct ast_statement *insert) {
-    struct arena *arena = session->frame->arena;
-    struct restore restore = {.session = session, .packet = buffer_of(arena)};
-    struct stored_rows chunk = {.rows = arena_array(arena, struct slice, CHUNK_ROWS)};
-    const struct query query = {.ast = insert, .is_lenient = 1, .is_own = 1, .stored = &chunk};
-    frame_push(session)->loads_backup = true;
+/* Runs an INSERT for each chunk, in the frame that the caller has pushed. */
+static enum status chunks_insert(struct restore *restore, const struct ast_statement *insert,
+                                 struct stored_rows *chunk) {
+    struct session *session = restore->session;
+    const struct query query = {.ast = insert, .is_lenient = 1, .is_own = 1, .stored = chunk};
+    session->frame->loads_backup = true;
     frame_take_arena(session);
     enum status status = STATUS_OK;
-    while (status == STATUS_OK && restore.input != INPUT_ENDED) {
-        status = chunk_read(&restore, &chunk);
+    while (status == STATUS_OK && restore->input != INPUT_ENDED) {
+        status = chunk_read(restore, chunk);
         if (status == STATUS_OK) status = query_run(session, &query);
+        if (status == STATUS_OK) status = restore_report_bulk(session, *chunk->bulk_status);
         session->frame->answer->info = SLICE_EMPTY;
         arena_reset(session->frame->arena);
     }
-    frame_pop(session);
-    input_drain(&restore);
-    session->frame->answer->affected_rows = chunk.earlier_count + chunk.count;
     return status;
+}
+
+static enum status rows_insert(struct session *session, const struct table *table,
+                               struct bulk_load *bulk, struct restore_sums *sums_out) {
+    struct arena *arena = session->frame->arena;
+    const struct parse_input input = {.text = SLICE_LITERAL("INSERT INTO t () VALUES ()")};
+    struct parse_result parsed;
+    struct transaction_span span;
+    enum status status = parse_statement(arena, &input, &parsed);
+    if (status != STATUS_OK) return query_parse_error(session, status, &parsed.error);
+    parsed.statement->insert->table = catalog_name_of(table->definition, arena);
+    struct restore restore = {.session = session, .packet = buffer_of(arena)};
+    enum status bulk_status = STATUS_OK;
+    struct stored_rows chunk = {.rows = arena_array(arena, struct slice, CHUNK_ROWS),
+                                .bulk = bulk,
+                                .bulk_status = &bulk_status};
+    status = transaction_span_begin(session, &span);
+    if (status == STATUS_OK) {
+        /* No account has privileges on the hidden table of a bulk load. */
+        (void)(bulk != NULL ? frame_push_system(session) : frame_push(session));
+        status = chunks_insert(&restore, parsed.statement, &chunk);
+        frame_pop(session);
+        input_drain(&restore);
+    }
+    *sums_out = (struct restore_sums){chunk.earlier_count + chunk.count, restore.checksum};
+    session->frame->answer->affected_rows = sums_out->row_count;
+    return transaction_span_end(session, &span, status);
 }
 
 bool restore_owns(const struct schema *schema, const struct table_definition *table) {
     return table->restore_id != 0 && schema_table_by_id(schema, table->restore_id) != NULL;
 }
 
+enum status restore_check_owner(struct session *session, const struct table *table) {
+    if (restore_owns(session->schema, table->definition)) return STATUS_OK; /* RESTORE-ROWS-1 */
+    return diagnostics_error_text(session->frame->diagnostics, ER_WRONG_ARGUMENTS,
+                                  "The table does not belong to an unfinished restore");
+}
+
 enum status restore_rows(struct session *session, const struct table *table) {
-    const struct parse_input input = {.text = SLICE_LITERAL("INSERT INTO t () VALUES ()")};
-    struct parse_result parsed;
-    struct transaction_span span;
-    if (!restore_owns(session->schema, table->definition)) /* RESTORE-ROWS-1 */
-        return diagnostics_error_text(session->frame->diagnostics, ER_WRONG_ARGUMENTS,
-                                      "The table does not belong to an unfinished restore");
-    enum status status = parse_statement(session->frame->arena, &input, &parsed);
-    if (status != STATUS_OK) return query_parse_error(session, status, &parsed.error);
-    parsed.statement->insert->table = catalog_name_of(table->definition, session->frame->arena);
-    status = transaction_span_begin(session, &span);
-    if (status == STATUS_OK) status = chunks_insert(session, parsed.statement);
-    return transaction_span_end(session, &span, status);
+    struct restore_sums sums;
+    const enum status status = restore_check_owner(session, table);
+    return status == STATUS_OK ? rows_insert(session, table, NULL, &sums) : status;
+}
+
+enum status restore_rows_in_bulk(struct session *session, const struct table *hidden,
+                                 struct bulk_load *bulk, struct restore_sums *sums_out) {
+    const enum status status = rows_insert(session, hidden, bulk, sums_out);
+    transaction_roll_back(session); /* Without autocommit, the empty transaction is still open. */
+    return status;
 }

@@ -109,7 +109,7 @@ class Story:
         expect("is intact" in finish(start("backup", "verify", self.store("load"))), "verify says nothing")
         with Cluster(*TARGET) as target:
             restore = start("restore", self.store("load"), "--data", target.data)
-            freeze_when(restore, lambda: "\n" in target.mysql("SELECT 1 FROM bank.archive LIMIT 1", "-N", check=False)[:2])
+            freeze_when(restore, lambda: "tessera_restore_table" in target.mysql("SHOW FULL PROCESSLIST"))
             restore.send_signal(signal.SIGCONT)
             target.tool("kill", "sql1")
             target.tool("kill", "store2")

@@ -5,7 +5,8 @@
  *   (RESTORE-1) A restore changes nothing that it has not created, unless it seeds a standby. The
  *       SQL daemon tells its objects from others (RESTORE-ITEM-1).
  *   (RESTORE-2) A file is recorded in the transaction that inserts its rows. Its rows are thus
- *       inserted once, even if the outcome of a commit is unknown.
+ *       inserted once, even if the outcome of a commit is unknown. A bulk load needs no record,
+ *       because it fills an empty table with all its files or with none.
  *   (RESTORE-3) Triggers and events are created after the rows have been compared with the
  *       manifest, so neither changes a table before that.
  *   (RESTORE-4) An item that fails stops no other. The restore then stays unfinished, and a later

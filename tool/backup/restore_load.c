@@ -1,6 +1,8 @@
 /* restore_load.c: loads the files of a backup, and compares the tables with them, in parallel (B2).
  *
- * Each file is one transaction (RESTORE-2):
+ * A large table that is still empty gets all its files in one call of tessera_restore_table, which
+ * needs no transactions (L12). If that fails for any reason, the table is still empty. Like the
+ * other tables, it then gets each file in one transaction (RESTORE-2), which also names the cause:
  *
  *     BEGIN --> record the file --> tessera_restore_rows --> compare with the manifest --> COMMIT
  */
@@ -12,16 +14,29 @@
 #include "tool/backup/restore_private.h"
 #include "tool/link/progress_link.h"
 
+/* A bulk load costs a schema change and a flush, which fewer files would not repay. */
+#define BULK_FILES_MIN 4
+
+/* The files of one table. */
+struct table_files {
+    struct row_sums sums;
+    uint32_t count, loaded_count;
+    uint32_t first; /* No earlier file of the manifest belongs to the table. */
+};
+
 /* Numbered pieces of work, of which each job takes the next. */
 struct batch {
     struct restore *restore;
     uint32_t count;
     /* Returns false if the restore cannot go on. */
     bool (*run)(struct batch *batch, struct job *job, uint32_t index);
-    const char *done_phrase;         /* Such as "files loaded". */
-    const struct row_sums *expected; /* For a comparison, the sums of each table. */
-    struct progress_link progress;   /* The caller sets its step and its unit. */
+    const char *done_phrase;          /* Such as "files loaded". */
+    const struct table_files *tables; /* For each table. */
+    uint32_t total;                /* The work that the progress shows. Most pieces count as 1. */
+    struct progress_link progress; /* The caller sets its step and its unit. */
+    bool counts_files;             /* The pieces add their files to done_count themselves. */
     /* The mutex protects the following fields. */
+    struct parallel *parallel;
     uint32_t next, done_count, tick_count;
     bool has_failed;
 };
@@ -32,13 +47,14 @@ static void batch_work(struct parallel *parallel, void *context, uint32_t index)
     restore_open_job(batch->restore, &job, index);
     bool is_sound = job_open_store(&job);
     parallel_lock(parallel);
+    if (batch->parallel == NULL) batch->parallel = parallel;
     while (is_sound && !batch->has_failed && batch->next < batch->count) {
         const uint32_t piece = batch->next++;
         parallel_unlock(parallel);
         is_sound = batch->run(batch, &job, piece);
         arena_reset(&job.arena);
         parallel_lock(parallel);
-        batch->done_count += is_sound;
+        batch->done_count += is_sound && !batch->counts_files;
     }
     batch->has_failed |= !is_sound;
     parallel_unlock(parallel);
@@ -50,14 +66,14 @@ static void batch_tick(struct parallel *parallel, void *context) {
     parallel_lock(parallel);
     const uint32_t done_count = batch->done_count;
     parallel_unlock(parallel);
-    if (!progress_link_report(&batch->progress, done_count, batch->count,
+    if (!progress_link_report(&batch->progress, done_count, batch->total,
                               &batch->restore->main.arena)) {
         parallel_lock(parallel);
         batch->has_failed = true;
         parallel_unlock(parallel);
     }
     if (++batch->tick_count % JOB_PRINT_TICKS != 0) return;
-    job_print(batch->restore->access, "  %" PRIu32 " of %" PRIu32 " %s\n", done_count, batch->count,
+    job_print(batch->restore->access, "  %" PRIu32 " of %" PRIu32 " %s\n", done_count, batch->total,
               batch->done_phrase);
 }
 
@@ -72,17 +88,156 @@ static bool batch_run(struct batch *batch) {
     return !batch->has_failed;
 }
 
-static struct slice call_of(const char *procedure, struct target target, struct arena *arena) {
+static struct table_files *table_files_of(struct restore *restore) {
+    const struct manifest *manifest = &restore->backup.manifest;
+    struct table_files *tables =
+        arena_array(&restore->arena, struct table_files, manifest->table_count);
+    for (uint32_t i = 0; i < manifest->file_count; i++) {
+        struct table_files *table = &tables[manifest->files[i].table];
+        if (table->count++ == 0) table->first = i;
+        table->loaded_count += restore->is_loaded[i];
+        table->sums.count += manifest->files[i].rows.count;
+        table->sums.checksum += manifest->files[i].rows.checksum;
+    }
+    return tables;
+}
+
+/* `sums` are further arguments, unless it is NULL. */
+static struct slice call_of(const char *procedure, struct target target,
+                            const struct row_sums *sums, struct arena *arena) {
     struct buffer out = buffer_of(arena);
     buffer_printf(&out, "CALL mysql.%s(", procedure);
     sql_put_bytes(&out, target.database);
     buffer_printf(&out, ", ");
     sql_put_bytes(&out, target.name);
+    if (sums != NULL) buffer_printf(&out, ", %" PRIu64 ", %" PRIu64, sums->count, sums->checksum);
     buffer_printf(&out, ")");
     return buffer_slice(&out);
 }
 
-/* ---- loading ---- */
+/* ---- the sums of a table ---- */
+
+struct measure {
+    struct target target;
+    struct row_sums sums;
+    bool has_sums;
+};
+
+static enum status measure_work(struct job *job, void *context) {
+    struct measure *measure = context;
+    struct slice fields[3];
+    enum status status = sql_link_query(
+        &job->link, call_of("tessera_restore_checksum", measure->target, NULL, &job->arena));
+    while (status == STATUS_OK && (status = sql_link_next(&job->link, fields, 3)) == STATUS_OK)
+        measure->has_sums = row_sums_parse(fields[1], fields[2], &measure->sums);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static bool measure_matches(const struct measure *measure, const struct row_sums *expected) {
+    return measure->has_sums && measure->sums.count == expected->count &&
+           measure->sums.checksum == expected->checksum;
+}
+
+/* ---- loading a whole table ---- */
+
+struct bulk {
+    struct batch *batch;
+    struct job *job;
+    struct target target;
+    uint32_t table, file, sent_count;
+    struct archive_reader *reader; /* That of `file`, or NULL between two files. */
+    bool has_given_up;             /* A file cannot be read, or the restore has stopped. */
+};
+
+static bool table_wants_bulk(const struct restore *restore, const struct table_files *files,
+                             uint32_t table) {
+    return files->count >= BULK_FILES_MIN && files->loaded_count == 0 &&
+           restore->states[restore->backup.definitions.tables[table]] == ITEM_IS_LOADING;
+}
+
+/* Returns whether the restore goes on. */
+static bool bulk_set_sent(struct bulk *bulk, uint32_t sent_count) {
+    struct batch *batch = bulk->batch;
+    parallel_lock(batch->parallel);
+    batch->done_count += sent_count - bulk->sent_count;
+    const bool has_failed = batch->has_failed;
+    parallel_unlock(batch->parallel);
+    bulk->sent_count = sent_count;
+    return !has_failed && !job_is_cancelled(bulk->job);
+}
+
+/* Reads the table's files one after the other. */
+static enum status bulk_read_files(struct bulk *bulk, struct slice *bytes_out) {
+    const struct stored_backup *backup = &bulk->batch->restore->backup;
+    while (bulk->sent_count < bulk->batch->tables[bulk->table].count) {
+        while (backup->manifest.files[bulk->file].table != bulk->table) bulk->file++;
+        const struct backup_file *file = &backup->manifest.files[bulk->file];
+        struct archive_reader *reader = bulk->reader;
+        if (reader == NULL &&
+            archive_reader_open(bulk->job->archive, backup_file_name(backup->id, file).text,
+                                &reader) != STATUS_OK)
+            return STATUS_INVALID;
+        bulk->reader = reader;
+        const enum status status = archive_read(reader, bytes_out);
+        if (status != STATUS_END) return status;
+        if (!summaries_match(archive_reader_summary(reader), file->summary)) return STATUS_INVALID;
+        archive_reader_close(reader);
+        bulk->reader = NULL;
+        bulk->file++;
+        if (!bulk_set_sent(bulk, bulk->sent_count + 1)) return STATUS_INVALID;
+    }
+    return STATUS_END;
+}
+
+static enum status bulk_read(void *context, struct slice *bytes_out) {
+    struct bulk *bulk = context;
+    const enum status status = bulk_read_files(bulk, bytes_out);
+    bulk->has_given_up = status != STATUS_OK && status != STATUS_END;
+    return status;
+}
+
+static enum status bulk_work(struct job *job, void *context) {
+    struct bulk *bulk = context;
+    const struct table_files *files = &bulk->batch->tables[bulk->table];
+    bulk->file = files->first;
+    if (!bulk_set_sent(bulk, 0)) return STATUS_INVALID;
+    const enum status status = sql_link_send(
+        &job->link, call_of("tessera_restore_table", bulk->target, &files->sums, &job->arena),
+        &(struct sql_source){bulk_read, bulk});
+    if (bulk->reader != NULL) archive_reader_close(bulk->reader);
+    bulk->reader = NULL;
+    return bulk->has_given_up ? STATUS_INVALID : status;
+}
+
+static bool table_load(struct batch *batch, struct job *job, uint32_t index) {
+    const struct restore *restore = batch->restore;
+    const struct stored_backup *backup = &restore->backup;
+    const struct table_files *files = &batch->tables[index];
+    if (!table_wants_bulk(restore, files, index)) return true;
+    const struct target target =
+        restore_target_of(restore, definitions_table(&backup->definitions, index));
+    struct bulk bulk = {.batch = batch, .job = job, .target = target, .table = index};
+    enum status status = job_run(job, bulk_work, &bulk);
+    if (status != STATUS_OK) {
+        /* The table is full if an earlier call has succeeded without its reply. */
+        struct measure measure = {.target = target};
+        sql_link_close(&job->link);
+        if (!bulk_set_sent(&bulk, 0)) return false;
+        status = job_run(job, measure_work, &measure);
+        if (status != STATUS_OK)
+            return restore_goes_on(restore, job, status, backup->definitions.tables[index]);
+        if (!measure_matches(&measure, &files->sums)) return true;
+    }
+    /* No other thread uses these elements. */
+    for (uint32_t i = files->first, left = files->count; left > 0; i++) {
+        if (backup->manifest.files[i].table != index) continue;
+        restore->is_loaded[i] = true;
+        left--;
+    }
+    return true;
+}
+
+/* ---- loading one file ---- */
 
 struct load {
     const struct restore *restore;
@@ -104,7 +259,7 @@ static enum status load_send(struct job *job, struct load *load) {
     load->store_status = archive_reader_open(job->archive, name.text, &load->reader);
     if (load->store_status != STATUS_OK) return job_report_store(job);
     const enum status status =
-        sql_link_send(&job->link, call_of("tessera_restore_rows", load->target, &job->arena),
+        sql_link_send(&job->link, call_of("tessera_restore_rows", load->target, NULL, &job->arena),
                       &(struct sql_source){load_read, load});
     const struct archive_summary summary = archive_reader_summary(load->reader);
     archive_reader_close(load->reader);
@@ -152,11 +307,31 @@ static bool file_load(struct batch *batch, struct job *job, uint32_t index) {
            !(status == STATUS_ABORTED && job->link.error_number == ER_RECORD_FILE_FULL);
 }
 
+static bool tables_load(struct restore *restore) {
+    struct batch batch = {.restore = restore,
+                          .progress = {.step = "loading", .unit = "files"},
+                          .count = restore->backup.manifest.table_count,
+                          .total = restore->backup.manifest.file_count,
+                          .counts_files = true,
+                          .run = table_load,
+                          .done_phrase = "files",
+                          .tables = table_files_of(restore)};
+    bool has_work = false;
+    for (uint32_t i = 0; i < batch.count; i++) {
+        has_work |= table_wants_bulk(restore, &batch.tables[i], i);
+        batch.done_count += batch.tables[i].loaded_count;
+    }
+    batch.progress.done_before = batch.done_count;
+    return !has_work || batch_run(&batch);
+}
+
 bool restore_load_files(struct restore *restore) {
+    if (!tables_load(restore)) return false;
     struct progress_link progress = {.step = "loading", .unit = "files"};
     for (uint32_t i = 0; i < restore->backup.manifest.file_count; i++)
         progress.done_before += restore->is_loaded[i];
     return batch_run(&(struct batch){.restore = restore,
+                                     .total = restore->backup.manifest.file_count,
                                      .progress = progress,
                                      .count = restore->backup.manifest.file_count,
                                      .run = file_load,
@@ -165,33 +340,16 @@ bool restore_load_files(struct restore *restore) {
 
 /* ---- comparing ---- */
 
-struct measure {
-    struct target target;
-    struct row_sums sums;
-    bool has_sums;
-};
-
-static enum status measure_work(struct job *job, void *context) {
-    struct measure *measure = context;
-    struct slice fields[3];
-    enum status status = sql_link_query(
-        &job->link, call_of("tessera_restore_checksum", measure->target, &job->arena));
-    while (status == STATUS_OK && (status = sql_link_next(&job->link, fields, 3)) == STATUS_OK)
-        measure->has_sums = row_sums_parse(fields[1], fields[2], &measure->sums);
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 static bool table_compare(struct batch *batch, struct job *job, uint32_t index) {
     const struct restore *restore = batch->restore;
     const struct definitions *definitions = &restore->backup.definitions;
-    const struct row_sums *expected = &batch->expected[index];
+    const struct row_sums *expected = &batch->tables[index].sums;
     const uint32_t item = definitions->tables[index];
     if (restore->states[item] != ITEM_IS_LOADING) return true;
     struct measure measure = {
         .target = restore_target_of(restore, definitions_table(definitions, index))};
     enum status status = job_run(job, measure_work, &measure);
-    if (status == STATUS_OK && (!measure.has_sums || measure.sums.count != expected->count ||
-                                measure.sums.checksum != expected->checksum)) {
+    if (status == STATUS_OK && !measure_matches(&measure, expected)) {
         log_error("%s differs from the backup: it has %" PRIu64
                   " rows with the checksum %016" PRIx64 ", and not %" PRIu64 " with %016" PRIx64
                   ". Another client may have written to it. "
@@ -208,19 +366,16 @@ static bool table_compare(struct batch *batch, struct job *job, uint32_t index) 
 
 bool restore_compare(struct restore *restore) {
     const struct manifest *manifest = &restore->backup.manifest;
-    struct row_sums *expected =
-        arena_array(&restore->arena, struct row_sums, manifest->table_count);
     for (uint32_t i = 0; i < manifest->file_count; i++) {
         enum item_state *state =
             &restore->states[restore->backup.definitions.tables[manifest->files[i].table]];
         if (!restore->is_loaded[i] && *state == ITEM_IS_LOADING) *state = ITEM_HAS_FAILED;
-        expected[manifest->files[i].table].count += manifest->files[i].rows.count;
-        expected[manifest->files[i].table].checksum += manifest->files[i].rows.checksum;
     }
     return batch_run(&(struct batch){.restore = restore,
                                      .count = manifest->table_count,
                                      .run = table_compare,
                                      .progress = {.step = "comparing", .unit = "tables"},
                                      .done_phrase = "tables compared",
-                                     .expected = expected});
+                                     .total = manifest->table_count,
+                                     .tables = table_files_of(restore)});
 }

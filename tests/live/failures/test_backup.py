@@ -354,3 +354,63 @@ def test_the_procedures_check_privileges_and_bytes(cluster, tmp_path, monkeypatc
         assert query(cluster.port, "SELECT COUNT(*) FROM bytes.t") == ((0,),)
     finally:
         cluster.mysql("DROP USER bob; DROP DATABASE bytes; DROP TABLE IF EXISTS mysql.tessera_restore_1")
+
+
+def number_of(item):
+    """Decodes the varint that follows an item's kind."""
+    size = next(at for at, byte in enumerate(item[1:], 1) if byte < 128)
+    return sum((byte & 127) << 7 * at for at, byte in enumerate(item[1:size + 1]))
+
+
+def test_a_bulk_load_takes_all_rows_or_none(cluster, tmp_path, monkeypatch):
+    def file_of(table):
+        """Returns the bytes, the row count and the checksum that a backup has for the table."""
+        with pymysql.connect(host="127.0.0.1", port=cluster.port, user="root") as connection:
+            cursor = connection.cursor()
+            cursor.execute("CALL mysql.tessera_backup_begin(60)")
+            items = [item for item, in cursor.fetchall()]
+            name = f"{number_of(items[0])}, {number_of(items[1])}"
+            table_id = number_of(next(item for item in items if b"\4bulk\1" + table in item[:60]))
+            cursor.execute(f"CALL mysql.tessera_backup_rows({name}, {table_id}, '', '', {2**40})")
+            *pieces, sums = cursor.fetchall()
+            cursor.execute(f"CALL mysql.tessera_backup_end({name})")
+        return b"".join(piece[0] for piece in pieces), int(sums[1]), int(sums[2])
+
+    def load(*files, **options):
+        (tmp_path / "rows").write_bytes(b"".join(file[0] for file in files))
+        sums = f"{sum(file[1] for file in files)}, {sum(file[2] for file in files) % 2**64}"
+        query(cluster.port, f"CALL mysql.tessera_restore_table('bulk', 't', {sums})", local_infile=True, **options)
+
+    monkeypatch.chdir(tmp_path)
+    cluster.mysql("""CREATE DATABASE bulk; USE bulk; CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, u INT UNIQUE, k INT, j JSON,
+                         words TEXT, l LONGBLOB, KEY (k), FULLTEXT (words), UNIQUE ((CAST(j AS UNSIGNED ARRAY))));
+                     INSERT INTO t VALUES (1, 1, 7, '[1, 2]', 'red fox', REPEAT('x', 34000000)), (300, NULL, 7, '[]', '', ''), (900, 9, 0, '9', '', '');
+                     DELETE FROM t WHERE id = 900; CREATE TABLE p LIKE t; CREATE TABLE u LIKE t; CREATE TABLE j LIKE t; CREATE TABLE g LIKE t;
+                     INSERT INTO g (id, u, j) VALUES (5, 5, '[5, 6]'); INSERT INTO p (id, u, j) VALUES (5, 6, '[7]');
+                     INSERT INTO u (id, u, j) VALUES (6, 5, '[7]'); INSERT INTO j (id, u, j) VALUES (6, 6, '[6]');
+                     CREATE USER carl; GRANT ALL ON bulk.* TO carl""")
+    try:
+        rows, good, *duplicates = map(file_of, (b"t", b"g", b"p", b"u", b"j"))
+        with pytest.raises(pymysql.MySQLError, match="unfinished restore"):
+            load(good)
+        table = item_of(cluster, b"bulk", b"t")
+        cluster.mysql("DROP TABLE bulk.t; CREATE TABLE mysql.tessera_restore_1 (n INT)")
+        install(cluster, table)
+        with pytest.raises(pymysql.MySQLError, match="to database 'mysql'"):
+            load(good, user="carl")
+        for duplicate in duplicates:
+            with pytest.raises(pymysql.MySQLError, match="same primary or unique key"):
+                load(good, duplicate)
+        with pytest.raises(pymysql.MySQLError, match="Row 2 is damaged"):
+            load(good, (good[0][:-1], 1, 0))
+        with pytest.raises(pymysql.MySQLError, match="than announced"):
+            load(good, (b"", 1, 0))
+        load(rows, good)
+        with pytest.raises(pymysql.MySQLError, match="table that has rows"):
+            load(good)
+        assert cluster.mysql("""USE bulk; INSERT IGNORE INTO t (id, u, j) VALUES (7, 1, '[]'), (8, 8, '[6]'); INSERT INTO t (k) VALUES (8);
+                                SELECT COUNT(*), MAX(id) > 900 FROM t; SELECT COUNT(*) FROM t FORCE INDEX (k) WHERE k = 7;
+                                SELECT l = REPEAT('x', 34000000) FROM t WHERE MATCH (words) AGAINST ('fox'); CHECK TABLE t""", "-N") == \
+            "4\t1\n2\n1\nbulk.t\tcheck\tstatus\tOK\n"
+    finally:
+        cluster.mysql("DROP USER carl; DROP DATABASE bulk; DROP TABLE IF EXISTS mysql.tessera_restore_1")

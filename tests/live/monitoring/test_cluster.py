@@ -160,7 +160,8 @@ def test_a_bucket_move_is_listed_while_a_transaction_holds_it_back(scene):
 @pytest.mark.slow
 def test_a_restore_is_listed_and_can_be_cancelled(scene, tmp_path):
     root = scene.connect()
-    run(root, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, pad CHAR(200))")
+    # This table gets no bulk load, which could end before the command's first report.
+    run(root, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, pad CHAR(200)) STORAGE MEMORY")
     run(root, "INSERT INTO t (pad) VALUES (REPEAT('x', 200))")
     for _ in range(19):
         run(root, "INSERT INTO t (pad) SELECT pad FROM t")
