@@ -150,6 +150,14 @@ static bool field_put(struct csv *csv, const struct csv_column *column) {
     return true;
 }
 
+/* A forgotten --header causes no error if all columns take text. */
+static void field_note_header(const struct csv *csv) {
+    if (csv->load->line == 1 && !csv->load->options.has_header &&
+        slice_is_word(buffer_slice(&csv->field), csv->columns[0].name))
+        printf("  note: the first row begins with the name of a column. If it is a header, the "
+               "command needs --header.\n");
+}
+
 static bool record_add(struct csv *csv) {
     struct file_load *load = csv->load;
     uint64_t count = 0;
@@ -157,12 +165,15 @@ static bool record_add(struct csv *csv) {
     for (csv->is_last = false; !csv->is_last; count++) {
         if (!field_read(csv)) return false;
         if (count >= csv->column_count) continue;
+        if (count == 0) field_note_header(csv);
         buffer_append_byte(&csv->row, count == 0 ? '(' : ',');
         if (!field_put(csv, &csv->columns[count])) return false;
     }
     if (count != csv->column_count)
         return infile_fail(&load->input,
-                           arena_printf(load->arena, "the row has %" PRIu64 " fields instead of %u",
+                           arena_printf(load->arena,
+                                        "the row has %" PRIu64
+                                        " fields instead of %u. See --separator and --columns.",
                                         count, csv->column_count));
     buffer_append_byte(&csv->row, ')');
     return load_add_row(load, buffer_slice(&csv->head), buffer_slice(&csv->row));
@@ -213,10 +224,12 @@ static bool column_add(struct csv *csv, struct slice name) {
         csv->columns[csv->column_count++] = csv->known[i];
         return true;
     }
-    return infile_fail(&load->input,
-                       arena_printf(load->arena,
-                                    "the table has no column '%.64s', or it is named twice",
-                                    arena_text(load->arena, name)));
+    return infile_fail(
+        &load->input,
+        arena_printf(
+            load->arena,
+            "the table has no column '%.64s', or it is named twice. See --separator and --columns.",
+            arena_text(load->arena, name)));
 }
 
 static bool columns_choose(struct csv *csv) {

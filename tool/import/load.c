@@ -21,6 +21,7 @@
 #include "io/log.h"
 #include "io/loop.h"
 #include "io/parallel.h"
+#include "row/mysql_error.h"
 #include "tool/link/progress_link.h"
 
 #define LOAD_BYTES (256 * KIB)
@@ -51,11 +52,24 @@ struct load_queue {
     uint64_t began_us, began_position; /* The end of the skipped prefix, for the rate. */
 };
 
+/* Returns a sentence with the option that probably avoids the server's error, or "". */
+static const char *advice_for(const struct load_options *options, const struct sql_link *link) {
+    if (link->error_number == ER_NO_DB_ERROR)
+        return ". The dump names no database, so create one and give it as --database.";
+    if (options->format == LOAD_SQL) return "";
+    if (options->null_marker == NULL && strstr(link->error, " value: '' ") != NULL)
+        return ". If an empty field means NULL, add --null ''.";
+    if (!options->is_latin1 && strstr(link->error, "Incorrect string value") != NULL)
+        return ". If the file is not in UTF-8, see --charset.";
+    return "";
+}
+
 /* The caller holds the mutex. */
 static void step_finish(struct load_queue *queue, struct load_link *link, enum status status) {
     const struct load_step *step = link->step;
     if (status != STATUS_OK) {
-        log_error("%s:%" PRIu64 ": %s", link->load->input.name, link->line, link->job.link.error);
+        log_error("%s:%" PRIu64 ": %s%s", link->load->input.name, link->line, link->job.link.error,
+                  advice_for(&link->load->options, &link->job.link));
         queue->has_failed = true;
         return;
     }
@@ -258,10 +272,30 @@ bool load_add_setting(struct file_load *load, struct slice text, job_work *work,
     return job_run(job, work, context) == STATUS_OK || infile_fail(&load->input, job->link.error);
 }
 
+/* Refuses the kinds of files whose first bytes would otherwise cause a confusing error. */
+static bool input_check_kind(struct file_load *load) {
+    struct infile *input = &load->input;
+    const bool is_dump = load->options.format == LOAD_SQL;
+    if (infile_skip(input, "PK\3\4") || infile_skip(input, "\3757zXZ") ||
+        infile_skip(input, "BZh91AY&SY"))
+        return infile_fail(input, "the file is compressed with zip, xz or bzip2. Decompress it "
+                                  "into a pipe to `tessera import -`.");
+    /* Without a header, these two bytes may begin a binary field. */
+    if ((is_dump || load->options.has_header) && infile_skip(input, "\xff\xfe"))
+        return infile_fail(input,
+                           "the file is in UTF-16. Convert it with `iconv -f utf16 -t utf8`.");
+    if (!is_dump && (infile_skip(input, "-- MySQL dump ") ||
+                     infile_skip(input, "-- MariaDB dump ") || infile_skip(input, "/*M!999999")))
+        return infile_fail(input,
+                           "the file is a dump, so omit --table and the other options for CSV.");
+    return true;
+}
+
 static void reader_run(struct parallel *parallel, struct file_load *load) {
     struct load_queue *queue = load->queue;
     queue->parallel = parallel;
-    queue->is_read = (load->options.format == LOAD_SQL ? dump_read(load) : csv_read(load)) &&
+    queue->is_read = input_check_kind(load) &&
+                     (load->options.format == LOAD_SQL ? dump_read(load) : csv_read(load)) &&
                      (!load_is_skipping(load) || load_refuse_other_file(load));
     if (queue_flush(queue, 0) && load->input.error != NULL)
         log_error("%s:%" PRIu64 ": %s", load->input.name, load->line, load->input.error);
@@ -408,7 +442,10 @@ static bool options_complete(struct load_options *options, const char *path, str
     if (options->format == LOAD_SQL ? !has_csv_option
                                     : options->table != NULL && options->database != NULL)
         return true;
-    log_error("a CSV file needs --table DATABASE.TABLE, and a dump takes no options for CSV.");
+    log_error("%s",
+              options->format == LOAD_SQL
+                  ? "a dump takes neither --table nor another option for CSV."
+                  : "a CSV file needs --table DATABASE.TABLE, which must name an existing table.");
     return false;
 }
 

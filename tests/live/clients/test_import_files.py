@@ -2,6 +2,7 @@
 import csv
 import gzip
 import io
+import lzma
 import os
 import random
 import subprocess
@@ -176,6 +177,14 @@ def test_no_field_is_changed_silently(cluster, sql):
     for row in (b"1.5,a,1", b"15e-1,a,1", b",a,1", b"\\N,a,1", b"1,abc,1", b"1,\xff,1", b"1,a,1.25", b"1,a", b"1,a,1,1", b'1,"a', b'1,"a"b,1'):
         assert "input:2: " in load(cluster, b"\n" + row, "--table", "t", status=1), row
     assert sql("SELECT COUNT(*) FROM t") == ["0"]
+
+
+def test_common_mistakes_name_their_remedy(cluster, sql):
+    sql("CREATE TABLE t (i INT, s TEXT)")
+    for data, remedy in (("i,s\n", "needs --header"), ("1;a\n", "--separator"), (",a\n", "--null ''"), (b"1,\xe9x\n", "--charset"),
+                         ("-- MySQL dump 10.13\n", "omit --table"), (lzma.compress(b"1,a\n"), "Decompress")):
+        assert remedy in load(cluster, data, "--table", "t", status=1)
+    assert "iconv" in load(cluster, b"\xff\xfe" + "COMMIT;".encode("utf-16-le"), status=1)
 
 
 def test_a_repaired_file_resumes_and_another_is_refused(cluster, sql):
