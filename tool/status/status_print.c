@@ -1,6 +1,9 @@
 /* status_print.c: prints the report of `tessera status`, as tables or as JSON. */
+#include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
+#include "io/master_key.h"
 #include "tool/backup/schedule.h"
 #include "tool/host/console_node.h"
 #include "tool/host/up_clients.h"
@@ -338,6 +341,20 @@ static bool report_is_encrypted(const struct status_report *report) {
     return report->deployment.storage > 0 && deployment_master_key(&report->deployment) != NULL;
 }
 
+/* Running daemons do not need the key, so its loss would otherwise show only after they have
+ * stopped, when no backup can be taken any more. A program that prints the key is not run. */
+static void encryption_print(const struct status_report *report) {
+    if (!report_is_encrypted(report)) return;
+    printf("\nThe data is encrypted at rest with AES-256-XTS.\n");
+    if (report->is_remote || report->deployment.storage == 0) return;
+    const char *source = deployment_master_key(&report->deployment);
+    if (source == NULL || access(master_key_path(source), F_OK) == 0 || errno != ENOENT) return;
+    printf(
+        "warning: %s is missing, and no daemon can start without the master key.\n"
+        "If the key is lost, stop nothing, and take a backup into a new store with --key-file.\n",
+        master_key_path(source));
+}
+
 void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
@@ -346,7 +363,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     states_print(report);
     usage_print(report);
     level_print(report);
-    if (report_is_encrypted(report)) printf("\nThe data is encrypted at rest with AES-256-XTS.\n");
+    encryption_print(report);
     etcd_print(report);
     const char *binlog = report_binlog_text(report);
     if (binlog[0] != '\0') printf("\n%s", binlog);

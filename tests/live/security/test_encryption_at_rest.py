@@ -144,6 +144,10 @@ def test_a_missing_or_wrong_key_changes_nothing(key):
             kept.rename(path)
         cluster.tool("up", "--background", "--master-key", str(key))
         assert cluster.has_all_rows() and not cluster.path("store1/discarded").exists()
+        assert "is missing" not in cluster.tool("status", check=False)
+        kept = key.rename(key.with_name("kept"))
+        assert f"{key} is missing" in cluster.tool("status", check=False)
+        kept.rename(key)
 
 
 def test_mistakes_around_a_rotation_are_caught(key):
