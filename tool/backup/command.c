@@ -77,7 +77,7 @@ bool backup_call_read(struct backup_call *call, int argument_count, char **argum
     call->exit_status = outcome == SETTING_SHOWN ? 0 : 1;
     if (outcome != SETTING_RUN) return false;
     if (program.word_count == 0) {
-        log_error("the directory or s3:// address is missing. See `%s --help`.", call->name);
+        log_error("the directory or the address is missing. See `%s --help`.", call->name);
         return false;
     }
     call->access.store.key_file = key_file;

@@ -105,9 +105,13 @@ bool backup_read(struct archive *archive, const char *id, struct arena *arena,
         status = manifest_read_newest(archive, arena, backup_out);
     else if (backup_id_is_valid(id))
         status = backup_read_manifest(archive, id, MANIFEST_FINISHED, arena, backup_out);
-    if (status == STATUS_NOT_FOUND)
-        log_error("the store has no finished backup%s%s. `tessera backup list` shows what it has.",
-                  id == NULL ? "" : " ", id == NULL ? "" : id);
+    if (status == STATUS_NOT_FOUND && id == NULL)
+        log_error(
+            "the store has no finished backup. Give the same place as to `tessera backup`, and not "
+            "the folder of one backup. `tessera backup list` shows what the store has.");
+    else if (status == STATUS_NOT_FOUND)
+        log_error("the store has no finished backup %s. `tessera backup list` shows what it has.",
+                  id);
     return status == STATUS_OK && backup_read_definitions(archive, arena, backup_out);
 }
 
