@@ -678,12 +678,14 @@ void participant_on_tree(struct shard *shard, struct effects *out) {
 /* Returns whether the cleanup of a spilled transaction pauses until eviction has caught up. It
  * could otherwise load its rows faster than flushes let them leave. */
 static bool txn_awaits_eviction(struct shard *shard, const struct shard_txn *txn) {
-    const struct store_common *store = shard->store;
+    struct store_common *store = shard->store;
     const struct memory_eviction *eviction = &store->memory.eviction;
     if (txn->slot == WRITER_NONE || !writer_has_spilled(shard->fragments, txn->slot) ||
         !memory_is_short(&store->memory) || eviction->futile_turn + 1 == eviction->turn ||
         checkpoint_is_late(store->checkpoint))
         return false;
+    /* Eviction rests if a compaction could free enough pages, but pending rows may prevent that. */
+    (void)memory_want_room(&store->memory);
     if (shard->participants->memory_retry_us == 0)
         shard->participants->memory_retry_us = store->now_us + MEMORY_RETRY_US;
     return true;

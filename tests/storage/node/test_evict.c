@@ -120,6 +120,32 @@ Test(evict, a_transaction_spills_rows_that_do_not_fit) {
     }
 }
 
+/* Holes that no compaction can close make memory short, although eviction has reached its goal. */
+Test(evict, a_spilled_commit_ends_although_memory_is_fragmented) {
+    enum { SLOT_BYTES = 512 };
+    static uint32_t slots[MEMORY_BYTES / SLOT_BYTES];
+    struct shard_world *world = small_world(1);
+    struct memory *memory = &world->nodes[0].store->common.memory;
+    struct world_write write = {
+        .shard = 1, .txn = 1, .statement = 1, .kind = WRITE_PUT, .k = 2, .note_bytes = ROW_BYTES};
+    while (write.request < ROW_COUNT / 2) {
+        write.id = write.request++;
+        cr_assert_eq(write_patiently(world, &write), STATUS_OK);
+    }
+    uint32_t count = 0;
+    for (uint32_t round = 0; round < 4; round++) {
+        world_run_for(world, 100000);
+        while (memory_take(memory, SLOT_BYTES, MEMORY_GROW, &slots[count]) == STATUS_OK) count++;
+    }
+    for (uint32_t i = 0; i < count; i += 2) memory_give(memory, slots[i], SLOT_BYTES);
+    cr_assert(memory_is_short(memory) && fragment_has_spilled(table_of(world)));
+    cr_assert_eq(world_commit(world, 1, 1, write.request), STATUS_OK);
+    world_run_for(world, 10000000);
+    cr_assert_not(fragment_has_spilled(table_of(world)));
+    for (uint32_t i = 1; i < count; i += 2) memory_give(memory, slots[i], SLOT_BYTES);
+    world_close(world);
+}
+
 /* ROWS-MEMORY-6. Each row gets so many versions that it cannot spill. */
 Test(evict, a_transaction_that_does_not_fit_fails_and_the_others_go_on) {
     struct shard_world *world = small_world(1);
