@@ -513,7 +513,11 @@ static enum scan_stop scan_candidate(struct position_scan *scan, const struct fr
     const struct fragment_row *row = &batch->rows[at];
     const bool loads = batch->cold_count > 0 || fragment_has_spilled(scan->table->fragment);
     const enum scan_stop stop = loads ? position_scan_load(scan, row->key) : SCAN_STOP_NONE;
-    if (stop == SCAN_STOP_NONE) return scan_locked_key(scan, row->key, row->entry);
+    if (stop == SCAN_STOP_NONE) {
+        /* The expiry of a spilled row is known only now. */
+        if (loads && scan_passes_live(scan, row->key, row->row)) return SCAN_STOP_NONE;
+        return scan_locked_key(scan, row->key, row->entry);
+    }
     uint32_t budget = scan->status == STATUS_NOT_CACHED ? batch->row_count : 0;
     while (++at < batch->row_count)
         shard_prefetch_row(scan->run->shard, scan->table->table_id, batch->rows[at].key, &budget);

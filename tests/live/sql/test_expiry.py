@@ -14,7 +14,7 @@ from pymysql.constants import CLIENT
 
 from bucket_mover import BucketMover
 from expiring import FUTURE, PAST, TTL, counter, fill, hold_purge, is_purged, release_purge, stored_count
-from live import Cluster, wait_until
+from live import EMBEDDED, Cluster, wait_until
 from queries import error_of, run
 from replica import connect, run_all, value
 
@@ -161,6 +161,19 @@ def test_a_live_child_restricts_without_a_wait(sessions):
                  f"INSERT e VALUES (1, 1, 0, {FUTURE})\nBEGIN\nUPDATE e SET n = 1 WHERE id = 1")
     run(bob, "SET innodb_lock_wait_timeout = 3")
     assert error_of(bob, "REPLACE other VALUES (1)") == ER_ROW_IS_REFERENCED_2
+
+
+def test_an_insert_does_not_wait_for_a_spilled_live_duplicate():
+    """In this mode of eviction, every second transaction spills its rows (L11)."""
+    with Cluster(*EMBEDDED, eviction="always") as cluster, connect(cluster.port) as ann, connect(cluster.port) as bob:
+        run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id INT PRIMARY KEY, code INT UNIQUE, n INT, t DATETIME) {TTL}\n"
+                     "INSERT e (id, code) VALUES (0, 0), (1, 1), (2, 2), (3, 3), (4, 4), (5, 5)")
+        run(bob, "SET innodb_lock_wait_timeout = 3")
+        for row in range(6):
+            run_all(ann, f"BEGIN\nUPDATE e SET n = 1 WHERE id BETWEEN {row} AND {row} + 0.5\nDO SLEEP(0.05)")
+            run(bob, f"INSERT IGNORE d.e (id, code) VALUES (9, {row})")
+            assert error_of(bob, f"INSERT d.e (id, code) VALUES (9, {row})") == 1062
+            run_all(ann, "ROLLBACK" + "\nDELETE FROM e WHERE id = 9" * (row % 2))
 
 
 def test_writers_of_one_expired_key_queue_up(sessions, ports):
