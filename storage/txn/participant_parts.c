@@ -30,6 +30,7 @@ static struct slice own_stub(const struct shard_table *table, struct slice part_
     if (key.bytes.size == 0 || key.bytes.size > KEY_ENCODED_BYTES_MAX) return SLICE_EMPTY;
     if (!fragment_is_resident(table->fragment, &key)) return SLICE_EMPTY; /* It is not pending. */
     if (fragment_read(table->fragment, &key, view, &read) != VERSION_VISIBLE) return SLICE_EMPTY;
+    if (version_is_spilled(read.version)) return SLICE_EMPTY; /* A stub is never spilled. */
     bool is_own = version_is_pending(read.version) && version_writer(read.version) == view->writer;
     const struct slice row = version_row(read.version);
     return is_own && row_is_stub(row) ? row : SLICE_EMPTY;
