@@ -10,6 +10,7 @@
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/routine.h"
 #include "sql/catalog/system_table.h"
+#include "sql/catalog/unfinished.h"
 #include "sql/common/foreign_key.h"
 #include "sql/common/quote.h"
 #include "sql/ddl/ddl.h"
@@ -349,6 +350,10 @@ static enum status rename_object(struct session *session, const struct ddl_chang
     const struct ast_name from = origin_of(renames, place, rename->database, rename->name);
     const struct ast_name to = origin_of(renames, place, rename->new_database, rename->new_name);
     bool is_view = is_view_name(session, &from);
+    /* The controller does not know that a copy hides an unfinished table (A4). */
+    if (unfinished_find_visible(session, from.schema, from.object) !=
+        schema_table(session->schema, from.schema, from.object))
+        return rename_refused(session, rename, STATUS_NOT_FOUND);
     if (is_view_name(session, &to)) return rename_refused(session, rename, STATUS_DUPLICATE);
     enum status status = ddl_check_database(session, rename->database);
     if (status == STATUS_OK) status = ddl_check_database(session, rename->new_database);

@@ -121,6 +121,7 @@ def test_a_crash_of_the_source_takes_the_table_back_and_its_loss_leaves_a_clear_
         source.up()
     with pytest.raises(pymysql.OperationalError, match="1050.*remove it with DROP TABLE"):
         run(second, "CREATE TABLE IF NOT EXISTS d.z SELECT 1")
+    assert error_of(second, "RENAME TABLE d.n TO d.old, d.z TO d.n") == 1146
     run_all(second, "DROP TABLE d.z\nCREATE TABLE d.z (v CHAR, KEY (v)) SELECT 'x' v")
     assert row_count(second, "z") == 1
     run(connect(source.port), "CREATE TABLE d.z (KEY (v)) SELECT 'x' v UNION SELECT 'xx'")
