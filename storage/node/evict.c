@@ -11,7 +11,8 @@
  *   (EVICT-3) The hand pauses while it waits for a flush, and after a futile turn. It then rests
  *       for longer, and as long as memory does not change, unless memory is needed.
  *   (EVICT-4) Tables with STORAGE DISK lose rows first, but keep an eighth of the memory for their
- *       hot rows.
+ *       hot rows. If their rows are unflushed, the other tables are spared for one flush, unless
+ *       small requests are about to run out of memory.
  *   (EVICT-5) A transaction whose rows take more than an eighth of the memory spills them (L11)
  *       before the hand goes on, so it cannot displace the hot rows of others. After a poor turn,
  *       every large transaction does. A turn in which that waits for the tree is not judged.
@@ -211,16 +212,35 @@ static void main_advance(struct store *store, uint32_t budget) {
     if (is_done) main_turn_end(store);
 }
 
+/* Called after the low hand's poor turns. Returns whether it gets another chance, which begins when
+ * the flush that it has asked for is done (EVICT-4). */
+static bool low_hand_retry(struct store *store) {
+    struct evict *own = &store->evict;
+    const struct memory *memory = &store->common.memory;
+    if (own->has_low_retried ||
+        !memory_has_pages(memory, memory->margin_page_count / 2, MEMORY_GROW))
+        return false;
+    if (flush_is_pending(store)) {
+        own->pause_until_us = store->common.now_us + PAUSE_US_MIN;
+    } else {
+        own->has_low_retried = true;
+        own->low.poor_count = 0;
+    }
+    return true;
+}
+
 static void hands_advance(struct store *store, uint32_t budget) {
     struct evict *own = &store->evict;
     const struct memory *memory = &store->common.memory;
     own->pause_until_us = own->rest_until_us = 0;
-    if (memory->disk_table_bytes <= memory_limit_bytes(memory) / LOW_PART ||
-        own->low.poor_count >= POOR_TURNS_MAX) {
+    if (memory->disk_table_bytes <= memory_limit_bytes(memory) / LOW_PART) {
         main_advance(store, budget);
+    } else if (own->low.poor_count >= POOR_TURNS_MAX) {
+        if (!low_hand_retry(store)) main_advance(store, budget);
     } else if (hand_advance(store, &own->low, budget)) {
         const bool is_poor = own->low.freed_bytes < memory_margin_bytes(memory);
         own->low.poor_count = is_poor ? own->low.poor_count + 1 : 0;
+        own->has_low_retried &= is_poor;
         own->low.freed_bytes = 0;
     }
     own->used_bytes = memory->used_bytes;

@@ -32,6 +32,7 @@ struct evict {
     uint64_t turn_step_count; /* the steps of the main hand's turn, as a measure of its cost */
     bool
         awaits_flush; /* A flush that the last turn has asked for was unfinished when this began. */
+    bool has_low_retried; /* EVICT-4, since the low hand's last turn that was not poor */
     bool awaits_tree, has_awaited_tree;     /* EVICT-5, in this turn and in the last */
     uint64_t pause_until_us, rest_until_us; /* EVICT-3 */
     uint64_t insisted_turn; /* the first of evict_make_room's since a row was evicted, or 0 */
