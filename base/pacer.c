@@ -8,6 +8,20 @@
  * chunks of a slot even in the simulator, whose steps take no time. */
 #define ROW_US_MIN 1u
 
+#define LIGHT_REQUEST_US 8000u /* Light clients send fewer requests than one in this time. */
+#define PROBE_PERIODS    8u
+
+void pacer_begin_period(struct pacer *pacer, uint64_t wall_us) {
+    const uint64_t period_us = pacer->period_us;
+    /* A period without requests says nothing about the clients that come next. */
+    const bool is_light =
+        pacer->request_count > 0 && (uint64_t)pacer->request_count * LIGHT_REQUEST_US < period_us;
+    const bool probes = wall_us / period_us % PROBE_PERIODS == 0; /* PACER-5 */
+    pacer->demand = is_light && !probes ? PACER_LIGHT : PACER_HEAVY;
+    pacer->request_count = 0;
+    pacer->period_end_us = pacer->now_us + period_us - wall_us % period_us;
+}
+
 /* Returns the first time from `at_us` on that lies in a slot. */
 static uint64_t slot_from(const struct pacer *pacer, uint64_t at_us) {
     const uint64_t period_us = pacer->period_us;
@@ -37,7 +51,7 @@ uint64_t pacer_rest(const struct pacer *pacer, uint64_t begin_us) {
 }
 
 uint8_t pacer_remote_pause_ms(const struct pacer *pacer) {
-    if (pacer->now_us >= pacer->requests_until_us) return 0;
+    if (pacer->now_us >= pacer->requests_until_us || pacer->demand == PACER_LIGHT) return 0;
     const uint64_t pause_us = slot_from(pacer, pacer->now_us) - pacer->now_us;
     return (uint8_t)MIN((pause_us + 999) / 1000, (uint64_t)UINT8_MAX);
 }

@@ -4,6 +4,7 @@
 #include "base/pacer.h"
 
 enum { PERIOD_US = 100000, SLOT_US = 40000, SECOND_US = 1000000, CHUNK_ROWS = 100 };
+enum { CLIENT_COUNT = 16 };
 
 static struct pacer serving_at(uint64_t now_us, uint64_t wall_offset_us) {
     struct pacer pacer = {.period_us = PERIOD_US};
@@ -17,7 +18,7 @@ static uint64_t share_percent(struct pacer *pacer, uint64_t chunk_us, uint64_t w
     uint64_t work_us = 0;
     for (uint64_t now_us = 0; now_us < 10 * SECOND_US; work_us += chunk_us) {
         pacer_advance(pacer, now_us, 0);
-        pacer_on_request(pacer);
+        for (uint32_t i = 0; i < CLIENT_COUNT; i++) pacer_on_request(pacer);
         const uint64_t resume_us = pacer_yield(pacer, CHUNK_ROWS);
         now_us += chunk_us;
         if (resume_us > now_us) now_us = resume_us + wake_delay_us;
@@ -37,6 +38,27 @@ Test(pacer, the_share_does_not_depend_on_the_cost_of_a_row) {
 Test(pacer, work_that_always_misses_its_slot_still_advances) {
     struct pacer pacer = {.period_us = PERIOD_US};
     cr_assert_geq(share_percent(&pacer, 2000, SLOT_US + 1000), 2); /* PACER-3 */
+}
+
+/* Returns the percentage of ten seconds in which work runs. One client sends a request after each
+ * `alone_us`, or after each 20 ms while the work runs. */
+static uint64_t share_beside_one_client(uint64_t alone_us) {
+    struct pacer pacer = {.period_us = PERIOD_US};
+    uint64_t work_ms = 0;
+    for (uint64_t now_us = 0, last_us = 0; now_us < 10 * SECOND_US; now_us += 1000) {
+        pacer_advance(&pacer, now_us, 0);
+        const bool works = pacer_yield(&pacer, 0) == now_us;
+        work_ms += works;
+        if (now_us < last_us + (works ? 20000 : alone_us)) continue;
+        pacer_on_request(&pacer);
+        last_us = now_us;
+    }
+    return work_ms / 100;
+}
+
+Test(pacer, only_a_client_that_uses_the_pauses_gets_them) {
+    cr_assert_geq(share_beside_one_client(20000), 90); /* PACER-5 */
+    cr_assert_leq(share_beside_one_client(1000), 45);
 }
 
 Test(pacer, nothing_pauses_once_the_clients_are_gone) {
