@@ -73,7 +73,7 @@ static enum status apply_term(struct shard *shard, const struct record *record) 
 static enum status apply_schema(struct shard *shard, const struct record *record) {
     /* A replica that has stepped down as primary must finish cleaning up the uncommitted row
      * versions of its transactions before the schema changes. */
-    if (!participant_has_left(shard)) return STATUS_END;
+    if (!participant_has_left(shard)) return STATUS_NOT_CACHED;
     if (record->schema.schema_change == SCHEMA_DROP)
         system_drop_sequence(shard, record->schema.table_id);
     /* The restored tables have this change already (SHARD-ITEMS-4). */

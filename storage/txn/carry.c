@@ -582,7 +582,7 @@ enum status carried_restore(struct shard *shard, struct effects *out) {
     struct carried *carried = shard->carried;
     if (carried->stage != CARRIED_RESTORING) return STATUS_OK;
     participant_leave(shard);
-    if (!participant_has_left(shard)) return STATUS_END;
+    if (!participant_has_left(shard)) return STATUS_NOT_CACHED;
     struct reader in = reader_of(buffer_slice(&carried->bytes));
     if (carried->restored_bytes > 0) (void)reader_take(&in, carried->restored_bytes);
     struct shard_txn *txn =

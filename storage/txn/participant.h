@@ -321,7 +321,8 @@ void participant_forget(struct shard *shard);
  * transactions. Prepared transactions remain only as records. */
 void participant_step_down(struct shard *shard, struct effects *out);
 /* participant_leave does one step of the cleanup after a step down. participant_has_left returns
- * whether that cleanup is complete. */
+ * whether that cleanup is complete. The cleanup may wait for the LSM tree, and asks for the next
+ * turn whenever it advances. Work that needs it done therefore waits, as after NOT_CACHED. */
 void participant_leave(struct shard *shard);
 bool participant_has_left(const struct shard *shard);
 /* Returns whether the LSM tree has all rows of the commits up to an applied position. */

@@ -95,8 +95,9 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
 static bool slot_load_next(struct shard *shard, uint32_t slot) {
     const enum status status = writer_load_next(shard->fragments, slot);
     if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
-    if (status == STATUS_DAMAGED && shard->log.retry_us == 0) shard_log_note_damage(shard);
-    if (status == STATUS_FULL) store_want_turn_end(shard->store);
+    /* No event announces the end of these two, so both are retried after a pause. */
+    if ((status == STATUS_DAMAGED || status == STATUS_FULL) && shard->log.retry_us == 0)
+        shard_log_note_damage(shard);
     return status == STATUS_OK;
 }
 

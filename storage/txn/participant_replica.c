@@ -344,7 +344,7 @@ enum status participant_take_over(struct shard *shard) {
     CHECK(shard->role.state == SHARD_RESTORING);
     const struct memory *memory = &shard->store->memory;
     uint64_t touched_max = memory->touch_count + shard->store->step_rows;
-    if (!leaving_work(shard)) return STATUS_END;
+    if (!leaving_work(shard)) return STATUS_NOT_CACHED;
     LIST_EACH(link, &shard->participants->transactions) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, link);
         /* An unprepared transaction was received in a planned primary change (E2). */
