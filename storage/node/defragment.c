@@ -3,7 +3,8 @@
  *
  * The shards share their pages, so only the store can empty one. The allocator decides when a pass
  * is worth its cost (storage/rows/memory_compact.c). A pass pauses for clients like other
- * background work (base/pacer.h), unless a request waits for it. Passes that gain nothing are
+ * background work (base/pacer.h), unless a request waits for it or free pages run low. A backup
+ * never waits for memory, so it would otherwise exceed its limit. Passes that gain nothing are
  * followed by a backoff of several times their length.
  */
 #include "storage/node/store_private.h"
@@ -35,7 +36,9 @@ static bool shard_visit(struct defragment *own, struct shard *shard, uint32_t bu
 static void pass_continue(struct store *store) {
     struct defragment *own = &store->defragment;
     struct memory *memory = &store->common.memory;
-    const uint32_t budget = store->common.options.step_rows / 4 + 1;
+    const bool is_urgent =
+        !memory_has_level(memory, MEMORY_LEVEL_FULL) && memory->compaction.goal == COMPACTION_PAGES;
+    const uint32_t budget = store->common.options.step_rows / (is_urgent ? 1 : 4) + 1;
     const uint64_t room_count = memory->compaction.room_count, now_us = store->common.now_us;
     if (memory->compaction.stage != COMPACTION_MOVING) {
         memory_compact_sweep(memory, budget);
@@ -48,9 +51,10 @@ static void pass_continue(struct store *store) {
     }
     /* The end of the turn wakes the requests that wait for memory. */
     if (memory->compaction.room_count != room_count) store->schedule.is_turn_end_due = true;
-    own->resume_us = memory_is_compacting(memory)
-                         ? pacer_yield(&store->common.pacer, budget)
-                         : now_us + BACKOFF_US_MIN + BACKOFF_FACTOR * (now_us - own->begin_us);
+    if (!memory_is_compacting(memory))
+        own->resume_us = now_us + BACKOFF_US_MIN + BACKOFF_FACTOR * (now_us - own->begin_us);
+    else
+        own->resume_us = is_urgent ? now_us : pacer_yield(&store->common.pacer, budget);
 }
 
 void defragment_on_deadline(struct store *store) {
