@@ -50,6 +50,8 @@
 #define LOCK_WAIT_MS 1000
 #define RETRY_US_MIN 1000
 #define RETRY_US_MAX 64000
+/* This many lost snapshots give a step a new time limit. */
+#define LOST_SNAPSHOTS_MAX 16
 
 /* ---- steps ---- */
 
@@ -93,10 +95,14 @@ static bool is_repeated(enum status status) {
 }
 
 enum status backfill_step(struct backfill *backfill, backfill_work *work, void *context) {
-    const uint64_t until_us = backfill->cluster->now_us + (uint64_t)backfill->wait_s * 1000000;
+    const uint64_t wait_us = (uint64_t)backfill->wait_s * 1000000;
+    uint64_t until_us = backfill->cluster->now_us + wait_us;
     for (uint32_t retry = 0;; retry++) {
         enum status status = step_try(backfill, work, context);
         if (!is_repeated(status)) return status;
+        /* A step that reads a whole table may have worked for hours, which was no lock wait. */
+        if (status == STATUS_SNAPSHOT_ENDED && retry < LOST_SNAPSHOTS_MAX)
+            until_us = backfill->cluster->now_us + wait_us;
         if (backfill->wait_s != 0 && backfill->cluster->now_us >= until_us)
             return STATUS_LOCK_TIMEOUT;
         status =

@@ -5,8 +5,9 @@
  * of an online rebuild (sql/ddl/backfill.c). All writers must already maintain the
  * target, and the transactions that did not maintain it must have ended.
  *
- * A backfill consists of steps, each of which is one short transaction. Its functions suspend the
- * fiber. They return the first error of cluster/ or of a method that a repetition cannot cure.
+ * A backfill consists of steps, each of which is one transaction. Those that take locks are short.
+ * Its functions suspend the fiber. They return the first error of cluster/ or of a method that a
+ * repetition cannot cure.
  */
 #ifndef CLUSTER_DICTIONARY_BACKFILL_H
 #define CLUSTER_DICTIONARY_BACKFILL_H

@@ -5,6 +5,7 @@ cluster_tests = [
     'txn/change',
     'txn/durable',
     'cluster',
+    'dictionary/backfill',
     'dictionary/constraint',
     'dictionary/ddl',
     'dictionary/dictionary',
