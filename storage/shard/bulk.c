@@ -9,7 +9,9 @@
  *       therefore needs the ownership version with which the load has begun, and no move may be
  *       under way. A move in turn begins only when all records of loads are applied.
  *   (BULK-3) The last record waits in the log until the replica has flushed the rows. The primary
- *       flushes before it appends that record, so that it delays no commit.
+ *       flushes before it appends that record, so that it delays no commit. It refuses the record
+ *       if a replica's disk is full, because a backup that cannot flush would never reach the
+ *       later DROP TABLE that frees its space (D6).
  *   (BULK-4) Replies wait while the write buffers are pressed, which closes the sender's window.
  */
 #include "storage/shard/bulk.h"
@@ -184,10 +186,11 @@ static enum status on_end(struct shard *shard, const struct message *message,
                           const struct shard_table *table, struct effects *out) {
     struct record record = {.kind = RECORD_BULK_END,
                             .bulk_end = {table->table_id, message->bulk_request.number}};
-    if (fragment_bulk_await_flush(table->fragment) == STATUS_OK) /* BULK-3 */
-        return request_log(shard, message, &record, out);
+    /* BULK-3 */
     const enum status status = replica_check_disks(shard, DISK_SHORT, &message->header, out);
-    return status == STATUS_OK ? STATUS_BUSY : status;
+    if (status != STATUS_OK) return status;
+    if (fragment_bulk_await_flush(table->fragment) != STATUS_OK) return STATUS_BUSY;
+    return request_log(shard, message, &record, out);
 }
 
 /* Returns OK if an ended load has left one row for each insert, with all its index entries. */
