@@ -195,6 +195,15 @@ static void progress_note(struct restore *restore, uint64_t item, uint64_t file)
         restore->is_loaded[file - 1] = true;
 }
 
+/* A bulk load records no files (RESTORE-2), but a complete table has them all. */
+static void progress_note_bulk_loads(struct restore *restore) {
+    const struct stored_backup *backup = &restore->backup;
+    for (uint32_t i = 0; i < backup->manifest.file_count; i++) {
+        const uint32_t item = backup->definitions.tables[backup->manifest.files[i].table];
+        if (restore->states[item] == ITEM_IS_COMPLETE) restore->is_loaded[i] = true;
+    }
+}
+
 static enum status progress_read(struct job *job, void *context) {
     struct restore *restore = context;
     const char *statement =
@@ -348,6 +357,7 @@ static bool restore_begin(struct restore *restore) {
     restore->is_loaded = arena_array(&restore->arena, bool, backup->manifest.file_count);
     restore_name_progress(restore->options, &backup->manifest, restore->progress_table);
     if (!job_report(job, job_run(job, progress_read, restore), "begin the restore")) return false;
+    progress_note_bulk_loads(restore);
     if (restore->is_done) return true;
     if (restore->options->seeds_standby && !standby_begin(restore)) return false;
     if (!choice_is_new(restore) || !names_check(restore)) return false;

@@ -2,7 +2,7 @@
  *
  * A large table that is still empty gets all its files in one call of tessera_restore_table, which
  * needs no transactions (L12). If that fails for any reason, the table is still empty. Like the
- * other tables, it then gets each file in one transaction (RESTORE-2), which also names the cause:
+ * other tables, it then gets each file in one transaction (RESTORE-2):
  *
  *     BEGIN --> record the file --> tessera_restore_rows --> compare with the manifest --> COMMIT
  */
@@ -219,14 +219,21 @@ static bool table_load(struct batch *batch, struct job *job, uint32_t index) {
     struct bulk bulk = {.batch = batch, .job = job, .target = target, .table = index};
     enum status status = job_run(job, bulk_work, &bulk);
     if (status != STATUS_OK) {
-        /* The table is full if an earlier call has succeeded without its reply. */
+        const char *cause = status == STATUS_INVALID
+                                ? "A file cannot be read"
+                                : arena_printf(&job->arena, "%s", job->link.error);
+        /* The table has all its rows if an earlier call has succeeded without its reply. */
         struct measure measure = {.target = target};
         sql_link_close(&job->link);
         if (!bulk_set_sent(&bulk, 0)) return false;
         status = job_run(job, measure_work, &measure);
         if (status != STATUS_OK)
             return restore_goes_on(restore, job, status, backup->definitions.tables[index]);
-        if (!measure_matches(&measure, &files->sums)) return true;
+        if (!measure_matches(&measure, &files->sums)) {
+            job_print(restore->access, "%s is loaded file by file: %s\n",
+                      target_action(job, "The table", target), cause);
+            return true;
+        }
     }
     /* No other thread uses these elements. */
     for (uint32_t i = files->first, left = files->count; left > 0; i++) {

@@ -129,7 +129,8 @@ def test_a_backup_is_restored_into_another_shape(cluster, store):
     assert "is intact" in succeed("backup", "verify", store)
     with Cluster(*EMBEDDED) as target:
         target.mysql("SET GLOBAL max_allowed_packet = 1024")
-        assert "8012 rows" in succeed("restore", store, "--data", target.data)
+        output = succeed("restore", store, "--data", target.data)
+        assert "8012 rows" in output and "file by file" not in output  # The table `big` is loaded in bulk.
         target.mysql("SET GLOBAL max_allowed_packet = DEFAULT")
         expect_same(Server(cluster.port).contents("shop"), Server(target.port).contents("shop"))
         for statement in ("SHOW CREATE TABLE shop.kinds", "SHOW CREATE TABLE shop.`a child.`", "SHOW CREATE TABLE shop.big",
@@ -149,7 +150,11 @@ def test_a_table_or_database_is_restored_beside_the_live_one(cluster, store):
     succeed("restore", store, "--database", "shop", "--table", "a child.", "--as", "child_then", *data)
     created = cluster.mysql("SHOW CREATE TABLE shop.child_then; SELECT SUM(n) FROM shop.child_then; DROP TABLE shop.child_then", "-N")
     assert "CHECK" in created and "FOREIGN" not in created and created.endswith("\n4\n")
-    succeed("restore", store, "--database", "shop", "--as", "shop_then", *data)
+    restore = "restore", store, "--database", "shop", "--as", "shop_then", *data
+    cluster.mysql("CREATE DATABASE shop_then; CREATE PROCEDURE shop_then.names() SELECT 1")
+    assert "1 of the backup's objects failed" in fail(*restore)
+    cluster.mysql("DROP PROCEDURE shop_then.names")
+    assert "8012 rows" in succeed(*restore)  # The rows of the first run count too.
     assert cluster.mysql("INSERT INTO shop_then.parent VALUES (0, 8, 'c'); SELECT MAX(h) FROM shop_then.a_outer;"
                          "SELECT status FROM information_schema.events WHERE event_schema = 'shop_then';"
                          "DROP DATABASE shop_then", "-N") == "4\nDISABLED\n"
