@@ -15,7 +15,7 @@
  *       entries as rows with a key. Otherwise the backfill makes another pass.
  *   (INDEX-BACKFILL-2) An entry that is inserted without the lock of its row is stale if a writer
  *       has changed the row since the snapshot. Another pass must therefore follow, before the
- *       backfill counts or inserts under locks (V13).
+ *       backfill counts or inserts under locks (V14).
  */
 #include "base/external_sort.h"
 #include "base/grow.h"
