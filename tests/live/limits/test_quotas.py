@@ -296,6 +296,21 @@ def test_spill_files(tenants):
         unread.connection._result = unread._result = None  # PyMySQL would try to read the rest.
 
 
+def test_a_unique_index_is_built_with_and_without_spill_files(tenants):
+    """The entries exceed the memory of their sort. Without files, they are inserted in the order of the rows."""
+    greedy = tenants.connect("greedy")
+    run(greedy, "CREATE TABLE wide (id INT PRIMARY KEY, k VARBINARY(3000))")
+    run(greedy, "INSERT INTO wide WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 900) "
+                "SELECT n + m, REPEAT(MD5(n + m), 90) FROM s, (SELECT 0 AS m UNION SELECT 900) AS halves")
+    for share in "DEFAULT", 1000:
+        with tenants.variable("tessera_account_max_spill_bytes", share):
+            greedy = tenants.connect("greedy")
+            run(greedy, "ALTER TABLE wide ADD UNIQUE (k)")
+            assert run(greedy, "CHECK TABLE wide")[0][3] == "OK" and tenants.use("spill_bytes") == 0
+            run(greedy, "ALTER TABLE wide DROP KEY k")
+    run(tenants.root, "DROP TABLE greedy.wide")
+
+
 def test_running_events(tenants):
     """The account has the default share. Each of its events starts a run every second, and no run
     ends."""
