@@ -5,7 +5,7 @@
 #include "storage/rows/memory.h"
 
 #define ROWS_PERCENT          84
-#define BUFFERS_PERCENT       13 /* the following shares, and the holes that they leave in the heap */
+#define BUFFERS_PERCENT       13 /* the following shares, and their holes in the heap */
 #define WRITE_BUFFER_SHARE    32
 #define BLOCK_CACHE_SHARE     24
 #define TAIL_SHARE            128

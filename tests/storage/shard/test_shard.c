@@ -299,6 +299,8 @@ Test(shard, freeing_a_table_pauses_while_clients_are_served) {
     const uint64_t table_bytes = memory->used_bytes;
     leave_slot(world);
     const struct world_write write = {.shard = 1, .kind = WRITE_PUT, .id = 1, .mode = COMMIT_AFTER};
+    for (uint32_t i = 0; i < 16; i++) /* One request would be a light load (PACER-5). */
+        pacer_on_request(&world_shard(world, 0, 1)->store->pacer);
     cr_assert_eq(world_write(world, &write), STATUS_OK);
     cr_assert_eq(world_change_schema(world, SCHEMA_DROP, WORLD_TABLE, 2), STATUS_OK);
     world_run_for(world, 20000);
