@@ -5,7 +5,6 @@
 #include "storage/rows/memory.h"
 
 #define ROWS_PERCENT          84
-#define BUFFERS_PERCENT       13 /* the following shares, and their holes in the heap */
 #define WRITE_BUFFER_SHARE    32
 #define BLOCK_CACHE_SHARE     24
 #define TAIL_SHARE            128
@@ -19,8 +18,7 @@ size_t store_spare_bytes(size_t memory_bytes) { return 2 * memory_bytes + CLASS_
 
 struct store_budget budget_divide(const struct store_options *options, uint64_t total_bytes) {
     const uint64_t bytes = options->memory_bytes;
-    const uint64_t other_bytes = MAX(bytes / 100 * (100 - ROWS_PERCENT),
-                                     bytes / 100 * BUFFERS_PERCENT + options->process_bytes);
+    const uint64_t other_bytes = bytes / 100 * (100 - ROWS_PERCENT) + options->process_bytes;
     uint64_t row_bytes = total_bytes - MIN(other_bytes, total_bytes / 2);
     if (bytes <= TINY_BYTES_MAX) row_bytes += MIN(options->memory_spare_bytes, CLASS_PAGES_BYTES);
     const uint64_t redo_bytes = MAX(bytes / REDO_BUFFER_SHARE, REDO_BUFFER_BYTES_MIN);

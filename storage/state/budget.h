@@ -3,9 +3,10 @@
  *     | rows, indexes and locks | write buffers | block cache | log | the rest |
  *                84%                 2 x 1/32        1/24       1%
  *
- * The rest is for the sorting of flushes, compactions, messages, and the holes of the heap. It is
- * at least store_options.process_bytes, which a small store takes from its rows. They keep at least
- * half of the budget, so a daemon with less than about 96 MiB can exceed it.
+ * The rest is for the sorting of flushes, compactions, messages, the holes of the heap, and the
+ * rows that a backup applies before eviction catches up. The rows also give up the process_bytes of
+ * store_options. They keep at least half of the budget, so a daemon with less than about 96 MiB can
+ * exceed it.
  */
 #ifndef STORAGE_STATE_BUDGET_H
 #define STORAGE_STATE_BUDGET_H
