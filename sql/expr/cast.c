@@ -205,6 +205,9 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
         return operand_to_bits(expr->args[0], context, value, &out->u);
     }
     enum status status = integer_of(value, &expr->type, out);
+    /* MySQL takes a DOUBLE through a signed integer, also for CAST(.. AS UNSIGNED). */
+    if (mode_of(expr) == CAST_EXPLICIT && value->kind == VALUE_DOUBLE && value->d > 0)
+        out->u = MIN(out->u, (uint64_t)INT64_MAX);
     if (status == STATUS_OK || mode_of(expr) == CAST_QUIET) return STATUS_OK;
     if (value->kind == VALUE_JSON)
         return operand_report_json(expr->args[0], context, COLUMN_BIGINT);

@@ -104,10 +104,11 @@ enum status operand_to_bits(const struct expr *source, struct eval_context *cont
     int64_t number;
     enum status status = value_to_int(value, &number);
     *out = (uint64_t)number;
-    if (status == STATUS_OUT_OF_RANGE && number > 0) status = value_to_uint(value, out);
+    if (status == STATUS_OUT_OF_RANGE && number > 0 && value->kind != VALUE_DOUBLE)
+        status = value_to_uint(value, out);
     if (status == STATUS_OK) return STATUS_OK;
     if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_BIGINT);
-    /* As in MySQL, a DOUBLE is clamped without a report. */
+    /* As in MySQL, a DOUBLE is clamped to a signed integer, without a report. */
     return value->kind == VALUE_DECIMAL ? expr_report_truncated(context, "DECIMAL", value)
                                         : STATUS_OK;
 }
