@@ -55,6 +55,8 @@ void sim_zones_open(struct sim_zones *zones, struct hosts *hosts) {
     zones->random = seed_stream(options->seed, "zones actions");
     zones->replica_count = random_chance(&zones->random, 0.75) ? ZONE_COUNT : 2;
     zones->delay_us = 2500u << random_below(&zones->random, 3);
+    /* The reads of cold rows must not take as long as a message to another zone. */
+    if (options->has[FEATURE_EVICTION]) zones->delay_us = 10000;
     if (random_chance(&zones->random, 0.5))
         zones->preferred = (char)('a' + random_below(&zones->random, ZONE_COUNT));
     hosts->has_faults = false;
