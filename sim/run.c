@@ -37,6 +37,7 @@
 #define AUDIT_TIMEOUT_US 20000000
 /* Each cut-over divides a running scan further (E3a), so endless moves could outrun the audit. */
 #define AUDIT_ORDERS_US 200000
+#define PURGE_END_US    50000
 #define REST_US         700000
 #define START_US        3000000
 #define COPY_WAIT_US    200000
@@ -655,6 +656,9 @@ static void run_checks(struct run *run) {
     binlogs_finish(&run->binlogs);
     if (options->founder_count == 0) outage_check_resync(run->sim_cluster);
     run_until(run, sim_now(run->sim) + REST_US);
+    /* An idle cluster still searches for expired rows, in a short transaction each second. */
+    if (options->has[FEATURE_EXPIRY] && sim_cluster_has_transactions(run->sim_cluster))
+        run_until(run, sim_now(run->sim) + PURGE_END_US);
     sim_cluster_check_idle(run->sim_cluster);
     if (job_count_running(run->sim_cluster) > 0)
         history_violation(sim_cluster_history(run->sim_cluster), FOUND_JOB,

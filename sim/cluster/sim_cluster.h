@@ -204,6 +204,7 @@ bool sim_cluster_is_audited(const struct sim_cluster *sim_cluster);
 /* Checks the storage nodes after all clients have finished. The replicas of a shard must be equal,
  * and no transactions, locks, old row versions or schema work may be left. */
 void sim_cluster_check_idle(struct sim_cluster *sim_cluster);
+bool sim_cluster_has_transactions(struct sim_cluster *sim_cluster);
 /* Prints the status of every node to stderr, as one line of JSON each. */
 void sim_cluster_print(const struct sim_cluster *sim_cluster);
 

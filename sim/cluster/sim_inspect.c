@@ -181,6 +181,22 @@ void sim_cluster_check_trees(struct sim_cluster *sim_cluster, uint32_t index) {
     arena_close(&arena);
 }
 
+bool sim_cluster_has_transactions(struct sim_cluster *sim_cluster) {
+    struct chunk_source source = sim_cluster_scratch();
+    struct arena arena;
+    arena_open(&arena, &source, 0);
+    bool has_any = false;
+    for (uint32_t i = 0; i < sim_cluster->options.store_count; i++) {
+        const struct store *store = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
+        struct inspect_shard replica;
+        for (uint32_t place = 0; store != NULL && inspect_shard_at(store, place, &arena, &replica);
+             place++)
+            has_any |= replica.is_primary && replica.transaction_count > 0;
+    }
+    arena_close(&arena);
+    return has_any;
+}
+
 void sim_cluster_check_idle(struct sim_cluster *sim_cluster) {
     struct chunk_source source = sim_cluster_scratch();
     struct arena arena;
