@@ -27,7 +27,7 @@
 #define PACER_CLIENT_US   50000u /* Clients count as active for this long after a request. */
 #define PACER_REST_US_MAX 10000000u
 
-/* What the last periods have shown about the clients (PACER-5). */
+/* The demand of the clients, as the last period has shown it (PACER-5). */
 enum pacer_demand {
     PACER_HEAVY, /* Work pauses in this period. */
     PACER_LIGHT, /* It does not. */
