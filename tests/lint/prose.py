@@ -18,6 +18,7 @@ RULES = {
     "question": "the title of a file or of a section is a question; state what the thing is",
     "rule": f"a cited rule, such as T3, that {PROTOCOL} does not define",
     "link": "a link or a path that leads to no file, or to no heading of that file",
+    "conflict": "the marker of an unresolved merge conflict",
 }
 
 # These words are refused in names, comments, messages and documents.
@@ -179,6 +180,11 @@ def check_paths(path, text, tails):
             yield match.start(), "link", match[1]
 
 
+def check_conflicts(text):
+    for match in re.finditer(r"\n(?:<{7}|>{7}) ", text):
+        yield match.end(), "conflict", match[0].strip()
+
+
 def tree_paths():
     """Returns the paths of all files that the project wrote, in order."""
     paths = []
@@ -207,5 +213,5 @@ class Checker:
     def check(self, path, text):
         """Returns (line, rule, what was found) for one file."""
         checks = (check_retired(path, text), check_titles(path, text), check_rules(path, text, self.rules),
-                  check_links(path, text), check_paths(path, text, self.tails))
+                  check_links(path, text), check_paths(path, text, self.tails), check_conflicts(text))
         return [(text.count("\n", 0, place) + 1, rule, found) for check in checks for place, rule, found in check]
