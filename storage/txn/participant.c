@@ -168,23 +168,35 @@ void participant_on_freed(struct shard *shard) {
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
 }
 
-/* Returns how long a NOWAIT or SKIP LOCKED request should wait for a lock despite its policy, or 0
- * if it should not. If all blocking transactions are committing, their clients may already have
- * received OK (X3) and would expect the lock to be free, so the request waits up to LOCK_ENDING_US.
- * If they are all decided and only being cleaned up, they end by this shard's own work, so it waits
- * for its full lock wait timeout. */
-static uint64_t txn_lock_ending_us(const struct shard *shard, const struct lock_request *request) {
+static enum blocker_stage blocker_stage_of(const struct shard *shard,
+                                           const struct lock_request *request) {
     uint32_t owners[LOCK_BLOCKERS_MAX];
     uint32_t count = lock_blockers(shard->locks, request, owners);
-    uint64_t wait_us = request->deadline_us - request->now_us;
-    if (count > LOCK_BLOCKERS_MAX) return 0;
+    if (count > LOCK_BLOCKERS_MAX) return BLOCKER_OPEN;
+    enum blocker_stage stage = BLOCKER_DECIDED;
     for (uint32_t i = 0; i < count; i++) {
         const struct shard_txn *txn = shard->participants->by_slot[owners[i]];
-        if (txn == NULL || txn->machine.state < TXN_COMMITTING) return 0;
-        if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return 0;
-        if (txn->machine.state != TXN_STAMPING) wait_us = LOCK_ENDING_US;
+        if (txn == NULL || txn->machine.state < TXN_COMMITTING) return BLOCKER_OPEN;
+        if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return BLOCKER_OPEN;
+        if (txn->machine.state != TXN_STAMPING) stage = BLOCKER_COMMITTING;
     }
-    return wait_us;
+    return stage;
+}
+
+/* Lets a refused NOWAIT or SKIP LOCKED request wait for transactions whose clients may expect the
+ * lock to be free. It waits once and briefly for a commit, which may depend on other nodes. It
+ * waits for a cleanup like any other request, because no transaction holds the row any more. */
+static enum lock_outcome lock_await_ending(const struct run *run, struct lock_request *request) {
+    switch (blocker_stage_of(run->shard, request)) {
+    case BLOCKER_OPEN: return LOCK_REFUSED;
+    case BLOCKER_COMMITTING:
+        if (run->request != NULL && run->request->is_last_try) return LOCK_REFUSED;
+        request->deadline_us = request->now_us + LOCK_ENDING_US;
+        break;
+    case BLOCKER_DECIDED: break;
+    }
+    request->policy = WAIT_TIMEOUT;
+    return lock_acquire(run->shard->locks, request);
 }
 
 static uint64_t lock_timeout_us(uint32_t lock_wait_ms) {
@@ -225,27 +237,19 @@ enum lock_outcome txn_lock(struct run *run, const struct txn_lock *lock) {
     };
     txn_note_intention(run->txn, lock->name.table_id, lock->mode);
     enum lock_outcome outcome = lock_acquire(shard->locks, &request);
-    bool is_impatient = run->request != NULL && run->request->is_last_try;
-    uint64_t wait_us =
-        outcome == LOCK_REFUSED && !is_impatient ? txn_lock_ending_us(shard, &request) : 0;
-    if (wait_us != 0) {
-        request.policy = WAIT_TIMEOUT;
-        request.deadline_us = shard->store->now_us + wait_us;
-        outcome = lock_acquire(shard->locks, &request);
-    }
+    if (outcome == LOCK_REFUSED) outcome = lock_await_ending(run, &request);
     if (outcome != LOCK_QUEUED) return outcome;
     run->txn->awaited = (struct awaited_lock){lock->name, lock->mode, run->txn->request_count,
-                                              txn_lock_ending_us(shard, &request) != 0};
+                                              blocker_stage_of(shard, &request)};
     run->txn->awaited_key = (struct awaited_key){0};
     return LOCK_QUEUED;
 }
 
 enum lock_outcome txn_probe_lock(const struct shard *shard, uint32_t owner,
                                  const struct txn_lock *lock) {
-    const struct lock_request request = {
-        .name = lock->name, .owner = owner, .mode = lock->mode, .deadline_us = LOCK_ENDING_US};
+    const struct lock_request request = {.name = lock->name, .owner = owner, .mode = lock->mode};
     if (lock_is_available(shard->locks, &request)) return LOCK_GRANTED;
-    return txn_lock_ending_us(shard, &request) != 0 ? LOCK_QUEUED : LOCK_REFUSED;
+    return blocker_stage_of(shard, &request) == BLOCKER_OPEN ? LOCK_REFUSED : LOCK_QUEUED;
 }
 
 /* Answers an UNLOCK that has a request id. Such a message releases nothing. With it, the SQL daemon

@@ -65,6 +65,12 @@ struct txn_statement {
     uint32_t statement_number;
     uint32_t first_request;
 };
+/* How far the least advanced of the transactions that block a lock request has come. */
+enum blocker_stage {
+    BLOCKER_OPEN,       /* Its client may hold the lock for any time. */
+    BLOCKER_COMMITTING, /* Its outcome is unknown here, but its client may have OK already (X3). */
+    BLOCKER_DECIDED,    /* It has ended, and only this shard's cleanup still holds the lock. */
+};
 /* The lock that a request of the transaction has last waited for (participant_key.c). */
 struct awaited_lock {
     struct lock_name name;
@@ -72,7 +78,7 @@ struct awaited_lock {
     /* The number of the request that waited. It is 0 once the request may no longer release the
      * lock early. */
     uint32_t request_number;
-    bool is_for_ending; /* whether all holders were already committing or aborting */
+    enum blocker_stage blocker_stage; /* The stage when the wait began. */
 };
 /* The key for which a request waits. Only the reports to administrators read it. */
 struct awaited_key {

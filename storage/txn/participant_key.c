@@ -44,9 +44,9 @@ static void give_back_awaited(struct run *run, const struct txn_lock *lock) {
  * the holder's client may already have had its answer. */
 static void forget_wait_for_ending(struct run *run, struct lock_name name) {
     struct awaited_lock *awaited = &run->txn->awaited;
-    if (!has_waited_for(run, name) || !awaited->is_for_ending) return;
+    if (!has_waited_for(run, name) || awaited->blocker_stage == BLOCKER_OPEN) return;
     lock_forget_wait(run->shard->locks, name, run->txn->slot);
-    awaited->is_for_ending = false;
+    awaited->blocker_stage = BLOCKER_OPEN;
 }
 
 void txn_choose_search_lock(struct run *run, const struct shard_table *table,

@@ -498,9 +498,9 @@ static void participant_expire_locks(struct shard *shard, struct effects *out) {
         store_want_turn_end(shard->store);
         struct request *request = txn->suspended;
         if (request == NULL || request->wait != REQUEST_LOCK) continue;
-        /* A NOWAIT or SKIP LOCKED request waited only because the lock's holder was committing. It
-         * runs once more without waiting, and then fails or skips the row. */
-        if (request_is_nowait(request->message)) {
+        /* A NOWAIT or SKIP LOCKED request has waited briefly for a commit. It runs once more, and
+         * fails or skips the row unless that commit is decided by now. */
+        if (request_is_nowait(request->message) && txn->awaited.blocker_stage != BLOCKER_DECIDED) {
             request->is_last_try = true;
             request_make_ready(&participants->requests, request);
             continue;

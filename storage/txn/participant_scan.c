@@ -781,7 +781,7 @@ static bool scan_take_awaited(const struct position_scan *scan, struct lock_name
 static enum scan_stop scan_resume_positions(struct position_scan *scan, struct lock_name awaited) {
     struct lock_table *locks = scan->run->shard->locks;
     const uint32_t owner = scan->run->txn->slot;
-    const bool is_for_ending = scan->run->txn->awaited.is_for_ending;
+    const bool is_for_ending = scan->run->txn->awaited.blocker_stage != BLOCKER_OPEN;
     if (is_for_ending) lock_forget_wait(locks, awaited, owner);
     enum scan_stop stop = scan_positions(scan);
     if (stop == SCAN_STOP_LOAD) /* The next attempt decides, so the lock is not lost meanwhile. */

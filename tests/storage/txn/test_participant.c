@@ -559,9 +559,8 @@ Test(participant, a_plain_read_that_waits_neither_delays_nor_sees_later_writes) 
     world_close(world);
 }
 
-/* The client of an aborted transaction considers it ended. So while its undo is still running, its
- * locks must not make a NOWAIT request fail. */
-Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_long_it_takes) {
+/* Returns the status of a NOWAIT insert while the undo of the row's writer stalls for some time. */
+static enum status insert_during_undo(uint64_t stall_us) {
     struct shard_world *world = world_with_large_transaction();
     struct message *abort = world_request(world, MESSAGE_ABORT, 1);
     abort->abort = (struct abort){WORLD_INCARNATION, 5};
@@ -569,14 +568,26 @@ Test(participant, nowait_waits_for_the_undo_of_an_aborted_transaction_however_lo
         .shard = 1, .txn = 6, .request = 1, .statement = 1, .kind = WRITE_INSERT, .id = 1};
     struct message *nowait = world_write_message(world, &write);
     nowait->write.wait_policy = WAIT_NOWAIT;
+    nowait->write.lock_wait_ms = 1000;
     world_send(world, abort);
     world_send(world, nowait);
     world_run_messages(world, 2);
     cr_assert_eq(lock_wait_count(world_shard(world, 0, 1)->locks), 1);
-    world->now_us += 900000; /* longer than NOWAIT waits for a commit */
+    world->now_us += stall_us;
     world_run(world);
-    cr_assert_eq(world_answer(world, nowait)->written.status, STATUS_OK);
+    const enum status status = (enum status)world_answer(world, nowait)->written.status;
     world_close(world);
+    return status;
+}
+
+/* The client of an aborted transaction considers it ended. So while its undo is still running, its
+ * locks must not make a NOWAIT request fail. */
+Test(participant, nowait_waits_longer_for_an_undo_than_for_a_commit) {
+    cr_assert_eq(insert_during_undo(900000), STATUS_OK);
+}
+
+Test(participant, nowait_times_out_if_an_undo_outlasts_the_lock_wait_timeout) {
+    cr_assert_eq(insert_during_undo(1100000), STATUS_LOCK_TIMEOUT);
 }
 
 Test(participant, further_undos_extend_a_running_one_and_end_a_killed_statement) {
