@@ -133,6 +133,7 @@ struct history {
     uint64_t term_sum;     /* Of all shards in the newest configuration. Each failover raises it. */
     uint64_t closed_links; /* How often a SQL daemon has lost its link to a storage node. */
     bool expects_power_failures, expects_bucket_moves;
+    bool drains_branches;    /* The XA clients decide their branches, and begin no new ones. */
     uint64_t power_failures; /* The failures that may have lost acknowledged commits (D5). */
     enum found only;  /* If this is not FOUND_NOTHING, all other kinds of violation are ignored. */
     enum found found; /* The kind of the first violation, or FOUND_NOTHING. */

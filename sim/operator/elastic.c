@@ -14,6 +14,9 @@
  * limits, the copy for a new member of a group may not catch up with them. But a move also waits
  * for prepared XA branches, which only a working client decides. */
 #define TURN_US 8000000
+/* No branch begins for this long before a rest. Overlapping branches could otherwise keep a bucket
+ * locked throughout both kinds of turn (E5). */
+#define BRANCH_DRAIN_US 2000000
 /* A leaving node is removed only after it has been down for some seconds. */
 #define RESTART_US 5000000
 /* The time for a change of size is this much, and a little more for each storage node. */
@@ -241,20 +244,24 @@ bool elastic_step(struct elastic *elastic) {
 
 static void size_await(struct elastic *elastic) {
     const uint64_t began_us = sim_now(elastic->sim), end_us = began_us + resize_us_max(elastic);
+    struct history *history = sim_cluster_history(elastic->sim_cluster);
     const char *flaw;
     do {
         commands_repeat(elastic);
         sql_nodes_restart(elastic);
         outage_wait(elastic->sim_cluster, POLL_US);
-        if ((sim_now(elastic->sim) - began_us) / TURN_US % 2 == 1)
+        const uint64_t cycle_us = (sim_now(elastic->sim) - began_us) % (2 * TURN_US);
+        history->drains_branches = cycle_us >= TURN_US - BRANCH_DRAIN_US;
+        if (cycle_us >= TURN_US)
             sim_cluster_quiet(elastic->sim_cluster);
         else
             for (uint32_t i = 0; i < options_of(elastic)->sql_node_count; i++)
                 sim_cluster_work(elastic->sim_cluster, i);
     } while ((flaw = size_flaw(elastic)) != NULL && sim_now(elastic->sim) < end_us);
+    history->drains_branches = false;
     if (flaw != NULL)
-        history_violation(sim_cluster_history(elastic->sim_cluster), FOUND_MEMBERS,
-                          "at size number %lu, %s", (unsigned long)elastic->counts.sizes, flaw);
+        history_violation(history, FOUND_MEMBERS, "at size number %lu, %s",
+                          (unsigned long)elastic->counts.sizes, flaw);
 }
 
 void elastic_finish(struct elastic *elastic) {

@@ -154,7 +154,7 @@ static uint64_t draw_linger_us(struct xa_client *client) {
 static void prepare_branch(struct xa_client *client) {
     struct xa_history *history = client->history;
     struct random *random = &client->sql_client.random;
-    if (history->branch_count == XA_BRANCHES_MAX) return;
+    if (history->branch_count == XA_BRANCHES_MAX || history_of(client)->drains_branches) return;
     uint32_t number = history->branch_count++;
     struct xa_branch *branch = &history->branches[number];
     uint32_t row = branch->first_row = 2 * (uint32_t)random_below(random, PURSE_ROWS / 2);
