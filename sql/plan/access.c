@@ -75,6 +75,7 @@ static void path_estimate(struct access_path *path, const struct access_input *i
     if (!path->is_sampled && is_prefix && rows > ASSUMED_TABLE_ROWS)
         path->rows = path->weight = MAX(path->rows, rows_of_prefix(path, input));
     if (!path->is_sampled) return;
+    path->histogram_rows = rows * selectivity;
     /* The sample of keys is too coarse to count the rows of a single value unless that value is
      * very frequent. So for equalities it may only raise the estimate. */
     bool is_plain_range = path->part_count == 1 && !path->parts[0].is_points;

@@ -110,6 +110,9 @@ struct access_path {
     uint64_t covered;
     uint32_t used_columns; /* number of leading parts that are compared for equality */
     double rows;           /* estimated rows that one execution of the path reads */
+    /* The rows that the histogram shows in the path's ranges, or 0 if it is not `is_sampled`. For a
+     * rare value this is far below `rows`, which is at least the average of all values. */
+    double histogram_rows;
     /* What reading from disk adds to the cost of each row, and of each key or range. Both are 0 if
      * the table is in memory. */
     double cold_row_cost, cold_key_cost;

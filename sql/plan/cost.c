@@ -64,18 +64,46 @@ static int slices_order(const void *a, const void *b) {
     return slice_compare(*left, *right);
 }
 
+/* Stores the column's values in the sampled rows, in sorted order, and returns their number. */
+static uint32_t sample_values(const struct table *table, const struct table_statistics *statistics,
+                              uint32_t column, struct slice values_out[SAMPLE_ROWS_ALL]) {
+    struct slice sample[SAMPLE_ROWS_ALL];
+    uint32_t row_count = statistics_rows(statistics, table, sample), count = 0;
+    for (uint32_t i = 0; i < row_count; i++)
+        if (row_stored_bytes(table->layout, sample[i], column, &values_out[count])) count++;
+    qsort(values_out, count, sizeof *values_out, slices_order);
+    return count;
+}
+
+/* Returns the fraction of the rows that have the column's most common value, or 0 if unknown. */
+static double most_common_fraction(const struct table *table,
+                                   const struct table_statistics *statistics, uint32_t column) {
+    struct slice values[SAMPLE_ROWS_ALL];
+    const uint32_t count = sample_values(table, statistics, column, values);
+    if (count < SAMPLE_ROWS_FEW) return 0;
+    uint32_t longest_run = 0;
+    for (uint32_t i = 0; i < count; i++)
+        longest_run += slice_equal(values[i], values[i - longest_run]);
+    return (double)longest_run / count;
+}
+
+void cost_discount_skew(struct access_path *path, const struct table_statistics *statistics) {
+    if (path->cold_row_cost == 0 || path->kind != ACCESS_RANGE || path->is_sampled) return;
+    const struct index_definition *index = &path->table->definition->indexes[path->index];
+    if (path->used_columns == 0 || index_has_key_list(index)) return;
+    const uint32_t column = index->parts[path->used_columns - 1].column;
+    path->cold_row_cost *= 1 - most_common_fraction(path->table, statistics, column);
+}
+
 /* Estimates a column's distinct values from the number of values in the sample and the number that
  * occur in it only once. This is the estimator Duj1 of Haas and Stokes, "Estimating the Number of
  * Classes in a Finite Population", JASA 1998. */
 static double distinct_in_sample(const struct table *table,
                                  const struct table_statistics *statistics, uint32_t column,
                                  double rows) {
-    struct slice sample[SAMPLE_ROWS_ALL], values[SAMPLE_ROWS_ALL];
-    uint32_t row_count = statistics_rows(statistics, table, sample), count = 0, distinct = 0;
-    for (uint32_t i = 0; i < row_count; i++)
-        if (row_stored_bytes(table->layout, sample[i], column, &values[count])) count++;
+    struct slice values[SAMPLE_ROWS_ALL];
+    uint32_t count = sample_values(table, statistics, column, values), distinct = 0;
     if (count < SAMPLE_ROWS_FEW) return MAX(1.0, rows / 10);
-    qsort(values, count, sizeof *values, slices_order);
     /* Leave NULLs out, because the estimator assumes that all values are equally frequent, and NULL
      * rarely is. */
     uint32_t once = 0, first = 0;

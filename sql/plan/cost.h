@@ -42,6 +42,9 @@ double cost_cold_share(const struct table_statistics *statistics);
 bool cost_index_suffices(const struct bound_table *table, uint32_t index);
 /* Sets the path's cold_row_cost and cold_key_cost. */
 void cost_set_cold(struct access_path *path, const struct access_input *input);
+/* Lowers cold_row_cost for a join's lookups in a skewed column. One very common value, such as
+ * NULL, raises the average rows per key although most keys have few. */
+void cost_discount_skew(struct access_path *path, const struct table_statistics *statistics);
 /* Returns the cost of reading `rows` rows through the path. */
 static inline double cost_read(const struct access_path *path, double rows) {
     return path->cold_key_cost + rows * (1 + path->cold_row_cost);

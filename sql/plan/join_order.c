@@ -342,8 +342,9 @@ static struct found_lookup lookup_try(struct search *search, uint32_t relation,
     slots_add(planner, have, outer);
     slots_add(planner, have, search->known);
     struct scan_goal want;
-    const struct access_path *path =
+    struct access_path *path =
         join_access_path(planner, conditions_of(search, relation), table, have, &want);
+    cost_discount_skew(path, plan_statistics(planner, table->base));
     found.is_possible = path->kind != ACCESS_FULL && slots_intersect(planner, path->slots, outer);
     found.is_constant = path->kind != ACCESS_FULL && !found.is_possible;
     found.is_index_merge = !found.is_possible && join_has_index_merge(planner, &want, outer);

@@ -32,8 +32,8 @@ struct access_input plan_access_input(struct planner *planner, const struct scan
                                  .statistics = plan_statistics(planner, want->table->base)};
 }
 
-/* Cold rows make a table scan cheaper than a long range of a secondary index. That choice is not
- * risked if the length of the range is a guess, or if a LIMIT may end it early. */
+/* Cold rows make a table scan cheaper than a long range of a secondary index. That choice is
+ * risked only if the histogram shows that the range is long, and no LIMIT may end it early. */
 static struct access_path *path_choose(const struct planner *planner,
                                        const struct access_input *input) {
     struct access_path *best = access_best(input);
@@ -45,7 +45,8 @@ static struct access_path *path_choose(const struct planner *planner,
     resident.weighed = NULL;
     struct access_path *usual = access_best(&resident);
     cost_set_cold(usual, input);
-    return usual->is_sampled && !planner->has_limit ? best : usual;
+    const bool is_long = cost_read(usual, usual->histogram_rows) > cost_read(best, best->rows);
+    return is_long && !planner->has_limit ? best : usual;
 }
 
 struct access_path *plan_path_best(struct planner *planner, const struct scan_goal *want) {

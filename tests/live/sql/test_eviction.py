@@ -8,7 +8,7 @@ import os
 import pytest
 
 import differential
-from live import EMBEDDED, Cluster
+from live import EMBEDDED, Cluster, wait_until
 from sqltests import SUITE, Runner
 
 FILES = ("changes/upserts", "queries/select", "queries/full_text", "tables/foreign_keys", "tables/multi_valued_keys")
@@ -43,3 +43,17 @@ def test_cold_rows_give_the_same_answers(cluster, runner, name):
 def test_indexes_of_cold_rows_agree_with_their_tables(cluster):
     options = argparse.Namespace(seed=1, case=None)
     assert differential.run_generator(differential.indexes.Indexes.name, options, cluster, 1) == 0
+
+
+def test_only_a_long_range_of_cold_rows_is_read_by_a_table_scan(cluster):
+    rows = ", ".join(f"({row}, {min(row, 10)}, {row % 10}, 'text')" for row in range(3000))
+    cluster.mysql("CREATE DATABASE plans; USE plans; CREATE TABLE wanted (state INT); INSERT INTO wanted VALUES (1), (2);"
+                  "CREATE TABLE jobs (id INT PRIMARY KEY, state INT, kind INT, body TEXT, KEY by_state (state), KEY by_kind (kind));"
+                  f"INSERT INTO jobs VALUES {rows}")
+
+    def plan(rest):
+        return cluster.mysql(f"USE plans; ANALYZE TABLE jobs, wanted; EXPLAIN FORMAT=TREE SELECT body FROM jobs {rest}")
+
+    wait_until(lambda: "by_kind" not in plan("WHERE kind < 3"))
+    assert "by_state" in plan("WHERE state = 5")
+    assert "by_state" in plan("JOIN wanted USING (state)")
