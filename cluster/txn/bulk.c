@@ -7,6 +7,8 @@
  *   (CLUSTER-BULK-1) All requests follow the bucket map with which the load has begun (BULK-2).
  *   (CLUSTER-BULK-2) No stream ends before every row is applied. A bucket move therefore copies
  *       either all rows of a fragment or none.
+ *   (CLUSTER-BULK-3) A load is background work. It sends no new request while a storage daemon
+ *       keeps its time for clients (base/pacer.h).
  */
 #include "cluster/bulk.h"
 
@@ -88,6 +90,16 @@ static void window_repeat(struct bulk_load *load) {
     }
 }
 
+/* Each reply to a request of the window wakes the fiber, but must not shorten the pause. */
+static enum status window_pause(const struct bulk_load *load, enum wait_reason reason,
+                                uint64_t until_us) {
+    struct waiter *waiter = load->txn->waiter;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && waiter->now_us < until_us)
+        status = cluster_wait_change(load->txn->cluster, waiter, reason, until_us);
+    return status;
+}
+
 /* Waits until the oldest request has succeeded, and frees it. All earlier ones of its stream have
  * succeeded, so WRONG_ORDER for a repetition means that a power failure has lost them (D5). */
 static enum status window_advance(struct bulk_load *load) {
@@ -107,9 +119,9 @@ static enum status window_advance(struct bulk_load *load) {
         if (waiter->now_us > served_us + OUTAGE_US_MAX) return STATUS_UNAVAILABLE;
         if (route_bypasses(&cluster->route, load->table, entry->stream->shard))
             return STATUS_UNSUPPORTED;
-        status = cluster_wait_change(cluster, waiter, WAIT_OTHER_COMMIT,
-                                     waiter->now_us +
-                                         backoff_at(repeat_count, REPEAT_US_MIN, REPEAT_US_MAX));
+        status =
+            window_pause(load, WAIT_OTHER_COMMIT,
+                         waiter->now_us + backoff_at(repeat_count, REPEAT_US_MIN, REPEAT_US_MAX));
         if (status != STATUS_OK) return status;
         window_repeat(load);
     }
@@ -129,6 +141,10 @@ static enum status window_add(struct bulk_load *load, struct stream *stream, str
         const enum status status = window_advance(load);
         if (status != STATUS_OK) return status;
     }
+    /* CLUSTER-BULK-3 */
+    const enum status status =
+        window_pause(load, WAIT_THROTTLE, load->txn->cluster->background_resume_us);
+    if (status != STATUS_OK) return status;
     struct chunk_source *source = load->txn->cluster->options.source;
     struct window_entry *entry = source->take(source, sizeof *entry + ops.size);
     *entry = (struct window_entry){.stream = stream, .number = ++stream->number, .bytes = ops.size};

@@ -2,6 +2,7 @@
 # run against the real state machines of the storage nodes and of the controller (fixture.c).
 cluster_tests = [
     'txn/absent',
+    'txn/bulk',
     'txn/change',
     'txn/durable',
     'cluster',
