@@ -93,6 +93,7 @@ tool_sources = files(
     'import/import.c',
     'import/infile.c',
     'import/load.c',
+    'import/load_bulk.c',
     'import/load_step.c',
     'import/progress.c',
     'import/shown.c',

@@ -70,7 +70,8 @@ static void on_error(struct result_sink *sink, uint16_t number, const char *sqls
                      struct slice message) {
     struct sql_client_answer *answer = &copy_of(sink)->answer;
     const bool is_bulk =
-        slice_has_prefix(answer->text, SLICE_LITERAL("CALL mysql.tessera_restore_table"));
+        slice_has_prefix(answer->text, SLICE_LITERAL("CALL mysql.tessera_restore_table")) ||
+        slice_has_prefix(answer->text, SLICE_LITERAL("CALL mysql.tessera_import"));
     answer->judged_error =
         is_bulk && number == ER_NOT_SUPPORTED_YET ? ER_NOT_SUPPORTED_YET : ER_RECORD_FILE_FULL;
     sql_answer_new(answer->sql_client).sink.error(sink, number, sqlstate, message);
@@ -196,6 +197,22 @@ static void copy_check(const struct copy *copy) {
     }
 }
 
+/* Imports three rows into a table without a key, where a repetition would show (LOAD-BULK-1). */
+static void import_check(struct copy *copy) {
+    struct sql_client_answer answer = sql_answer_new(copy->answer.sql_client);
+    if (!sql_run(&answer, "CREATE TABLE IF NOT EXISTS kept.copy_%u (i INT, KEY (i))", copy->number))
+        return;
+    copy->unsent = SLICE_LITERAL("\7\0\0\0(1),(1)\3\0\0\0(2)\0\0\0\0");
+    const bool is_loaded =
+        sql_run(&copy->answer, "CALL mysql.tessera_import_values('INSERT kept.copy_%u VALUES')",
+                copy->number);
+    if (sql_client_reconnect(answer.sql_client) &&
+        sql_run(&answer, "SELECT COUNT(*) FROM kept.copy_%u WHERE i > 0", copy->number) &&
+        answer.numbers[0] != 3 && (is_loaded || answer.numbers[0] != 0))
+        copy_report(copy, "has other rows than were imported");
+    (void)sql_run(&answer, "DROP TABLE IF EXISTS kept.copy_%u", copy->number);
+}
+
 /* The table has equal rows, and values that the restore's time zone would not give. */
 static bool visits_make(struct sql_client_answer *answer) {
     return sql_run(answer, "CREATE TABLE IF NOT EXISTS kept.visits (at TIMESTAMP NULL, "
@@ -216,6 +233,10 @@ void restore_client_turn(struct backup_client *client) {
     copy.answer.sink.infile_open = on_infile_open;
     copy.answer.sink.infile_read = on_infile_read;
     copy.answer.sink.error = on_error;
+    if (copy.number % 4 == 3) {
+        import_check(&copy);
+        return;
+    }
     if ((copy.number % 3 == 0 && !visits_make(&copy.answer)) || !copy_take(&copy)) return;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && sql_client_reconnect(sql_client); i++) {
         if (copy_restore(&copy)) {

@@ -15,11 +15,13 @@
 #include "base/yielding_copy.h"
 #include "binlog/format/journal.h"
 #include "binlog/format/rows.h"
+#include "cluster/bulk.h"
 #include "cluster/cluster.h"
 #include "cluster/monitor/tables.h"
 #include "cluster/topology.h"
 #include "row/text/collation.h"
 #include "sql/dml/copy.h"
+#include "sql/dml/fill.h"
 #include "sql/dml/foreign_key.h"
 
 #define BATCH_ROWS_MAX  1000
@@ -252,6 +254,12 @@ static void batch_count(const struct dml_batch *batch, const struct write_spec *
 
 static enum status batch_write(struct dml_batch *batch, struct write_spec *spec,
                                struct arena *arena) {
+    struct dml_fill *fill = batch->execution->context->fill;
+    if (fill != NULL && fill->bulk != NULL) {
+        if (fill->bulk_status == STATUS_OK)
+            fill->bulk_status = bulk_load_add(fill->bulk, spec->writes, spec->count, arena);
+        return STATUS_OK;
+    }
     const enum status prepared = dml_logging_prepare(logging_of(batch), spec);
     if (prepared != STATUS_OK) return prepared;
     if (batch->table->definition->shadow != NULL && batch->mirror == NULL)

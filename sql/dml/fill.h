@@ -10,12 +10,15 @@
  *       a key that the session's own transaction has locked.
  *   (DML-FILL-3) A consumer of the binlog sees each piece. The first is therefore as large as is
  *       safe, so that most statements have no other. Later ones are small, to spare the cache.
+ *
+ * A restore or an import fills its hidden table without any transaction, by a bulk load (L12).
  */
 #ifndef SQL_DML_FILL_H
 #define SQL_DML_FILL_H
 
 #include "sql/exec/exec.h"
 
+struct bulk_load;
 struct dml_batch;
 struct execution;
 struct session;
@@ -24,12 +27,19 @@ struct dml_fill {
     /* Returns the limit of the first piece. It asks other daemons, so it is called on demand. */
     uint64_t (*measure)(struct session *session);
     struct session *session;
-    uint64_t bytes_max; /* The limit of the open piece, or 0 before that call. */
-    struct txn *txn;    /* The open piece, or NULL before the first. */
-    uint64_t bytes;     /* The memory that it takes in the shards, by a high estimate. */
-    uint64_t floor;     /* The session's floor after the committed pieces (T4). */
-    bool has_committed; /* DML-FILL-1 */
+    uint64_t bytes_max;      /* The limit of the open piece, or 0 before that call. */
+    struct txn *txn;         /* The open piece, or NULL before the first. */
+    uint64_t bytes;          /* The memory that it takes in the shards, by a high estimate. */
+    uint64_t floor;          /* The session's floor after the committed pieces (T4). */
+    bool has_committed;      /* DML-FILL-1 */
+    struct bulk_load *bulk;  /* If it is not NULL, it gets all rows, and there are no pieces. */
+    enum status bulk_status; /* The first failure of `bulk`, which its owner reports. */
 };
+
+/* A bulk load cannot take rows back, so its statements are never repeated (DML-FILL-1). */
+static inline struct dml_fill dml_fill_of_bulk(struct bulk_load *bulk) {
+    return (struct dml_fill){.bulk = bulk, .has_committed = true};
+}
 
 /* Returns the transaction in which to write this batch. */
 struct txn *dml_fill_add(const struct exec_context *context, const struct dml_batch *batch);

@@ -307,7 +307,7 @@ static enum status flush(struct insertion *insertion, enum write_extent extent) 
 /* Writes a batch that is not the whole statement. CREATE TABLE .. SELECT may also commit it. */
 static enum status flush_part(struct insertion *insertion) {
     struct exec_context *context = insertion->execution->context;
-    if (context->fill == NULL) return flush(insertion, WRITE_PART);
+    if (context->fill == NULL || context->fill->bulk != NULL) return flush(insertion, WRITE_PART);
     struct txn *reader = context->txn;
     context->txn = dml_fill_add(context, &insertion->batch);
     const enum status status = flush(insertion, WRITE_PART);

@@ -10,7 +10,6 @@
 #include "sql/dml/stored_rows.h"
 
 #include "base/planted.h"
-#include "cluster/bulk.h"
 #include "row/json/json.h"
 #include "row/text/collation.h"
 #include "sql/dml/private.h"
@@ -58,17 +57,6 @@ static enum status row_add(struct dml_batch *batch, struct slice row, struct val
     return status;
 }
 
-static enum status batch_flush(struct dml_batch *batch, const struct stored_rows *stored) {
-    if (stored->bulk == NULL) return dml_batch_flush(batch, WRITE_PART);
-    if (*stored->bulk_status == STATUS_OK)
-        *stored->bulk_status =
-            bulk_load_add(stored->bulk, batch->writes, batch->count, batch->arena);
-    batch->count = 0;
-    batch->bytes = 0;
-    dml_batch_free_rows(batch);
-    return STATUS_OK;
-}
-
 static enum status run(struct execution *execution, const struct stored_rows *stored) {
     const struct table *table = execution->context->plan->bound->insert->table->base;
     struct value *values = arena_array(execution->arena, struct value, table->layout->column_count);
@@ -84,9 +72,10 @@ static enum status run(struct execution *execution, const struct stored_rows *st
                                           (unsigned long long)stored->earlier_count + i + 1);
         if (status != STATUS_OK) return exec_report_failure(execution, status);
         exec_free_temporaries(execution);
-        status = dml_batch_is_full(&batch) ? batch_flush(&batch, stored) : exec_yield(execution);
+        status =
+            dml_batch_is_full(&batch) ? dml_batch_flush(&batch, WRITE_PART) : exec_yield(execution);
     }
-    return status == STATUS_OK ? batch_flush(&batch, stored) : status;
+    return status == STATUS_OK ? dml_batch_flush(&batch, WRITE_PART) : status;
 }
 
 enum status dml_insert_stored(struct exec_context *context, const struct stored_rows *stored) {

@@ -161,6 +161,31 @@ static enum status run_checksum(struct session *session, const struct argument *
     return status == STATUS_OK ? backup_send_checksum(session, table) : status;
 }
 
+/* A bulk load rebuilds its table, so it needs the privileges of ALTER TABLE. */
+static enum status imported_find(struct session *session, const struct argument *arguments,
+                                 const struct table **table_out) {
+    const enum status status = table_find(
+        session, arguments, PRIVILEGE(ALTER) | PRIVILEGE(CREATE) | PRIVILEGE(INSERT), table_out);
+    return status == STATUS_OK ? database_check_writable(session, arguments[0].bytes) : status;
+}
+
+static enum status run_values(struct session *session, const struct argument *arguments) {
+    const struct table *table = NULL;
+    struct ast_name name;
+    enum status status = import_name_table(session, arguments[0].bytes, &name);
+    if (status != STATUS_OK) return status;
+    const struct argument names[] = {{.bytes = name.schema}, {.bytes = name.object}};
+    status = imported_find(session, names, &table);
+    return status == STATUS_OK ? import_values(session, table, arguments[0].bytes) : status;
+}
+
+static enum status run_events(struct session *session, const struct argument *arguments) {
+    const struct table *table = NULL;
+    enum status status = needs_for_binlog(session, session->frame->statement);
+    if (status == STATUS_OK) status = imported_find(session, arguments, &table);
+    return status == STATUS_OK ? import_events(session, table) : status;
+}
+
 /* Copies the printable ASCII characters that fit, and a question mark for each other byte. */
 static void text_keep(char *kept, size_t capacity, struct slice text) {
     const size_t size = MIN(text.size, capacity - 1);
@@ -208,6 +233,8 @@ static const struct procedure {
     {"tessera_restore_rows", "bb", false, run_restore},
     {"tessera_restore_table", "bbnn", false, run_table},
     {"tessera_restore_checksum", "bb", false, run_checksum},
+    {"tessera_import_values", "b", false, run_values},
+    {"tessera_import_events", "bb", false, run_events},
     {"tessera_report_progress", "bbbbnnnn", false, run_report},
 };
 

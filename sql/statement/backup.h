@@ -1,4 +1,4 @@
-/* backup.h: the built-in procedures on which `tessera backup` and `tessera restore` rest (B1, B2).
+/* backup.h: the built-in procedures of `tessera backup`, `restore` and `import` (B1, B2).
  *
  *     mysql.tessera_backup_begin(lease_s)                     takes a snapshot, lists definitions
  *     mysql.tessera_backup_renew(cluster, snapshot, lease_s)  keeps it on this SQL daemon too
@@ -8,10 +8,13 @@
  *     mysql.tessera_restore_rows(database, table)             inserts rows that the client sends
  *     mysql.tessera_restore_table(database, table, row_count, checksum)  loads all rows in bulk
  *     mysql.tessera_restore_checksum(database, table)
+ *     mysql.tessera_import_values(head)             loads the rows of an INSERT in bulk
+ *     mysql.tessera_import_events(database, table)  loads row events in bulk
  *     mysql.tessera_report_progress(kind, target, step, unit, done, total, gained, elapsed_us)
  *
  * The first four need BACKUP_ADMIN and SELECT on everything. The next four need the privileges of
  * CREATE, INSERT and SELECT for their object, and those that write also need INSERT on `mysql`. The
+ * two of an import need ALTER, CREATE and INSERT, and events also the privilege of BINLOG. The
  * last one makes the connection a row of tessera.operations, and needs BACKUP_ADMIN, SUPER or
  * INSERT on `mysql`.
  * docs/internals/formats.md describes the results.
@@ -53,27 +56,27 @@ MUST_USE enum status backup_send_checksum(struct session *session, const struct 
 
 /* ---- restore_rows.c ---- */
 
-struct bulk_load;
 struct restore_sums {
     uint64_t row_count, checksum;
 };
 
 MUST_USE enum status restore_rows(struct session *session, const struct table *table);
-/* Passes the rows that the client sends to a bulk load of the table. */
-MUST_USE enum status restore_rows_in_bulk(struct session *session, const struct table *hidden,
-                                          struct bulk_load *bulk, struct restore_sums *sums_out);
+/* Fills an empty table with all its rows, by a bulk load. */
+MUST_USE enum status restore_table(struct session *session, const struct table *table,
+                                   const struct restore_sums *expected);
 /* Asks the client for a file that has one item, and reads it into the frame's arena. */
 MUST_USE enum status restore_receive(struct session *session, struct slice *bytes_out);
 /* Returns whether an unfinished restore has created the table. */
 bool restore_owns(const struct schema *schema, const struct table_definition *table);
-/* Reports an error unless that is so. */
-MUST_USE enum status restore_check_owner(struct session *session, const struct table *table);
 
-/* ---- restore_table.c ---- */
+/* ---- import_rows.c ---- */
 
-MUST_USE enum status restore_table(struct session *session, const struct table *table,
-                                   const struct restore_sums *expected);
-/* Reports a status of cluster/bulk.h, unless it is OK. */
-MUST_USE enum status restore_report_bulk(struct session *session, enum status status);
+/* `head` is "INSERT .. VALUES" in the client's character set. This returns its table's name. */
+MUST_USE enum status import_name_table(struct session *session, struct slice head,
+                                       struct ast_name *name_out);
+/* These fill an empty table with the rows that the client sends, by a bulk load. */
+MUST_USE enum status import_values(struct session *session, const struct table *table,
+                                   struct slice head);
+MUST_USE enum status import_events(struct session *session, const struct table *table);
 
 #endif

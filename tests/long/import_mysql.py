@@ -107,6 +107,21 @@ class Move:
         output_of(sysbench(self.port, self.rows, "prepare"))
         run(self.mysql, "ANALYZE TABLE " + ", ".join(f"sbtest.sbtest{i + 1}" for i in range(TABLES)))
 
+    def loads_in_bulk(self):
+        """The main cluster has a binlog, so it refuses bulk loads."""
+        def running_load():
+            return run(move.tessera, "SELECT id FROM information_schema.processlist WHERE info LIKE 'CALL%import_events%sbtest%'")
+
+        with Cluster() as cluster:
+            move = Move(cluster, self.port, self.rows)
+            with subprocess.Popen([*move.command, "--chunk-rows=1"], env=self.environment, stdout=subprocess.DEVNULL) as first:
+                has_begun = wait_until(running_load, 120)
+                first.kill()
+            expect(has_begun, "no bulk load begins")
+            text = move.tool("--chunk-rows=1000")
+            expect("Resuming" in text and "bulk loading" in text and "in transactions" not in text, text)
+            move.expect_equal(move.mysql, move.tessera)
+
     def lists_obstacles(self):
         run(self.mysql, "CREATE TABLE shop.old (n INT) ENGINE BLACKHOLE")
         run(self.mysql, "CREATE VIEW shop.xml AS SELECT EXTRACTVALUE('<a/>', 'a') AS a")
@@ -199,7 +214,8 @@ def main():
     with launch.private_mysql("--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--character-set-server=utf8mb4") as port, \
             Cluster("--sql", "2", "--binlog") as cluster:
         move = Move(cluster, port, rows)
-        for name, *stage in (("MySQL is filled", move.fills), ("obstacles are listed first", move.lists_obstacles),
+        for name, *stage in (("MySQL is filled", move.fills), ("a killed import in bulk resumes", move.loads_in_bulk),
+                             ("obstacles are listed first", move.lists_obstacles),
                              ("a killed import resumes under load, past its obstacles", move.resumes), ("Tessera keeps up", move.keeps_up, seconds / 4),
                              ("a differing row prevents the cut-over", move.finds_a_difference),
                              ("the cut-over loses no write", move.cuts_over), ("MySQL follows Tessera", move.follows_back),

@@ -10,7 +10,11 @@
  *   (IMPORT-COPY-2) A table without a key is a single chunk, so its rows keep their order.
  *   (IMPORT-COPY-3) A table without snapshots counts as copied only if it has the same checksum
  *       before the snapshot and after its copy. The comparison finds a change that was undone.
+ *   (IMPORT-COPY-4) One thread first sends all events of a large table in one bulk load (L12). If
+ *       that fails, the table is emptied, because the outcome may be unknown, and copied in chunks.
  */
+#include <stdio.h>
+
 #include "base/codec/base64.h"
 #include "binlog/format/rows.h"
 #include "io/log.h"
@@ -36,11 +40,20 @@ struct batch {
     struct binlog_table map;
     struct binlog_rows rows;
     struct buffer events, statement;
+    struct binlog_writer writer;
+    size_t head_size; /* That of the events before Write_rows. */
     uint64_t row_count;
 };
 
-static void batch_open(struct batch *batch) {
-    struct arena *arena = &batch->thread->arena;
+static void batch_open(struct batch *batch, struct crew_thread *thread,
+                       const struct import_table *source, const struct chunk *chunk) {
+    struct arena *arena = &thread->arena;
+    *batch = (struct batch){.thread = thread,
+                            .scan = {.link = &thread->links[SIDE_THERE],
+                                     .table = source->listed,
+                                     .condition = chunk->condition,
+                                     .virtual_indexes = source->virtual_indexes},
+                            .writer = {.out = &batch->events}};
     struct table_definition table = batch->scan.table->definition;
     /* The rows have the numbers of members, so the map needs no names. */
     struct column_definition *columns =
@@ -62,6 +75,9 @@ static void batch_open(struct batch *batch) {
                              .column_count = batch->map.column_count,
                              .after_columns = slice_of(present, size)};
     batch->events = batch->statement = buffer_of(arena);
+    binlog_put_format(&batch->writer);
+    binlog_put_table_map(&batch->writer, &batch->map);
+    batch->head_size = batch->events.size;
 }
 
 /* Appends the next rows to the open event. Returns END if they are the last. */
@@ -83,6 +99,22 @@ static enum status batch_fill(struct batch *batch) {
     } while (++batch->row_count < MIN(batch->thread->crew->options.chunk_rows, BATCH_ROWS_MAX) &&
              batch->events.size < BATCH_BYTES);
     return STATUS_OK;
+}
+
+/* Replaces the rows in batch->events by the next ones. Returns END if they are the last. */
+static enum status batch_next(struct batch *batch) {
+    batch->events.size = batch->head_size;
+    const size_t start = binlog_rows_begin(&batch->writer, &batch->rows);
+    const enum status status = batch_fill(batch);
+    if (status == STATUS_OK || status == STATUS_END) binlog_event_end(&batch->writer, start);
+    return status;
+}
+
+/* Returns false. A deadlock has also ended the thread's snapshot. */
+static bool batch_fail(struct batch *batch) {
+    struct sql_link *source = &batch->scan.link->link;
+    if (source->error_number == ER_LOCK_DEADLOCK) sql_link_close(source);
+    return false;
 }
 
 static enum status batch_send_once(struct batch *batch, struct sql_link *link) {
@@ -109,15 +141,9 @@ static bool batch_send(struct batch *batch) {
 }
 
 static bool rows_copy(struct batch *batch) {
-    struct binlog_writer writer = {.out = &batch->events};
-    binlog_put_format(&writer);
-    binlog_put_table_map(&writer, &batch->map);
-    const size_t head_size = batch->events.size;
-    for (enum status status = STATUS_OK; status == STATUS_OK; batch->events.size = head_size) {
-        const size_t start = binlog_rows_begin(&writer, &batch->rows);
-        status = batch_fill(batch);
+    for (enum status status = STATUS_OK; status == STATUS_OK;) {
+        status = batch_next(batch);
         if (status != STATUS_OK && status != STATUS_END) return false;
-        binlog_event_end(&writer, start);
         if (batch->row_count > 0 && !batch_send(batch)) return false;
     }
     return true;
@@ -150,43 +176,116 @@ static bool is_unchanged(struct query_link *link, const struct import_table *tab
     return false;
 }
 
+static bool table_record(struct crew_thread *thread, const struct import_table *table) {
+    return is_unchanged(&thread->links[SIDE_THERE], table) &&
+           progress_add_table(&thread->links[SIDE_HERE], table);
+}
+
+/* TRUNCATE also resets the AUTO_INCREMENT counter, which may be above all rows. */
+bool copy_empty_table(struct query_link *link, const struct import_table *table) {
+    const char *title = table->listed->title;
+    return query_execute(link, "TRUNCATE TABLE %s", title) &&
+           (table->counter == 0 || query_execute(link, "ALTER TABLE %s AUTO_INCREMENT = %llu",
+                                                 title, (unsigned long long)table->counter));
+}
+
+static bool table_is_wanted(const struct importer *import, const struct import_table *table) {
+    return !table->is_copied && !progress_omits(import, OBJECT_TABLE, table->listed->title);
+}
+
+/* ---- whole tables in bulk (IMPORT-COPY-4) ---- */
+
+struct bulk {
+    struct batch batch;
+    enum { BULK_UNREQUESTED, BULK_SENDING, BULK_SENT, BULK_FAILED } state;
+};
+
+/* The scan begins only when the server asks for rows, so a refusal costs the source nothing. */
+static enum status bulk_read(void *context, struct slice *bytes_out) {
+    struct bulk *bulk = context;
+    struct batch *batch = &bulk->batch;
+    if (bulk->state == BULK_SENT) return STATUS_END;
+    const bool is_open = bulk->state == BULK_SENDING || typed_scan_open(&batch->scan);
+    const enum status status = is_open ? batch_next(batch) : STATUS_INVALID;
+    if ((status != STATUS_OK && status != STATUS_END) ||
+        !crew_count_rows(batch->thread, batch->row_count)) {
+        bulk->state = BULK_FAILED;
+        return STATUS_INVALID;
+    }
+    bulk->state = status == STATUS_END ? BULK_SENT : BULK_SENDING;
+    batch->statement.size = 0;
+    if (batch->row_count > 0)
+        buffer_append_sized32(&batch->statement, buffer_slice(&batch->events));
+    if (status == STATUS_END) buffer_append_sized32(&batch->statement, SLICE_EMPTY);
+    *bytes_out = buffer_slice(&batch->statement);
+    return STATUS_OK;
+}
+
+static bool bulk_copy(struct crew_thread *thread, const struct chunk *chunk, void *context) {
+    struct import_table *table = &((struct import_catalog *)context)->tables[chunk->table];
+    struct query_link *target = &thread->links[SIDE_HERE];
+    struct arena *arena = &thread->arena;
+    struct bulk bulk = {.state = BULK_UNREQUESTED};
+    batch_open(&bulk.batch, thread, table, chunk);
+    const char *call = arena_printf(arena, "CALL mysql.tessera_import_events(%s, %s)",
+                                    query_string(arena, table->listed->database),
+                                    query_string(arena, table->listed->name));
+    const enum status status =
+        sql_link_send(&target->link, slice_of_text(call), &(struct sql_source){bulk_read, &bulk});
+    if (bulk.state == BULK_FAILED) return batch_fail(&bulk.batch);
+    if (status == STATUS_OK) {
+        table->is_copied = table_record(thread, table);
+        return table->is_copied;
+    }
+    if (status != STATUS_ABORTED) return query_report(target, call);
+    printf("  note: %s is copied in transactions: %s\n", table->listed->title, target->link.error);
+    return bulk.state == BULK_UNREQUESTED || copy_empty_table(target, table);
+}
+
+static bool large_tables_copy(struct importer *import, struct crew *crew) {
+    struct import_catalog *catalog = &import->catalog;
+    for (uint32_t i = 0; i < catalog->listing.table_count; i++)
+        if (table_is_wanted(import, &catalog->tables[i]) &&
+            catalog->tables[i].listed->estimated_rows >= crew->options.chunk_rows)
+            crew_add_whole(crew, i);
+    const bool is_done = crew->chunk_count == 0 ||
+                         crew_run(crew, &(struct crew_work){bulk_copy, catalog, "bulk loading"});
+    crew->chunk_count = 0;
+    return is_done;
+}
+
+/* ---- chunks in transactions ---- */
+
 static bool chunk_copy(struct crew_thread *thread, const struct chunk *chunk, void *context) {
     struct copy *copy = context;
     const struct import_table *table = &copy->catalog->tables[chunk->table];
-    struct batch batch = {.thread = thread,
-                          .scan = {.link = &thread->links[SIDE_THERE],
-                                   .table = table->listed,
-                                   .condition = chunk->condition,
-                                   .virtual_indexes = table->virtual_indexes}};
-    batch_open(&batch);
-    if (!typed_scan_open(&batch.scan) || !rows_copy(&batch)) {
-        /* A deadlock has also ended the thread's snapshot. */
-        if (batch.scan.link->link.error_number == ER_LOCK_DEADLOCK)
-            sql_link_close(&batch.scan.link->link);
-        return false;
-    }
+    struct batch batch;
+    batch_open(&batch, thread, table, chunk);
+    if (!typed_scan_open(&batch.scan) || !rows_copy(&batch)) return batch_fail(&batch);
     parallel_lock(thread->parallel);
     const bool is_last = --copy->chunks_left[chunk->table] == 0;
     parallel_unlock(thread->parallel);
-    return !is_last || (is_unchanged(&thread->links[SIDE_THERE], table) &&
-                        progress_add_table(&thread->links[SIDE_HERE], table));
+    return !is_last || table_record(thread, table);
 }
 
 bool copy_tables(struct importer *import, struct crew *crew) {
     const struct import_catalog *catalog = &import->catalog;
     struct copy copy = {catalog,
                         arena_array(import->arena, uint32_t, catalog->listing.table_count)};
+    /* A bulk load waits for the source in the middle of its upload. */
+    if (!crew_execute(crew, SIDE_HERE, "SET foreign_key_checks = 0, net_read_timeout = 86400") ||
+        (!import->avoids_bulk && !large_tables_copy(import, crew)))
+        return false;
     for (uint32_t i = 0; i < catalog->listing.table_count; i++) {
         const struct import_table *table = &catalog->tables[i];
         const uint32_t before = crew->chunk_count;
-        if (table->is_copied || progress_omits(import, OBJECT_TABLE, table->listed->title))
-            continue;
+        if (!table_is_wanted(import, table)) continue;
         if (table->virtual_indexes != NULL) /* Each chunk would read those indexes in full. */
             crew_add_whole(crew, i);
         else if (!crew_add_ranges(crew, table->listed, i))
             return false;
         copy.chunks_left[i] = crew->chunk_count - before;
     }
-    return crew_execute(crew, SIDE_HERE, "SET foreign_key_checks = 0") &&
+    return crew->chunk_count == 0 ||
            crew_run(crew, &(struct crew_work){chunk_copy, &copy, "copying"});
 }

@@ -25,6 +25,7 @@ struct csv {
     const char *separator, *null_marker;
     int quote;
     bool has_escapes;
+    bool is_special[UINT8_MAX + 1];     /* The bytes that may end a field or begin an escape. */
     struct csv_column *known, *columns; /* Those of the table, and those of the file. */
     uint32_t known_count, column_count;
     struct buffer field, head, row;
@@ -55,6 +56,15 @@ static int byte_unescape(int byte) {
     return byte;
 }
 
+/* Takes the buffered bytes up to the next one that may have a meaning. */
+static void field_take_plain(struct csv *csv) {
+    struct infile *input = &csv->load->input;
+    const uint8_t *at = input->at;
+    while (at < input->end && !csv->is_special[*at]) at++;
+    buffer_append(&csv->field, slice_of(input->at, (size_t)(at - input->at)));
+    input->at = at;
+}
+
 static bool field_read(struct csv *csv) {
     struct infile *input = &csv->load->input;
     const bool is_quoted = infile_peek(input, 0) == csv->quote;
@@ -81,6 +91,7 @@ static bool field_read(struct csv *csv) {
             return infile_fail(input,
                                "the row is longer than 1 GiB, or a closing quote is missing");
         buffer_append_byte(&csv->field, (uint8_t)byte);
+        field_take_plain(csv);
     }
     csv->is_null = !is_quoted && begins_as_null && csv->field.size + escape_count == marker.size;
     return input->error == NULL;
@@ -139,11 +150,13 @@ static bool field_put(struct csv *csv, const struct csv_column *column) {
         else if (csv->load->options.is_latin1)
             buffer_append_text(row, "_latin1");
         buffer_append_byte(row, '\'');
+        size_t start = 0;
         for (size_t i = 0; i < field.size; i++) {
-            if (field.data[i] == '\'' || field.data[i] == '\\')
-                buffer_append_byte(row, field.data[i]);
-            buffer_append_byte(row, field.data[i]);
+            if (field.data[i] != '\'' && field.data[i] != '\\') continue;
+            buffer_append(row, slice_part(field, start, i + 1 - start));
+            start = i; /* The byte is thus doubled. */
         }
+        buffer_append(row, slice_part(field, start, field.size));
         buffer_append_byte(row, '\'');
         return field_check_rounding(csv, column);
     }
@@ -259,6 +272,8 @@ static bool format_choose(struct csv *csv) {
     csv->separator = options->format == LOAD_CSV ? "," : "\t";
     if (options->separator != NULL)
         csv->separator = strcmp(options->separator, "\\t") == 0 ? "\t" : options->separator;
+    const char special[] = {'\n', '\r', '\\', quote[0], csv->separator[0]};
+    for (size_t i = 0; i < sizeof special; i++) csv->is_special[(uint8_t)special[i]] = true;
     if (strlen(quote) <= 1 && csv->separator[0] != '\0' && csv->separator[0] != quote[0] &&
         strlen(csv->separator) <= INFILE_AHEAD_BYTES_MAX &&
         strlen(csv->null_marker) <= INFILE_AHEAD_BYTES_MAX)
@@ -272,6 +287,7 @@ bool csv_read(struct file_load *load) {
     struct csv csv = {.load = load, .field = empty, .head = empty, .row = empty};
     struct infile *input = &load->input;
     const char *title = query_full_name(load->arena, load->options.database, load->options.table);
+    load->table = slice_of_text(title);
     buffer_printf(&csv.head, "INSERT INTO %s (", title);
     if (!format_choose(&csv) || !table_read(&csv, title) || !columns_choose(&csv)) return false;
     buffer_append_text(&csv.head, ") VALUES");

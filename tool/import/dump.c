@@ -346,6 +346,7 @@ static bool write_add(struct dump *dump, enum action action, struct slice whole,
          code_contains(code, "PROCEDURE") || code_contains(code, "FUNCTION")))
         return true;
     if (load_is_skipping(load) && !skipped_check(dump, whole, text_of(dump, table))) return false;
+    load->table = text_of(dump, table);
     if (is_change) return change_add(dump);
     if (code_contains(whole, "GTID_PURGED =") && code_contains(code, ","))
         return dump_refuse(dump, whole);

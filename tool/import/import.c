@@ -45,7 +45,7 @@ struct import_options {
     struct sql_options target;
     char *source_ca_file;
     uint64_t thread_count, chunk_rows, pause_ms_max, source_tls;
-    bool only_checks, cuts_over, omits_accounts;
+    bool only_checks, cuts_over, omits_accounts, avoids_bulk;
     struct load_options file;
     bool has_server_option, has_file_option;
 };
@@ -167,15 +167,6 @@ static bool import_define(struct importer *import, const char *source,
            channel_set_position(import, position) && progress_set_stage(import, STAGE_COPYING);
 }
 
-/* TRUNCATE also resets the AUTO_INCREMENT counter, which may be above all rows. */
-static bool table_empty(struct importer *import, const struct import_table *table) {
-    const char *title = table->listed->title;
-    return query_execute(&import->target, "TRUNCATE TABLE %s", title) &&
-           (table->counter == 0 ||
-            query_execute(&import->target, "ALTER TABLE %s AUTO_INCREMENT = %llu", title,
-                          (unsigned long long)table->counter));
-}
-
 /* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
 static bool import_resume(struct importer *import, const struct import_position *position) {
     const struct import_catalog *catalog = &import->catalog;
@@ -186,7 +177,7 @@ static bool import_resume(struct importer *import, const struct import_position 
         copied_count += catalog->tables[i].is_copied;
         if (!catalog->tables[i].is_copied &&
             !progress_omits(import, OBJECT_TABLE, catalog->tables[i].listed->title) &&
-            !table_empty(import, &catalog->tables[i]))
+            !copy_empty_table(&import->target, &catalog->tables[i]))
             return false;
     }
     printf("Resuming with %u of %u tables copied\n", copied_count, catalog->listing.table_count);
@@ -340,6 +331,7 @@ static bool import_begin(struct importer *import, const struct import_options *o
                                          .chunk_rows = options->chunk_rows,
                                          .pause_ms_max = options->pause_ms_max};
     import->has_accounts = import->choice.database_count == 0 && !options->omits_accounts;
+    import->avoids_bulk = options->avoids_bulk;
     import->source_servers.ca_file = options->source_ca_file;
     import->source_servers.tls =
         options->source_ca_file != NULL ? SQL_TLS_REQUIRED : (enum sql_tls)options->source_tls;
@@ -380,6 +372,7 @@ static bool import_dispatch(struct import_options *options, const char *source) 
         return false;
     }
     options->file.thread_count = options->thread_count;
+    options->file.avoids_bulk = options->avoids_bulk;
     return is_server ? import_main(options, source)
                      : load_file(source, &options->file, &options->target);
 }
@@ -419,7 +412,7 @@ static void file_settings(struct import_options *options, struct setting *settin
 }
 
 int tool_import(int argument_count, char **arguments) {
-    enum { OWN_SETTING_COUNT = 8 };
+    enum { OWN_SETTING_COUNT = 9 };
     struct import_options options = {.thread_count = CREW_THREADS_DEFAULT,
                                      .chunk_rows = CHUNK_ROWS_DEFAULT,
                                      .pause_ms_max = PAUSE_MS_DEFAULT};
@@ -437,6 +430,8 @@ int tool_import(int argument_count, char **arguments) {
          .greatest = CREW_THREADS_MAX,
          .what = "NUMBER",
          .help = "Load, copy and compare with this many connections."},
+        tool_flag_setting("no-bulk", &options.avoids_bulk,
+                          "Load large tables in transactions too."),
         crew_chunk_setting(&options.chunk_rows),
         pause_setting(&options.pause_ms_max),
         {.name = "source-ssl",
@@ -450,7 +445,7 @@ int tool_import(int argument_count, char **arguments) {
             "the file."),
     };
     for (size_t i = 0; i < OWN_SETTING_COUNT; i++)
-        if (settings[i].value != &options.thread_count)
+        if (settings[i].value != &options.thread_count && settings[i].value != &options.avoids_bulk)
             settings[i].was_given = &options.has_server_option;
     file_settings(&options, settings + OWN_SETTING_COUNT);
     sql_options_settings(&options.target, settings + OWN_SETTING_COUNT + FILE_SETTING_COUNT);

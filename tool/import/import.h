@@ -72,7 +72,7 @@ struct importer {
     /* The objects that could not be imported, each with its kind, title and obstacle. */
     struct import_object *omitted;
     uint32_t omitted_count, omitted_capacity;
-    bool has_accounts;
+    bool has_accounts, avoids_bulk;
     struct import_catalog catalog;
 };
 
@@ -114,6 +114,8 @@ bool copy_lacks_snapshot(const struct server_table *table);
 /* Reads CHECKSUM TABLE of such a table. The result is the empty text for any other. */
 bool copy_checksum(struct query_link *link, const struct server_table *table,
                    const char **checksum_out);
+/* Removes the rows of an incomplete copy, through any link to the target. */
+bool copy_empty_table(struct query_link *link, const struct import_table *table);
 /* Copies the tables that are not copied yet, and records each in the progress table. */
 bool copy_tables(struct importer *import, struct crew *crew);
 

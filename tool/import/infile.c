@@ -11,6 +11,7 @@
 
 #include "io/log.h"
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 enum { BUFFER_BYTES = 65536, MAGIC_BYTES = 4, GZIP_WINDOW_BITS = 16 + MAX_WBITS };
 
 struct infile_decoder {
@@ -114,16 +115,31 @@ uint64_t infile_position(const struct infile *input) {
     return input->decoder->read_bytes - (input->decoder->raw_size - input->decoder->raw_at);
 }
 
+static bool infile_report(const struct infile *input, const char *error) {
+    log_error("cannot read %s: %s", input->name, error);
+    return false;
+}
+
+bool infile_rewind(struct infile *input) {
+    struct infile_decoder *decoder = input->decoder;
+    if (lseek(decoder->descriptor, -(off_t)decoder->read_bytes, SEEK_CUR) < 0)
+        return infile_report(input, strerror(errno));
+    if (decoder->codec == CODEC_GZIP) inflateReset(&decoder->gzip);
+    if (decoder->codec == CODEC_ZSTD) ZSTD_initDStream(decoder->zstd);
+    decoder->read_bytes = decoder->raw_at = decoder->raw_size = 0;
+    decoder->has_ended = decoder->is_inside_frame = false;
+    input->at = input->end;
+    input->line = 1;
+    input->error = NULL;
+    infile_skip(input, BYTE_ORDER_MARK);
+    return true;
+}
+
 /* Decompresses the whole file to verify its checksums, and returns to its start. */
 static bool infile_verify(struct infile *input) {
-    struct infile_decoder *decoder = input->decoder;
     printf("Checking the compressed data of %s\n", input->name);
     while (infile_peek(input, 0) != INFILE_END) input->at = input->end;
-    if (lseek(decoder->descriptor, -(off_t)decoder->read_bytes, SEEK_CUR) < 0)
-        infile_fail(input, strerror(errno));
-    decoder->read_bytes = 0;
-    decoder->has_ended = false;
-    return input->error == NULL;
+    return input->error == NULL ? infile_rewind(input) : infile_report(input, input->error);
 }
 
 bool infile_open(struct infile *input, const char *path, struct arena *arena) {
@@ -152,12 +168,11 @@ bool infile_open(struct infile *input, const char *path, struct arena *arena) {
         decoder->zstd = ZSTD_createDStream();
         if (decoder->zstd == NULL) die_no_memory("zstd");
     }
+    infile_skip(input, BYTE_ORDER_MARK);
     if (decoder->codec != CODEC_NONE && input->file_bytes > 0 && !infile_verify(input)) {
-        log_error("cannot read %s: %s", input->name, input->error);
         infile_close(input);
         return false;
     }
-    infile_skip(input, "\xef\xbb\xbf"); /* The byte order mark of UTF-8. */
     return true;
 }
 

@@ -20,6 +20,8 @@ struct infile {
  * pipe. Returns false after printing a message. */
 bool infile_open(struct infile *input, const char *path, struct arena *arena);
 void infile_close(struct infile *input);
+/* Returns to the start of a file that is no pipe. Returns false after printing a message. */
+bool infile_rewind(struct infile *input);
 /* Returns how many bytes of the file have been consumed, before decompression. */
 uint64_t infile_position(const struct infile *input);
 /* Records a failure unless there is an earlier one. Returns false. */

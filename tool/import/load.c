@@ -11,6 +11,14 @@
  *       needs, and the server cannot see that deadlock. Waiting steps therefore roll back when the
  *       oldest one stalls or fails.
  *   (IMPORT-LOAD-4) Any other statement runs alone, after all steps before it have committed.
+ *   (IMPORT-LOAD-5) Consecutive rows with one head are a series. Its first steps are held back.
+ *       If it is long and its table is empty, one worker sends all of it in a bulk load (L12):
+ *
+ *           plain --> held --> offered --> sending --> ending --> plain
+ *
+ *       A short series, or one that the server refuses at once, becomes plain with all its steps.
+ *       After a later failure they are gone, so the file is read again without bulk loads. That
+ *       finds the line of an error. A pipe cannot be read again, so it gets no bulk load.
  */
 #include "tool/import/load.h"
 
@@ -25,6 +33,8 @@
 #include "tool/link/progress_link.h"
 
 #define LOAD_BYTES (256 * KIB)
+/* A bulk load costs a schema change and a flush, which fewer steps would not repay. */
+#define BULK_STEPS_MIN 8u
 enum {
     TICK_MS = 500,
     STALL_TICKS = 2,
@@ -33,12 +43,16 @@ enum {
     DDL_TIMEOUT_S = 7 * 86400
 };
 
+enum series_state { SERIES_PLAIN, SERIES_HELD, SERIES_OFFERED, SERIES_SENDING, SERIES_ENDING };
+
 struct load_queue {
     struct backup_access access;
     struct parallel *parallel; /* For the reader. */
     struct load_step *steps;   /* The ring. The reader fills the step at added_count. */
     uint32_t step_count;
     bool is_filling, is_read;
+    struct buffer series_head; /* It is empty between two series. */
+    struct load_mark series_from;
     /* Only the main thread uses these three. */
     struct progress_link progress;
     struct job ticker;
@@ -46,7 +60,9 @@ struct load_queue {
     /* The mutex guards the rest. */
     uint64_t added_count, taken_count, committed_count;
     uint32_t early_count, stalled_ticks; /* The first counts the attempts of IMPORT-LOAD-2. */
-    bool has_ended, has_failed;
+    bool has_ended, has_failed, must_reread;
+    enum series_state series;
+    uint64_t series_first, sent_row_count; /* Its first step, and its rows in a bulk load. */
     struct load_mark loaded;
     uint64_t loaded_line, position, duplicate_count;
     uint64_t began_us, began_position; /* The end of the skipped prefix, for the rate. */
@@ -79,6 +95,14 @@ static void step_finish(struct load_queue *queue, struct load_link *link, enum s
     queue->duplicate_count += link->duplicate_count;
     queue->stalled_ticks = 0;
     link->duplicate_count = 0;
+}
+
+static void queue_fail(struct parallel *parallel, struct load_queue *queue) {
+    parallel_lock(parallel);
+    queue->has_failed = true;
+    queue->must_reread = false;
+    parallel_wake(parallel);
+    parallel_unlock(parallel);
 }
 
 /* ---- the workers, which hold the mutex except while they talk to the server ---- */
@@ -121,6 +145,83 @@ static enum status worker_run_in_turn(struct parallel *parallel, struct load_lin
     return status;
 }
 
+struct bulk_upload {
+    struct parallel *parallel;
+    struct load_queue *queue;
+    struct buffer piece;
+    struct load_mark to; /* The end of the rows so far, and their last line. */
+    uint64_t line;
+    bool is_complete;
+};
+
+static void bulk_take_step(struct bulk_upload *upload) {
+    struct load_queue *queue = upload->queue;
+    const struct load_step *step = &queue->steps[queue->taken_count++ % queue->step_count];
+    buffer_append_sized32(&upload->piece,
+                          slice_part(buffer_slice(&step->text), step->head_size, step->text.size));
+    upload->to = step->to;
+    upload->line = step->rows[step->row_count - 1].line;
+    queue->position = step->position;
+    queue->sent_row_count += step->row_count;
+    queue->committed_count++; /* This only frees its place in the ring. */
+}
+
+static enum status bulk_read(void *context, struct slice *bytes_out) {
+    struct bulk_upload *upload = context;
+    struct load_queue *queue = upload->queue;
+    if (upload->is_complete) return STATUS_END;
+    upload->piece.size = 0;
+    parallel_lock(upload->parallel);
+    while (!queue->has_failed && queue->series == SERIES_SENDING &&
+           queue->taken_count == queue->added_count)
+        parallel_wait(upload->parallel);
+    const enum status status = queue->has_failed ? STATUS_CANCELLED : STATUS_OK;
+    upload->is_complete = queue->taken_count == queue->added_count;
+    if (upload->is_complete)
+        buffer_append_sized32(&upload->piece, SLICE_EMPTY);
+    else
+        bulk_take_step(upload);
+    parallel_wake(upload->parallel);
+    parallel_unlock(upload->parallel);
+    *bytes_out = buffer_slice(&upload->piece);
+    return status;
+}
+
+/* IMPORT-LOAD-5. The end of a bulk load may take as long as DDL, so it has its own connection. */
+static void worker_send_series(struct parallel *parallel, const struct file_load *load) {
+    struct load_queue *queue = load->queue;
+    struct load_link link = {.load = load,
+                             .step = &queue->steps[queue->series_first % queue->step_count]};
+    const uint64_t line = link.step->line;
+    backup_job_open(&link.job, &queue->access, 0, DDL_TIMEOUT_S);
+    struct bulk_upload upload = {
+        .parallel = parallel, .queue = queue, .piece = buffer_of(&link.job.arena)};
+    queue->series = SERIES_SENDING;
+    parallel_unlock(parallel);
+    const enum status status = load_bulk_run(&link, &(struct sql_source){bulk_read, &upload});
+    parallel_lock(parallel);
+    if (status == STATUS_OK) {
+        printf("  loaded %" PRIu64 " rows in bulk\n", queue->sent_row_count);
+        queue->loaded = upload.to;
+        queue->loaded_line = upload.line;
+    } else if (!queue->has_failed) {
+        printf("  note: the rows from line %" PRIu64 " on are loaded in transactions: %s\n", line,
+               link.job.link.error);
+        queue->has_failed = queue->must_reread = queue->sent_row_count > 0;
+    }
+    queue->sent_row_count = 0;
+    queue->series = SERIES_PLAIN;
+    parallel_wake(parallel);
+    job_close(&link.job);
+}
+
+static bool queue_has_step(const struct load_queue *queue) {
+    const uint64_t next = queue->taken_count;
+    if (next >= (queue->series == SERIES_PLAIN ? queue->added_count : queue->series_first))
+        return false;
+    return !queue->steps[next % queue->step_count].is_serial || queue->committed_count == next;
+}
+
 static void worker_run(struct parallel *parallel, const struct file_load *load, uint32_t index) {
     struct load_queue *queue = load->queue;
     struct load_link link = {.load = load};
@@ -128,7 +229,11 @@ static void worker_run(struct parallel *parallel, const struct file_load *load, 
     link.job.has_connected = true; /* The command has, so a failure to connect may pass. */
     parallel_lock(parallel);
     while (!queue->has_failed && !queue->has_ended) {
-        if (queue->taken_count == queue->added_count) {
+        if (queue->series == SERIES_OFFERED) {
+            worker_send_series(parallel, load);
+            continue;
+        }
+        if (!queue_has_step(queue)) {
             parallel_wait(parallel);
             continue;
         }
@@ -166,8 +271,62 @@ static bool queue_flush(struct load_queue *queue, uint32_t pending_max) {
     return goes_on;
 }
 
-static bool queue_make_room(struct file_load *load) {
-    return queue_flush(load->queue, load->is_serial ? 0 : load->queue->step_count - 1);
+static bool queue_make_room(struct load_queue *queue) {
+    return queue_flush(queue, queue->step_count - 1);
+}
+
+static bool series_is(const struct load_queue *queue, enum series_state state) {
+    parallel_lock(queue->parallel);
+    const bool is_so = queue->series == state;
+    parallel_unlock(queue->parallel);
+    return is_so;
+}
+
+/* Does nothing unless the series is in the state `from`. */
+static void series_move(struct load_queue *queue, enum series_state from, enum series_state to) {
+    parallel_lock(queue->parallel);
+    if (queue->series == from) {
+        queue->series = to;
+        if (to == SERIES_HELD) queue->series_first = queue->added_count;
+        parallel_wake(queue->parallel);
+    }
+    while (!queue->has_failed && queue->series == SERIES_ENDING) parallel_wait(queue->parallel);
+    parallel_unlock(queue->parallel);
+}
+
+/* Releases the held steps, or completes the bulk load. The ring then has room for a step. */
+static bool series_end(struct file_load *load) {
+    struct load_queue *queue = load->queue;
+    const struct slice head = buffer_slice(&queue->series_head);
+    queue->series_head.size = 0;
+    series_move(queue, SERIES_HELD, SERIES_PLAIN);
+    if (series_is(queue, SERIES_PLAIN)) return queue_make_room(queue);
+    /* Once the steps are gone, the server has either accepted or refused the bulk load. */
+    if (!queue_flush(queue, 0)) return false;
+    if (series_is(queue, SERIES_SENDING) && !load_bulk_announce(load, &queue->series_from, head)) {
+        log_error("cannot record the progress: %s", load->link.job.link.error);
+        queue_fail(queue->parallel, queue);
+    }
+    series_move(queue, SERIES_SENDING, SERIES_ENDING);
+    return queue_make_room(queue);
+}
+
+/* Makes room for a step of rows with this head (IMPORT-LOAD-5). */
+static bool series_continue(struct file_load *load, struct slice head) {
+    struct load_queue *queue = load->queue;
+    if (!slice_equal(head, buffer_slice(&queue->series_head))) {
+        if (!series_end(load)) return false;
+        buffer_replace(&queue->series_head, head);
+        queue->series_from = load->read;
+        if (!load->options.avoids_bulk) series_move(queue, SERIES_PLAIN, SERIES_HELD);
+        return true;
+    }
+    if (!queue_make_room(queue)) return false;
+    if (!series_is(queue, SERIES_HELD) || queue->added_count - queue->series_first < BULK_STEPS_MIN)
+        return true;
+    if (!queue_flush(queue, BULK_STEPS_MIN)) return false; /* IMPORT-LOAD-1 */
+    series_move(queue, SERIES_HELD, load_bulk_is_possible(load) ? SERIES_OFFERED : SERIES_PLAIN);
+    return true;
 }
 
 static struct load_step *step_current(const struct load_queue *queue) {
@@ -180,6 +339,7 @@ static struct load_step *step_start(struct file_load *load, enum step_kind kind,
     step->kind = kind;
     step->from = load->read;
     step->line = load->line;
+    step->is_serial = load->is_serial;
     step->head_size = text.size;
     step->row_count = 0;
     step->session.version = load->session.version;
@@ -191,6 +351,11 @@ static struct load_step *step_start(struct file_load *load, enum step_kind kind,
 
 bool load_is_skipping(const struct file_load *load) {
     return load->read.item_count < load->resumed.item_count;
+}
+
+/* Returns whether the next item must be the first row of an interrupted bulk load. */
+static bool load_is_in_doubt(const struct file_load *load) {
+    return load->doubt.to.item_count > 0 && !load_is_skipping(load);
 }
 
 static bool load_refuse_other_file(struct file_load *load) {
@@ -221,6 +386,7 @@ static bool item_skip(struct file_load *load, struct slice head, struct slice ro
     parallel_lock(queue->parallel);
     queue->position = queue->began_position = infile_position(&load->input);
     queue->began_us = clock_monotonic_us();
+    queue->loaded = load->resumed;
     if (is_last) queue->loaded_line = load->line;
     const bool goes_on = !queue->has_failed;
     parallel_unlock(queue->parallel);
@@ -230,13 +396,17 @@ static bool item_skip(struct file_load *load, struct slice head, struct slice ro
 bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
     struct load_queue *queue = load->queue;
     struct load_step *step = step_current(queue);
+    if (load_is_in_doubt(load)) {
+        if (hash_bytes(head) != load->doubt.head_hash) return load_refuse_other_file(load);
+        if (!load_bulk_resolve(load, head)) return false;
+    }
     if (load_is_skipping(load)) return item_skip(load, head, row);
     if (queue->is_filling && step->row_count < LOAD_ROWS_MAX &&
         step->text.size + row.size < LOAD_BYTES &&
         slice_equal(head, slice_of(step->text.data, step->head_size))) {
         buffer_append_byte(&step->text, ',');
     } else {
-        if (!queue_make_room(load)) return false;
+        if (!series_continue(load, head)) return false;
         step = step_start(load, STEP_ROWS, head);
         queue->is_filling = true;
     }
@@ -252,7 +422,8 @@ bool load_add_row(struct file_load *load, struct slice head, struct slice row) {
 bool load_add_statement(struct file_load *load, enum step_kind kind, struct slice text) {
     struct load_queue *queue = load->queue;
     if (load_is_skipping(load)) return item_skip(load, text, SLICE_EMPTY);
-    if (!queue_flush(queue, 0)) return false; /* IMPORT-LOAD-4 */
+    if (load_is_in_doubt(load)) return load_refuse_other_file(load);
+    if (!series_end(load) || !queue_flush(queue, 0)) return false; /* IMPORT-LOAD-4 */
     struct load_step *step = step_start(load, kind, text);
     item_count(load, text, SLICE_EMPTY);
     step->to = load->read;
@@ -267,7 +438,7 @@ bool load_add_statement(struct file_load *load, enum step_kind kind, struct slic
 
 bool load_add_setting(struct file_load *load, struct slice text, job_work *work, void *context) {
     struct job *job = &load->link.job;
-    if (!queue_make_room(load)) return false;
+    if (!series_end(load) || (load->is_serial && !queue_flush(load->queue, 0))) return false;
     load->read.hash = hash_bytes_seeded(text, load->read.hash);
     return job_run(job, work, context) == STATUS_OK || infile_fail(&load->input, job->link.error);
 }
@@ -294,10 +465,11 @@ static bool input_check_kind(struct file_load *load) {
 static void reader_run(struct parallel *parallel, struct file_load *load) {
     struct load_queue *queue = load->queue;
     queue->parallel = parallel;
-    queue->is_read = input_check_kind(load) &&
-                     (load->options.format == LOAD_SQL ? dump_read(load) : csv_read(load)) &&
-                     (!load_is_skipping(load) || load_refuse_other_file(load));
-    if (queue_flush(queue, 0) && load->input.error != NULL)
+    queue->is_read =
+        input_check_kind(load) &&
+        (load->options.format == LOAD_SQL ? dump_read(load) : csv_read(load)) &&
+        (!(load_is_skipping(load) || load_is_in_doubt(load)) || load_refuse_other_file(load));
+    if (series_end(load) && queue_flush(queue, 0) && load->input.error != NULL)
         log_error("%s:%" PRIu64 ": %s", load->input.name, load->line, load->input.error);
     parallel_lock(parallel);
     queue->has_ended = true;
@@ -318,7 +490,7 @@ static void progress_print(const struct load_queue *queue, uint64_t total, struc
     struct buffer line = buffer_of(arena);
     buffer_printf(&line, "  loading: %s", size_text_of(queue->position).text);
     if (total > 0) buffer_printf(&line, " of %s", size_text_of(total).text);
-    buffer_printf(&line, ", %" PRIu64 " rows", queue->loaded.row_count);
+    buffer_printf(&line, ", %" PRIu64 " rows", queue->loaded.row_count + queue->sent_row_count);
     if (total > queue->position && queue->position > queue->began_position) {
         const double spent_s = (double)(clock_monotonic_us() - queue->began_us) / 1e6;
         const double left_s = spent_s * (double)(total - queue->position) /
@@ -345,9 +517,7 @@ static void load_on_tick(struct parallel *parallel, void *context) {
     parallel_unlock(parallel);
     if (!reports || progress_link_report(&queue->progress, position, load->input.file_bytes, arena))
         return;
-    parallel_lock(parallel);
-    queue->has_failed = true;
-    parallel_unlock(parallel);
+    queue_fail(parallel, queue);
 }
 
 static bool load_conclude(struct file_load *load) {
@@ -373,15 +543,22 @@ static bool load_conclude(struct file_load *load) {
         log_error("this run has loaded nothing.%s",
                   load->resumed.item_count > 0 ? " To start over, add --restart." : "");
     /* After a failed step the record stays, because the step's commit may be in doubt. */
-    if (queue->loaded.item_count == 0 && !queue->has_failed) load_record_remove(load);
+    if (queue->loaded.item_count == 0 && !queue->has_failed && !load_is_in_doubt(load))
+        load_record_remove(load);
     return false;
 }
 
+/* Reads the file once. Returns false if it cannot begin. */
 static bool load_run(struct file_load *load) {
     struct load_queue *queue = load->queue;
     const struct buffer empty = buffer_of(load->arena);
+    const uint32_t worker_count = (uint32_t)load->options.thread_count;
+    if (!query_open(&load->control, 0) || !load_record_open(load)) return false;
+    load->line = 1;
+    load->read = (struct load_mark){0};
     load->session = (struct load_session){empty, empty, 1};
-    queue->step_count = (uint32_t)load->options.thread_count + 1;
+    queue->series_head = empty;
+    queue->step_count = MAX(worker_count, load->options.avoids_bulk ? 0 : BULK_STEPS_MIN) + 1;
     queue->steps = arena_array(load->arena, struct load_step, queue->step_count);
     for (uint32_t i = 0; i < queue->step_count; i++) {
         queue->steps[i].session = load->session;
@@ -401,10 +578,26 @@ static bool load_run(struct file_load *load) {
                load->record);
     backup_job_open(&queue->ticker, &queue->access, 0, 0);
     parallel_run(
-        &(struct parallel_work){queue->step_count, thread_run, load_on_tick, TICK_MS, load});
+        &(struct parallel_work){worker_count + 1, thread_run, load_on_tick, TICK_MS, load});
     job_close(&queue->ticker);
     progress_link_close(&queue->progress);
-    return load_conclude(load);
+    return true;
+}
+
+/* Resumes after a failed bulk load, as a new command would (IMPORT-LOAD-5). */
+static bool load_run_again(struct file_load *load) {
+    struct load_queue *queue = load->queue;
+    *queue =
+        (struct load_queue){.access = queue->access, .duplicate_count = queue->duplicate_count};
+    load->options.avoids_bulk = true;
+    load->options.restarts = false;
+    load_link_reset(&load->link);
+    sql_link_close(&load->control.link);
+    /* The cause may be a failover, for whose end only a job waits. */
+    const char *probe = arena_printf(load->arena, "SELECT COUNT(*) FROM %s.steps", load->record);
+    return job_report(&load->link.job, job_run_statement(&load->link.job, slice_of_text(probe)),
+                      probe) &&
+           infile_rewind(&load->input) && load_run(load);
 }
 
 static bool load_connect_and_run(struct file_load *load, const struct sql_options *target) {
@@ -417,7 +610,9 @@ static bool load_connect_and_run(struct file_load *load, const struct sql_option
     load->link = (struct load_link){.load = load, .goes_by_row = true};
     backup_job_open(&load->link.job, &queue->access, 0, DDL_TIMEOUT_S);
     load->link.job.has_connected = true;
-    const bool is_done = query_open(&load->control, 0) && load_record_open(load) && load_run(load);
+    load->options.avoids_bulk |= load->input.file_bytes == 0;
+    const bool is_done =
+        load_run(load) && (!queue->must_reread || load_run_again(load)) && load_conclude(load);
     job_close(&load->link.job);
     sql_link_close(&load->control.link);
     return is_done;
@@ -459,7 +654,6 @@ bool load_file(const char *path, const struct load_options *options,
     struct file_load *load = arena_new(&arena, struct file_load);
     load->options = *options;
     load->arena = &arena;
-    load->line = 1;
     /* The file is opened first, because sql_servers_find may change the user of the process. */
     if (options_complete(&load->options, path, &arena) && infile_open(&load->input, path, &arena)) {
         is_done = load_connect_and_run(load, target);

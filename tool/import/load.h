@@ -17,7 +17,7 @@ enum load_format { LOAD_BY_NAME, LOAD_SQL, LOAD_CSV, LOAD_TSV, LOAD_OUTFILE };
 struct load_options {
     char *database, *table, *columns, *separator, *quote, *null_marker;
     uint64_t format, is_latin1, thread_count;
-    bool has_header, allows_warnings, restarts;
+    bool has_header, allows_warnings, restarts, avoids_bulk;
 };
 
 /* A prefix of the file. Its items are rows and statements, and the hash covers all of them. */
@@ -44,6 +44,7 @@ struct load_step {
     struct buffer text;
     struct load_mark from, to;
     uint64_t line, position; /* The first line, and the input's position after the step. */
+    bool is_serial;          /* It begins only after the step before it has committed. */
     size_t head_size;
     uint32_t row_count;
     struct {
@@ -62,6 +63,12 @@ struct load_link {
     uint64_t duplicate_count; /* The rows of the step that INSERT IGNORE has left out. */
 };
 
+/* A bulk load whose outcome is not recorded (LOAD-BULK-1). */
+struct load_doubt {
+    struct load_mark to; /* Its item_count is 0 if there is no such load. */
+    uint64_t head_hash;
+};
+
 /* Other threads than the reader's use only `options`, `record` and the input's name. */
 struct file_load {
     struct load_options options;
@@ -72,6 +79,8 @@ struct file_load {
     struct load_mark read, resumed; /* The ends of the items so far, and of the earlier runs. */
     struct load_session session;
     bool is_serial;            /* A step begins only after the one before it has committed. */
+    struct load_doubt doubt;   /* It begins at `resumed`. */
+    struct slice table;        /* The table of the current row, as the file names it. */
     struct slice altered;      /* The table of the current statement if that is an ALTER TABLE. */
     struct buffer vanished;    /* A table of the skipped prefix that is missing or empty now. */
     struct query_link control; /* Holds the lock against a second import. */
@@ -98,7 +107,10 @@ bool csv_read(struct file_load *load);
 
 /* ---- load_step.c ---- */
 
-/* Locks and creates the record of the progress, and sets load->resumed. */
+/* The column is_done of the record. */
+enum load_record_kind { RECORD_INTENT, RECORD_DONE, RECORD_BULK_INTENT };
+
+/* Locks and creates the record of the progress, and sets load->resumed and load->doubt. */
 bool load_record_open(struct file_load *load);
 bool load_record_remove(struct file_load *load);
 /* Gives the open connection the session's state. */
@@ -109,5 +121,16 @@ void load_link_reset(struct load_link *link);
 MUST_USE enum status load_step_begin(struct load_link *link);
 /* Runs and commits link->step, and repeats that after failures that may pass. */
 MUST_USE enum status load_step_run(struct load_link *link);
+
+/* ---- load_bulk.c ---- */
+
+/* Returns whether load->table is known to be empty. */
+bool load_bulk_is_possible(struct file_load *load);
+/* Runs the bulk load that begins with link->step, and records its success. */
+MUST_USE enum status load_bulk_run(struct load_link *link, const struct sql_source *source);
+/* Records that the running bulk load has the rows from `from` to load->read. */
+bool load_bulk_announce(struct file_load *load, const struct load_mark *from, struct slice head);
+/* Clears load->doubt, and advances load->resumed if that load has succeeded. */
+bool load_bulk_resolve(struct file_load *load, struct slice head);
 
 #endif

@@ -21,7 +21,6 @@
 #include "tool/compare/listing.h"
 #include "tool/import/load.h"
 
-enum record_kind { RECORD_INTENT, RECORD_DONE };
 enum { WARNING_WITHOUT_REPLACEMENT = 1681 }; /* ER_WARN_DEPRECATED_SYNTAX_NO_REPLACEMENT */
 
 static enum status link_run(struct load_link *link, const char *statement) {
@@ -47,11 +46,16 @@ enum status load_link_adopt(struct load_link *link, const struct load_session *s
     if (status == STATUS_OK && session->database.size > 0)
         status = sql_link_use(&link->job.link, arena_text(arena, buffer_slice(&session->database)));
     if (status != STATUS_OK) return status;
-    return link_run(link, arena_printf(arena,
-                                       "SET %s autocommit = 1, sql_notes = 1, max_error_count = "
-                                       "%d, character_set_results = utf8mb4",
-                                       arena_text(arena, buffer_slice(&session->assignments)),
-                                       UINT16_MAX));
+    status = link_run(
+        link,
+        arena_printf(arena, "SET %s autocommit = 1, sql_notes = 1, character_set_results = utf8mb4",
+                     arena_text(arena, buffer_slice(&session->assignments))));
+    if (status != STATUS_OK) return status;
+    /* Without the privilege for this, a step with many warnings merely goes row by row. */
+    status = link_run(link, arena_printf(arena, "SET max_error_count = %d", UINT16_MAX));
+    const bool is_denied =
+        status == STATUS_ABORTED && link->job.link.error_number == ER_SPECIFIC_ACCESS_DENIED_ERROR;
+    return is_denied ? STATUS_OK : status;
 }
 
 /* ---- the record ---- */
@@ -63,11 +67,26 @@ bool load_record_remove(struct file_load *load) {
                       drop);
 }
 
+/* Reads the end of the last record of a kind, and its column `definition`. Both may be zero. */
+static bool record_read_last(struct file_load *load, enum load_record_kind kind,
+                             struct load_mark *mark_out, uint64_t *definition_out) {
+    uint64_t *const numbers[] = {&mark_out->item_count, &mark_out->hash, &mark_out->row_count,
+                                 definition_out};
+    struct query_result last = {.column_count = ARRAY_COUNT(numbers)};
+    if (!query_fetch(&load->control, &last,
+                     "SELECT items, hash, row_total, definition FROM %s.steps WHERE is_done = %d "
+                     "ORDER BY item DESC LIMIT 1",
+                     load->record, (int)kind))
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        *numbers[i] = last.count > 0 ? strtoull(last.cells[i], NULL, 10) : 0;
+    return true;
+}
+
 /* The record is named after the target, so that a renamed or repaired file finds it too. */
 bool load_record_open(struct file_load *load) {
     const struct load_options *options = &load->options;
     struct query_link *link = &load->control;
-    struct query_result last = {.column_count = 3};
     const char *is_locked;
     const char *target =
         query_full_name(load->arena, options->database != NULL ? options->database : "",
@@ -85,26 +104,24 @@ bool load_record_open(struct file_load *load) {
                        "CREATE TABLE IF NOT EXISTS %s.steps (is_done BOOL, item BIGINT, "
                        "items BIGINT, hash BIGINT UNSIGNED, row_total BIGINT, definition BIGINT "
                        "UNSIGNED, PRIMARY KEY (is_done, item))",
-                       load->record) ||
-        !query_fetch(link, &last,
-                     "SELECT items, hash, row_total FROM %s.steps WHERE is_done = 1 "
-                     "ORDER BY item DESC LIMIT 1",
-                     load->record))
+                       load->record))
         return false;
-    if (last.count > 0)
-        load->resumed =
-            (struct load_mark){strtoull(last.cells[0], NULL, 10), strtoull(last.cells[1], NULL, 10),
-                               strtoull(last.cells[2], NULL, 10)};
+    uint64_t unused;
+    if (!record_read_last(load, RECORD_BULK_INTENT, &load->doubt.to, &load->doubt.head_hash) ||
+        !record_read_last(load, RECORD_DONE, &load->resumed, &unused))
+        return false;
+    /* A statement of a lost connection may have recorded the outcome between the two queries. */
+    if (load->doubt.to.item_count <= load->resumed.item_count) load->doubt = (struct load_doubt){0};
     return true;
 }
 
-static const char *record_clauses(struct load_link *link, enum record_kind kind) {
+static const char *record_clauses(struct load_link *link, enum load_record_kind kind) {
     return arena_printf(&link->job.arena, "FROM %s.steps WHERE is_done = %d AND item = %" PRIu64,
                         link->load->record, (int)kind, link->step->from.item_count);
 }
 
-static enum status record_insert(struct load_link *link, enum record_kind kind, uint64_t definition,
-                                 bool *existed_out) {
+static enum status record_insert(struct load_link *link, enum load_record_kind kind,
+                                 uint64_t definition, bool *existed_out) {
     const struct load_step *step = link->step;
     struct job *job = &link->job;
     uint64_t hash;

@@ -5,8 +5,10 @@ import io
 import lzma
 import os
 import random
+import struct
 import subprocess
 
+import pymysql
 import pytest
 
 from database_contents import Server, expect_same
@@ -209,3 +211,90 @@ def test_crashes_neither_lose_nor_double_rows(cluster, sql):
         run.kill()
     load(cluster, numbers(0, 31000), "--table", "t")
     assert sql("SELECT COUNT(*), COUNT(DISTINCT i) FROM t") == ["31000", "31000"]
+
+
+# ---- bulk loads, which need a file that can be read twice ----
+
+BULK_ROWS = 16001
+
+
+@pytest.fixture
+def load_file(cluster, tmp_path):
+    def run(data, *options, status=0):
+        (tmp_path / "input").write_bytes(data.encode() if isinstance(data, str) else data)
+        with open(tmp_path / "input", "rb") as file:
+            done = subprocess.run(command(cluster, *options), stdin=file, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  text=True, timeout=300)
+        assert done.returncode == status, done.stdout
+        return done.stdout
+    return run
+
+
+def test_a_bulk_load_gives_the_same_tables_as_transactions(sql, load_file):
+    rows = "".join(f"INSERT INTO t (id, u, s, b) VALUES ({'NULL' if i % 3 else 100 + 2 * i}, -{i}.5, 'é{i}', "
+                   f"_binary '{'ÿ' * (3000000 if i == 7 else 70000)}');\n" for i in range(1, 40))
+    dump = f"""SET NAMES latin1, foreign_key_checks = 0;
+        CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, u DECIMAL(9, 2) UNIQUE, s VARCHAR(9), b LONGBLOB, d INT DEFAULT (u * 2),
+            g INT AS (LENGTH(s)) STORED, KEY ((u + 1)), CHECK (u < 0)) AUTO_INCREMENT = 50;
+        CREATE TABLE keyless (i INT, FOREIGN KEY (i) REFERENCES t (id) ON DELETE CASCADE);
+        INSERT INTO keyless VALUES {",".join(f"({i % 200})" for i in range(BULK_ROWS))}; {rows}""".encode("latin1")
+    dump = dump.replace(b"(NULL,", b"(DEFAULT,", 1)
+    results = []
+    for options, bulk_count in ((), 2), (("--no-bulk",), 0):
+        assert load_file(dump, *options).count("rows in bulk") == bulk_count
+        results.append(sql("""DELETE FROM t WHERE id = 50; INSERT INTO keyless VALUES (51); INSERT IGNORE INTO t (u) VALUES (-2.5), (-99);
+            SELECT id, u, s, MD5(b), d, g FROM t ORDER BY id; SELECT COUNT(*), SUM(i) FROM keyless; CHECK TABLE t, keyless;
+            SHOW CREATE TABLE t; SHOW CREATE TABLE keyless; DROP TABLE keyless, t"""))
+    assert results[0] == results[1]
+
+
+@pytest.mark.parametrize("value, error", [("7", "Duplicate"), pytest.param("-1", "Check constraint", marks=pytest.mark.slow),
+                                          pytest.param("'99999x'", "Data truncated", marks=pytest.mark.slow)])
+def test_a_failed_bulk_load_names_the_line_and_resumes(sql, load_file, value, error):
+    dump = "SET sql_mode = ''; CREATE TABLE t (i INT UNIQUE CHECK (i >= 0));" + "".join(f"INSERT t VALUES ({i});\n" for i in range(BULK_ROWS))
+    said = load_file(gzip.compress(dump.replace("(2010)", f"({value})").encode()), status=1)
+    assert "in transactions" in said and f"input:2011: {error}" in said and "first 2000 rows" in said
+    load_file(dump)
+    assert sql("SELECT COUNT(*) FROM t") == [str(BULK_ROWS)]
+
+
+@pytest.mark.slow
+def test_a_refused_bulk_load_loses_no_row(sql, load_file):
+    sql("CREATE TABLE t (i INT); CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.i = 1")
+    assert "with triggers" in load_file(numbers(0, 30000), "--table", "t")
+    assert "bulk" not in load_file(numbers(0, BULK_ROWS), "--table", "t")
+    assert sql("SELECT SUM(i) FROM t") == [str(30000 + BULK_ROWS)]
+
+
+@pytest.mark.slow
+def test_a_bulk_load_with_an_unrecorded_outcome_is_applied_once(sql, load_file):
+    sql(r"""CREATE TABLE t (i INT); DROP USER IF EXISTS loader; CREATE USER loader; GRANT ALL ON d.* TO loader;
+            GRANT CREATE, SELECT, INSERT, DELETE ON `tessera\_import\_%`.* TO loader""")
+    port, = sql("SELECT @@port")
+    rows = numbers(0, BULK_ROWS)
+    assert "UPDATE command denied" in load_file(rows, "--table", "t", "--host", f"127.0.0.1:{port}", "--user", "loader", status=1)
+    sql("INSERT INTO t VALUES (-1)")
+    assert "outcome is thus unknown" in load_file(rows, "--table", "t", status=1)
+    sql("DELETE FROM t WHERE i = -1")
+    assert f"Loaded {BULK_ROWS + 1} rows" in load_file(rows + "-2\n", "--table", "t")
+    assert sql("SELECT COUNT(*) FROM t") == [str(BULK_ROWS + 1)]
+
+
+def test_a_bulk_load_bypasses_no_privilege_or_constraint(cluster, sql, tmp_path, monkeypatch):
+    def call(procedure, *pieces):
+        (tmp_path / "rows").write_bytes(b"".join(struct.pack("<I", len(piece)) + piece.encode() for piece in pieces))
+        with pymysql.connect(host="127.0.0.1", port=cluster.port, user="tenant", local_infile=True) as connection:
+            connection.query(f"CALL mysql.tessera_import_{procedure}")
+
+    monkeypatch.chdir(tmp_path)
+    sql("""CREATE TABLE t (i INT PRIMARY KEY); CREATE TABLE other LIKE t; CREATE TABLE child (i INT, FOREIGN KEY (i) REFERENCES t (i));
+           CREATE USER tenant; GRANT ALL ON t TO tenant; GRANT ALL ON child TO tenant; GRANT INSERT ON other TO tenant""")
+    values = "values('INSERT d.t VALUES')"
+    for error, *arguments in (("denied", "values('INSERT d.other VALUES')"), ("BINLOG_ADMIN", "events('d', 't')"),
+                              ("foreign keys", "values('INSERT d.child VALUES')"), ("plain INSERT", "values('REPLACE d.t VALUES')"),
+                              ("plain INSERT", values, "(1)", "((SELECT COUNT(*) FROM d.other))", ""),
+                              ("plain INSERT", values, "(1) ON DUPLICATE KEY UPDATE i = 2", ""), ("incomplete", values, "(1)")):
+        with pytest.raises(pymysql.MySQLError, match=error):
+            call(*arguments)
+    call(values, "(1), (2)", "(3)", "")
+    assert sql("SELECT SUM(i) FROM t") == ["6"]

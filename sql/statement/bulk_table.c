@@ -1,30 +1,30 @@
-/* restore_table.c: fills an empty table of a restore with all its rows, by a bulk load (B2, L12).
+/* bulk_table.c: fills an empty table with all its rows, by a bulk load (L12).
  *
  * The call is an ALTER TABLE by copy that keeps the definition, and takes the rows from the client:
  *
- *     freeze the table --> is it empty? --> load the hidden copy --> compare the sums --> switch
+ *     freeze the table --> is it empty? --> load the hidden copy --> count the keys --> switch
  *
- *   (RESTORE-TABLE-1) The controller drops the copy unless this call reports success (REBUILD-1).
+ *   (BULK-TABLE-1) The controller drops the copy unless this call reports success (REBUILD-1).
  *       No client thus sees a table that is partly loaded, or that has had a key twice.
- *   (RESTORE-TABLE-2) A client library ends its upload normally when it cannot read a file. The
- *       call therefore names the count and the checksum of the rows in advance.
- *   (RESTORE-TABLE-3) No binlog has these rows, so the call is refused while there is one. The
+ *   (BULK-TABLE-2) No binlog has these rows, so the call is refused while there is one. The
  *       change has no statement for the binlog either. One that is turned on just before the switch
  *       therefore reports a lost statement, and its consumers stop.
  */
+#include "sql/statement/bulk_table.h"
+
 #include "cluster/binlog/client.h"
 #include "cluster/bulk.h"
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
 #include "sql/ddl/rebuild.h"
-#include "sql/statement/backup.h"
+#include "sql/query/transaction.h"
 #include "sql/statement/restore_item.h"
 
 #define ATTEMPTS_MAX 16
 #define COUNT_US_MAX 10000000
 
-static enum status refuse(struct session *session, const char *circumstance) {
+enum status bulk_table_refuse(struct session *session, const char *circumstance) {
     return diagnostics_unsupported(
         session->frame->diagnostics,
         arena_printf(session->frame->arena, "a bulk load %s", circumstance));
@@ -32,18 +32,18 @@ static enum status refuse(struct session *session, const char *circumstance) {
 
 static enum status binlog_check(struct session *session) {
     if (cluster_binlog(session_cluster(session)) == NULL) return STATUS_OK;
-    return refuse(session, "while the binlog is on"); /* RESTORE-TABLE-3 */
+    return bulk_table_refuse(session, "while the binlog is on"); /* BULK-TABLE-2 */
 }
 
 static enum status log_nothing(struct session *session, struct ddl_change *change) {
-    change->logged = SLICE_EMPTY; /* RESTORE-TABLE-3 */
+    change->logged = SLICE_EMPTY; /* BULK-TABLE-2 */
     return binlog_check(session);
 }
 
-enum status restore_report_bulk(struct session *session, enum status status) {
+enum status bulk_table_report(struct session *session, enum status status) {
     if (status == STATUS_OK) return STATUS_OK;
     if (status == STATUS_UNSUPPORTED)
-        return refuse(session, "while buckets move, or while the binlog is on");
+        return bulk_table_refuse(session, "while buckets move, or while the binlog is on");
     if (status == STATUS_DUPLICATE)
         return diagnostics_error_text(session->frame->diagnostics, ER_DUP_ENTRY,
                                       "Two of the rows have the same primary or unique key");
@@ -57,10 +57,10 @@ static enum status emptiness_check(struct session *session, const struct table *
         rebuild_count_settled(session, table, session->waiter->now_us + COUNT_US_MAX, &count);
     if (status != STATUS_OK)
         return ddl_refused(session, status == STATUS_BUSY ? STATUS_TIMEOUT : status);
-    return count == 0 ? STATUS_OK : refuse(session, "into a table that has rows");
+    return count == 0 ? STATUS_OK : bulk_table_refuse(session, "into a table that has rows");
 }
 
-/* The installation of the table has given it the counters of the source. */
+/* An empty table may have counters, such as those of its source. */
 static enum status counters_carry(struct session *session, const struct table *old,
                                   const struct table *copy) {
     struct cluster *cluster = session_cluster(session);
@@ -79,49 +79,46 @@ static enum status counters_carry(struct session *session, const struct table *o
 }
 
 static enum status copy_fill(struct session *session, const struct table *copy,
-                             const struct restore_sums *expected) {
+                             const struct bulk_source *source) {
     struct bulk_load *load =
         bulk_load_open(session_cluster(session), session->waiter, copy, session->frame->arena);
     if (load == NULL) return diagnostics_status(session->frame->diagnostics, STATUS_UNAVAILABLE);
-    struct restore_sums sums = {0};
-    enum status status = restore_rows_in_bulk(session, copy, load, &sums);
-    if (status == STATUS_OK &&
-        (sums.row_count != expected->row_count || sums.checksum != expected->checksum))
-        status = diagnostics_error_text(session->frame->diagnostics, ER_WRONG_ARGUMENTS,
-                                        "The rows have another count or checksum than announced");
-    if (status == STATUS_OK) status = restore_report_bulk(session, bulk_load_end(load));
+    enum status status = source->fill(session, copy, load, source->context);
+    transaction_roll_back(session); /* The inserts may have left their empty transaction open. */
+    if (status == STATUS_OK) status = bulk_table_report(session, bulk_load_end(load));
     bulk_load_close(load);
     return status;
 }
 
 /* Does the work for which the controller waits. An error is in the diagnostics. */
 static enum status copy_make(struct session *session, uint64_t old_id, uint64_t copy_id,
-                             const struct restore_sums *expected) {
+                             const struct bulk_source *source) {
     /* The inserts may renew the session's dictionary, so this reference keeps both tables. */
     struct schema *schema = schema_hold(session_cluster(session));
     const struct table *old = schema == NULL ? NULL : schema_table_by_id(schema, old_id);
     const struct table *copy = old == NULL ? NULL : schema_table_by_id(schema, copy_id);
     enum status status =
         copy == NULL ? ddl_refused(session, STATUS_ABORTED) : emptiness_check(session, old);
+    if (status == STATUS_OK) status = source->admit(session, old);
     if (status == STATUS_OK)
-        status = restore_report_bulk(session, counters_carry(session, old, copy));
-    if (status == STATUS_OK) status = copy_fill(session, copy, expected);
+        status = bulk_table_report(session, counters_carry(session, old, copy));
+    if (status == STATUS_OK) status = copy_fill(session, copy, source);
     if (schema != NULL) schema_release(session_cluster(session), schema);
     return status == STATUS_OK ? binlog_check(session) : status;
 }
 
 /* Returns OLD_SCHEMA if the table has changed before the controller has frozen it. */
 static enum status table_replace(struct session *session, uint64_t table_id,
-                                 const struct restore_sums *expected) {
+                                 const struct bulk_source *source) {
     struct arena *arena = session->frame->arena;
     const struct table *table = schema_table_by_id(session->schema, table_id);
     if (table == NULL) return diagnostics_error(session->frame->diagnostics, ER_TABLE_DEF_CHANGED);
-    enum status status = restore_check_owner(session, table);
+    enum status status = source->admit(session, table);
     if (status != STATUS_OK) return status;
     if (table->definition->options & TABLE_STORAGE_MEMORY) /* It would escape ROWS-MEMORY-6. */
-        return refuse(session, "into a table with STORAGE MEMORY");
+        return bulk_table_refuse(session, "into a table with STORAGE MEMORY");
     if (table->definition->slots != NULL || table->definition->shadow != NULL)
-        return refuse(session, "into a table that another statement has altered");
+        return bulk_table_refuse(session, "into a table that another statement has altered");
     struct buffer bytes = buffer_of(arena);
     struct table_definition *definition;
     table_encode(table->definition, &bytes);
@@ -135,7 +132,7 @@ static enum status table_replace(struct session *session, uint64_t table_id,
                                 .copying = &copying};
     status = ddl_change_locked(session, DDL_LOCK_FIRST_STEP, change.name, &change);
     if (status != STATUS_BUSY) return status;
-    const enum status made = copy_make(session, table_id, copying.copy_id, expected);
+    const enum status made = copy_make(session, table_id, copying.copy_id, source);
     status = dictionary_copied(session, &copying, made == STATUS_OK ? STATUS_OK : STATUS_INVALID);
     if (made == STATUS_OK) return status == STATUS_OLD_SCHEMA ? STATUS_ABORTED : status;
     (void)!ddl_refused(session, made);
@@ -143,23 +140,23 @@ static enum status table_replace(struct session *session, uint64_t table_id,
 }
 
 static enum status attempts_run(struct session *session, uint64_t table_id,
-                                const struct restore_sums *expected) {
+                                const struct bulk_source *source) {
     struct frame *frame = frame_push(session);
     frame->log_change = log_nothing;
     frame->loads_backup = true;
     enum status status = STATUS_OLD_SCHEMA;
     for (uint32_t i = 0; i < ATTEMPTS_MAX && status == STATUS_OLD_SCHEMA; i++)
-        status = table_replace(session, table_id, expected);
+        status = table_replace(session, table_id, source);
     frame_pop(session);
     return status == STATUS_OK ? STATUS_OK : ddl_refused(session, status);
 }
 
-enum status restore_table(struct session *session, const struct table *table,
-                          const struct restore_sums *expected) {
+enum status bulk_table_load(struct session *session, const struct table *table,
+                            const struct bulk_source *source) {
     const uint64_t table_id = table->definition->id;
     enum status status = binlog_check(session);
     if (status == STATUS_OK) status = restore_admit_change(session);
-    if (status == STATUS_OK) status = attempts_run(session, table_id, expected);
+    if (status == STATUS_OK) status = attempts_run(session, table_id, source);
     statement_leave_ddl(session, session->frame->statement, status);
     return status;
 }
