@@ -298,3 +298,17 @@ def test_a_bulk_load_bypasses_no_privilege_or_constraint(cluster, sql, tmp_path,
             call(*arguments)
     call(values, "(1), (2)", "(3)", "")
     assert sql("SELECT SUM(i) FROM t") == ["6"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("node", ["store1", "sql1"])
+def test_a_crash_during_a_bulk_load_neither_loses_nor_doubles_rows(tmp_path, node):
+    (tmp_path / "input").write_text(numbers(0, 300000))
+    with Cluster(*REPLICATED) as cluster, open(tmp_path / "input", "rb", buffering=0) as file:
+        cluster.mysql("CREATE DATABASE d; CREATE TABLE d.t (i INT)")
+        pid = cluster.pid(node)
+        with subprocess.Popen(command(cluster, "--table", "t"), stdin=file) as run:
+            assert wait_until(lambda: file.tell() > 300000)  # The command shares the file's offset.
+            os.kill(pid, 9)
+            assert run.wait(300) == 0
+        assert cluster.mysql("SELECT COUNT(*), COUNT(DISTINCT i) FROM d.t", "-N") == "300000\t300000\n"
