@@ -200,7 +200,9 @@ static enum status integer_of(const struct value *value, const struct column_typ
 
 static enum status cast_to_integer(const struct expr *expr, struct eval_context *context,
                                    const struct value *value, struct value *out) {
-    if (mode_of(expr) == CAST_WARNING) {
+    /* CAST(.. AS SIGNED) takes the bits of a DECIMAL, so an unsigned one may become negative. */
+    const bool is_decimal = mode_of(expr) == CAST_EXPLICIT && value->kind == VALUE_DECIMAL;
+    if (mode_of(expr) == CAST_WARNING || (is_decimal && !column_type_is_unsigned(&expr->type))) {
         *out = column_type_zero(&expr->type);
         return operand_to_bits(expr->args[0], context, value, &out->u);
     }
@@ -211,7 +213,7 @@ static enum status cast_to_integer(const struct expr *expr, struct eval_context 
     if (status == STATUS_OK || mode_of(expr) == CAST_QUIET) return STATUS_OK;
     if (value->kind == VALUE_JSON)
         return operand_report_json(expr->args[0], context, COLUMN_BIGINT);
-    return expr_report_truncated(context, "INTEGER", value);
+    return expr_report_truncated(context, is_decimal ? "DECIMAL" : "INTEGER", value);
 }
 
 /* ---- DECIMAL, FLOAT and DOUBLE ---- */

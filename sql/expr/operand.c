@@ -11,6 +11,7 @@
 #include "sql/expr/operand.h"
 
 #include "row/json/json.h"
+#include "row/type/arithmetic.h"
 #include "sql/expr/function.h"
 #include "sql/expr/node.h"
 
@@ -98,17 +99,35 @@ static enum status bits_of_string(const struct expr *source, struct eval_context
     return expr_report_truncated(context, "INTEGER", value);
 }
 
+/* Returns whether MySQL converts this DECIMAL to an unsigned integer. For a CASE, MySQL asks the
+ * chosen branch, which we take to be an unsigned one if there is any. */
+static bool decimal_is_unsigned(const struct expr *source) {
+    if (column_type_is_unsigned(&source->type)) return true;
+    if (source->kind == EXPR_CAST)
+        return source->operation == CAST_QUIET && decimal_is_unsigned(source->args[0]);
+    if (source->kind == EXPR_ARITHMETIC)
+        return decimal_is_unsigned(source->args[0]) &&
+               (source->operation == ARITHMETIC_MOD || decimal_is_unsigned(source->args[1]));
+    if (source->kind != EXPR_CASE) return false;
+    for (uint32_t i = 1; i < source->arg_count; i++) {
+        const bool is_branch = i % 2 == 1 || i + 1 == source->arg_count;
+        if (is_branch && decimal_is_unsigned(source->args[i])) return true;
+    }
+    return false;
+}
+
 enum status operand_to_bits(const struct expr *source, struct eval_context *context,
                             const struct value *value, uint64_t *out) {
     if (value->kind == VALUE_STRING) return bits_of_string(source, context, value, out);
     int64_t number;
     enum status status = value_to_int(value, &number);
     *out = (uint64_t)number;
-    if (status == STATUS_OUT_OF_RANGE && number > 0 && value->kind != VALUE_DOUBLE)
+    /* As in MySQL, a DOUBLE and a signed DECIMAL are clamped to a signed integer. */
+    if (status == STATUS_OUT_OF_RANGE && number > 0 && value->kind != VALUE_DOUBLE &&
+        (value->kind != VALUE_DECIMAL || decimal_is_unsigned(source)))
         status = value_to_uint(value, out);
     if (status == STATUS_OK) return STATUS_OK;
     if (value->kind == VALUE_JSON) return operand_report_json(source, context, COLUMN_BIGINT);
-    /* As in MySQL, a DOUBLE is clamped to a signed integer, without a report. */
     return value->kind == VALUE_DECIMAL ? expr_report_truncated(context, "DECIMAL", value)
                                         : STATUS_OK;
 }

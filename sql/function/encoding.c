@@ -108,11 +108,13 @@ static enum status eval_char(const struct expr *expr, struct eval_context *conte
                              struct value *out) {
     struct buffer text = buffer_of(context->arena);
     for (uint32_t i = 0; i < expr->arg_count; i++) {
-        int64_t number;
-        bool is_null;
-        enum status status = function_read_int(expr->args[i], context, &number, &is_null);
+        struct value value;
+        uint64_t number;
+        enum status status = expr_eval(expr->args[i], context, &value);
         if (status != STATUS_OK) return status;
-        if (is_null) continue;
+        if (value_is_null(&value)) continue;
+        status = operand_to_bits(expr->args[i], context, &value, &number);
+        if (status != STATUS_OK) return status;
         uint32_t code = (uint32_t)number;
         for (int shift = 24; shift >= 0; shift -= 8) {
             if (code >> shift != 0 || shift == 0) {

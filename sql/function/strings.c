@@ -227,12 +227,13 @@ static enum status eval_concat_ws(const struct expr *expr, struct eval_context *
 
 static enum status eval_make_set(const struct expr *expr, struct eval_context *context,
                                  struct value *out) {
-    int64_t bits;
-    bool is_null;
+    struct value bits;
+    uint64_t chosen;
     *out = value_null();
-    enum status status = function_read_int(expr->args[0], context, &bits, &is_null);
-    if (status != STATUS_OK || is_null) return status;
-    uint64_t chosen = (uint64_t)bits;
+    enum status status = expr_eval(expr->args[0], context, &bits);
+    if (status != STATUS_OK || value_is_null(&bits)) return status;
+    status = operand_to_bits(expr->args[0], context, &bits, &chosen);
+    if (status != STATUS_OK) return status;
     return join(expr, context, &chosen, SLICE_LITERAL(","), out);
 }
 
