@@ -12,6 +12,7 @@
 #include "server/process/suggestion.h"
 #include "tool/host/foreground.h"
 #include "tool/host/supervisor.h"
+#include "tool/host/up.h"
 #include "tool/link/status_request.h"
 #include "tool/tool.h"
 
@@ -181,13 +182,34 @@ bool tool_end_all(const struct deployment *deployment) {
     return all_ended;
 }
 
+/* If the master key is lost, the running daemons are the last way to the data. Returns false after
+ * printing a message. */
+static bool down_check_key(const struct deployment *deployment) {
+    const char *path = up_key_missing_path(deployment);
+    if (path == NULL) return true;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
+        if (deployment_node_pid(deployment, &nodes[i]) == 0) continue;
+        log_error("%s is missing, and no daemon can start without the master key, so none was "
+                  "stopped. Put the key back. If it is lost, take a backup into a new store with "
+                  "--key-file. `tessera down --force` stops the daemons anyway.",
+                  path);
+        return false;
+    }
+    return true;
+}
+
 int tool_down(int argument_count, char **arguments) {
-    struct node_call call = {.name = "tessera down",
-                             .usage = "tessera down [--data DIR]\n\nStops all daemons of a "
-                                      "cluster. The data remains, and `tessera up` starts from it.",
-                             .takes = CALL_WITHOUT_NODE,
-                             .takes_any_level = true};
+    bool is_forced = false;
+    struct node_call call = {
+        .name = "tessera down",
+        .usage = "tessera down [--force] [--data DIR]\n\nStops all daemons of a "
+                 "cluster. The data remains, and `tessera up` starts from it.",
+        .takes = CALL_WITHOUT_NODE,
+        .own = {tool_flag_setting("force", &is_forced, "Stop even if the master key is missing.")},
+        .takes_any_level = true};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (!is_forced && !down_check_key(&call.deployment)) return 1;
     if (!tool_end_all(&call.deployment)) {
         log_error("some daemons did not stop. `tessera status` shows which.");
         return 1;

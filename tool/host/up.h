@@ -29,6 +29,8 @@ struct setting up_key_setting(char **value);
 bool up_key_choose(struct deployment *deployment, const char *directory, const char *given);
 /* Returns false after printing a message if a daemon would refuse the key or its absence. */
 bool up_key_check(const struct deployment *deployment);
+/* Returns the path of the key's file or program if that does not exist, and otherwise NULL. */
+const char *up_key_missing_path(const struct deployment *deployment);
 /* An invitation to an encrypted cluster has a fingerprint of the current master key. These two
  * write it, and test whether any key of the deployment has it. They return false after printing a
  * message. */

@@ -1,4 +1,5 @@
 /* up_key.c: the option --master-key of `tessera up` and `tessera join`. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -72,6 +73,13 @@ bool up_key_check(const struct deployment *deployment) {
     }
     master_keys_wipe(&masters);
     return is_good;
+}
+
+const char *up_key_missing_path(const struct deployment *deployment) {
+    const char *source = deployment_master_key(deployment);
+    if (source == NULL || deployment->storage == 0) return NULL;
+    const char *path = master_key_path(source);
+    return access(path, F_OK) != 0 && errno == ENOENT ? path : NULL;
 }
 
 /* ---- fingerprints ---- */

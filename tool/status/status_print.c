@@ -1,11 +1,9 @@
 /* status_print.c: prints the report of `tessera status`, as tables or as JSON. */
-#include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "io/master_key.h"
 #include "tool/backup/schedule.h"
 #include "tool/host/console_node.h"
+#include "tool/host/up.h"
 #include "tool/host/up_clients.h"
 #include "tool/status/etcd_note.h"
 #include "tool/status/status_report.h"
@@ -346,13 +344,12 @@ static bool report_is_encrypted(const struct status_report *report) {
 static void encryption_print(const struct status_report *report) {
     if (!report_is_encrypted(report)) return;
     printf("\nThe data is encrypted at rest with AES-256-XTS.\n");
-    if (report->is_remote || report->deployment.storage == 0) return;
-    const char *source = deployment_master_key(&report->deployment);
-    if (source == NULL || access(master_key_path(source), F_OK) == 0 || errno != ENOENT) return;
+    const char *path = report->is_remote ? NULL : up_key_missing_path(&report->deployment);
+    if (path == NULL) return;
     printf(
         "warning: %s is missing, and no daemon can start without the master key.\n"
         "If the key is lost, stop nothing, and take a backup into a new store with --key-file.\n",
-        master_key_path(source));
+        path);
 }
 
 void report_print(struct status_report *report, const struct verdict *verdict) {
