@@ -15,7 +15,8 @@
  *       entries as rows with a key. Otherwise the backfill makes another pass.
  *   (INDEX-BACKFILL-2) An entry that is inserted without the lock of its row is stale if a writer
  *       has changed the row since the snapshot. Another pass must therefore follow, before the
- *       backfill counts or inserts under locks (V14).
+ *       backfill counts or inserts under locks (V14). If that pass has no room for its sort, it
+ *       deletes all entries instead.
  */
 #include "base/external_sort.h"
 #include "base/grow.h"
@@ -27,8 +28,10 @@
 #include "row/format/stub.h"
 #include "row/program/program.h"
 
-#define SORT_BYTES (8 * MIB)
-#define PASSES_MAX 16 /* INDEX-BACKFILL-1 */
+/* A sort has 8 MiB of memory. Tests with small batches give it fewer units. */
+#define SORT_UNIT_BYTES (32 * KIB)
+#define SORT_UNITS      256
+#define PASSES_MAX      16 /* INDEX-BACKFILL-1 */
 
 struct index_build {
     struct backfill backfill;
@@ -294,14 +297,26 @@ static enum status compare_work(struct backfill *backfill, void *context) {
     pass->has_next = pass->has_differences = pass->is_unchecked = false;
     pass->previous_key = buffer_of(backfill->arena);
     pass->duplicate = SLICE_EMPTY;
+    const size_t unit_count = cluster_batch_rows(backfill->cluster, SORT_UNITS);
     pass->sort = external_sort_open(
         &(struct external_sort_options){.arena = pass->sort_arena,
                                         .files = pass->reader.options->spill_files,
                                         .waiter = backfill->waiter,
-                                        .memory_bytes = SORT_BYTES});
+                                        .memory_bytes = unit_count * SORT_UNIT_BYTES});
     const enum status status = compare_sorted(backfill, pass);
     external_sort_close(pass->sort);
     return status;
+}
+
+/* Merges the index table with no rows, so that every entry counts as stale (INDEX-BACKFILL-2). */
+static enum status clear_work(struct backfill *backfill, void *context) {
+    struct pass *pass = context;
+    struct backfill_scan entries = {
+        .table = backfill->target, .reads_all = true, .visit = merge_entry, .context = pass};
+    list_clear(&pass->stale);
+    pass->has_next = false;
+    const enum status status = backfill_scan_run(backfill, &entries);
+    return status == STATUS_OK ? list_run(pass, &pass->stale) : status;
 }
 
 /* ---- whole indexes ---- */
@@ -329,6 +344,16 @@ static enum status insert_locked(struct backfill *backfill, const struct backfil
     return backfill_keys_run(backfill, &rows);
 }
 
+/* Inserts the entries in the order of the rows, which needs no room for a sort. */
+static enum status insert_unsorted(struct pass *pass) {
+    if (pass->writer->may_have_stale) {
+        const enum status status = backfill_step(&pass->reader.backfill, clear_work, pass);
+        if (status != STATUS_OK) return status;
+        pass->writer->may_have_stale = false;
+    }
+    return backfill_table(&pass->writer->backfill);
+}
+
 static enum status pass_run(struct pass *pass, bool *is_complete_out) {
     struct index_build *build = pass->writer;
     enum status status = backfill_step(&pass->reader.backfill, compare_work, pass);
@@ -338,8 +363,8 @@ static enum status pass_run(struct pass *pass, bool *is_complete_out) {
         *is_complete_out = !pass->has_differences;
         if (*is_complete_out) return STATUS_OK;
         status = insert_locked(&build->backfill, &pass->missing);
-    } else if (status == STATUS_FULL && !build->may_have_stale) {
-        status = backfill_table(&build->backfill); /* This way needs no room for the sort. */
+    } else if (status == STATUS_FULL) {
+        status = insert_unsorted(pass);
     }
     if (status != STATUS_OK) return status;
     return backfill_step(&build->backfill, count_work, is_complete_out);

@@ -318,7 +318,7 @@ static bool is_write_only(const struct table_definition *definition) {
 }
 
 /* Stops the backfill at one key. It meanwhile deletes every second one of the later rows, and gives
- * some of their keys to other rows. */
+ * some of their keys to other rows. The argument is a number of rows to add. */
 static void change_sorted_rows(struct test_cluster_fiber *fiber) {
     while (!is_write_only(test_cluster_table(fiber->cluster, "t")->definition))
         CHECK(cluster_wait_change(fiber->cluster, &fiber->waiter, WAIT_RETRY,
@@ -340,6 +340,8 @@ static void change_sorted_rows(struct test_cluster_fiber *fiber) {
         if (id % 6 == 0)
             CHECK(test_cluster_update(fiber, txn, table, id + 1, 1000 + id) == STATUS_OK);
     }
+    for (int64_t id = 1000; id < 1000 + *(int64_t *)fiber->argument; id++)
+        CHECK(test_cluster_insert(fiber, txn, table, id, 1000 + id) == STATUS_OK);
     CHECK(test_cluster_commit(txn) == STATUS_OK);
     CHECK(test_cluster_commit(blocker) == STATUS_OK);
 }
@@ -363,16 +365,21 @@ static struct test_cluster *open_with_small_batches(void) {
     return test_cluster;
 }
 
-Test(ddl, a_sorted_backfill_repairs_the_entries_of_changed_rows) {
+static void backfill_among_changes(int64_t added_count) {
     struct test_cluster *test_cluster = open_with_small_batches();
     enum status status = STATUS_BUSY;
     test_cluster_spawn(test_cluster, NODE_SQL_FIRST, add_unique, &status);
-    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, change_sorted_rows, NULL);
+    test_cluster_spawn(test_cluster, NODE_SQL_FIRST + 1, change_sorted_rows, &added_count);
     test_cluster_run_fibers(test_cluster, 60000000);
     cr_assert_eq(status, STATUS_OK, "%s", status_name(status));
     test_cluster_call(test_cluster, NODE_SQL_FIRST + 1, expect_undamaged, NULL);
     test_cluster_close(test_cluster);
 }
+
+Test(ddl, a_sorted_backfill_repairs_the_entries_of_changed_rows) { backfill_among_changes(0); }
+
+/* The table outgrows the memory of the sort, which has no files here. */
+Test(ddl, a_backfill_ends_although_its_second_sort_has_no_room) { backfill_among_changes(5000); }
 
 static void insert_duplicate(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
