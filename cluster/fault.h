@@ -32,6 +32,7 @@ struct cluster_fault {
     enum cluster_fault_kind kind;
     uint16_t shard;
     uint32_t term;
+    uint32_t txn_limit_mib; /* If not 0, FULL means that the transaction exceeds this (L11). */
 };
 /* Returns whether the shard that has ended a transaction has been unavailable for as long as a
  * request waits. A transaction that blames no shard still needs the system shard. */

@@ -23,6 +23,7 @@
 #include "cluster/txn/reroute.h"
 #include "cluster/xa.h"
 #include "row/table/dictionary_table.h"
+#include "wire/txn_limit.h"
 
 #define REPEAT_US 20000
 /* The client's connection is closed when a commit has been in doubt for this long (X7). */
@@ -565,7 +566,19 @@ void txn_restart_attempt(struct txn *txn) {
 
 static void txn_blame_shard(const struct txn *txn, uint16_t shard, uint32_t term) {
     if (txn->options.fault_out != NULL)
-        *txn->options.fault_out = (struct cluster_fault){CLUSTER_FAULT_SHARD, shard, term};
+        *txn->options.fault_out =
+            (struct cluster_fault){.kind = CLUSTER_FAULT_SHARD, .shard = shard, .term = term};
+}
+
+/* Records the shard that has answered FULL, and the limit if the transaction alone is too large. */
+static void txn_blame_memory(const struct txn *txn, const struct rpc *rpc) {
+    txn_blame_shard(txn, rpc->shard, rpc->term);
+    if (txn->options.fault_out == NULL || rpc->state != RPC_ANSWERED) return;
+    uint32_t detail = 0;
+    if (rpc->answer.header.kind == MESSAGE_ROWS) detail = rpc->answer.rows.error_detail;
+    if (rpc->answer.header.kind == MESSAGE_WRITTEN) detail = rpc->answer.written.error_detail;
+    if (detail & TXN_LIMIT_DETAIL)
+        txn->options.fault_out->txn_limit_mib = detail & ~TXN_LIMIT_DETAIL;
 }
 
 /* Records the fault of the cluster, if any, that has ended a transaction with `shard_count` shards.
@@ -654,8 +667,8 @@ static enum status txn_repeat_counted(struct txn *txn, const struct txn_refusal 
 
 enum status txn_on_refusal(struct txn *txn, const struct txn_refusal *refusal, uint64_t *since_us) {
     uint16_t shard = refusal->rpc->shard;
-    if (refusal_leaves_doubt(refusal->status) || refusal->status == STATUS_FULL)
-        txn_blame_shard(txn, shard, refusal->rpc->term);
+    if (refusal->status == STATUS_FULL) txn_blame_memory(txn, refusal->rpc);
+    if (refusal_leaves_doubt(refusal->status)) txn_blame_shard(txn, shard, refusal->rpc->term);
     switch (refusal_of(refusal->status)) {
     case REFUSAL_OF_REQUEST:
         if (refusal->status == STATUS_CANCELLED && refusal->is_counted)

@@ -387,6 +387,16 @@ enum status transaction_leave_statement(struct session *session, const struct tx
     return status;
 }
 
+static enum status report_too_large(struct diagnostics *diagnostics, const char *node,
+                                    uint32_t limit_mib) {
+    return diagnostics_error_text(
+        diagnostics, ER_RECORD_FILE_FULL,
+        "The transaction is too large: its keys and locks exceed the limit of %u MiB on %s. "
+        "Commit it in parts: repeat a DELETE with LIMIT, run an UPDATE or INSERT .. SELECT for "
+        "ranges of the primary key, and split the file of a LOAD DATA or use `tessera import`",
+        limit_mib, node);
+}
+
 void transaction_explain_failure(struct session *session) {
     struct diagnostics *diagnostics = session->frame->diagnostics;
     struct cluster_fault *fault = &transaction_of(session)->fault;
@@ -409,7 +419,9 @@ void transaction_explain_failure(struct session *session) {
     fault->kind = CLUSTER_FAULT_NONE;
     if (!is_explained) return;
     diagnostics_clear(diagnostics);
-    enum status status = diagnostics_error_text(diagnostics, number, format, reason.text);
+    enum status status = cause == STATUS_FULL && fault->txn_limit_mib != 0
+                             ? report_too_large(diagnostics, reason.text, fault->txn_limit_mib)
+                             : diagnostics_error_text(diagnostics, number, format, reason.text);
     CHECK(status == STATUS_INVALID);
     diagnostics->cause = cause;
 }

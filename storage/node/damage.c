@@ -19,6 +19,7 @@
 #include "storage/node/store_private.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/shard/hand_over.h"
+#include "storage/txn/participant.h"
 
 #define SETTLE_BEATS  3   /* The daemon waits this long for news before each of its two steps. */
 #define PATIENT_BEATS 100 /* Hand-overs wait this long for large transactions and old snapshots. */
@@ -68,10 +69,11 @@ static bool store_is_covered(struct store *store) {
 /* Takes the next step towards giving a replica up. Returns true if the shard no longer uses it. */
 static bool shard_give_up(struct store *store, struct shard *shard, struct effects *out) {
     if (shard->role.state == SHARD_IDLE) return true;
-    /* A primary that cannot apply its log cannot hand over, so it causes a failover. */
-    if (shard_leads(shard) && shard->log.retry_us != 0)
+    /* A primary that is stuck at the damage cannot hand over, so it causes a failover. */
+    if (shard_leads(shard) &&
+        (shard->log.retry_us != 0 || shard->participants->damage_retry_us != 0))
         store_stop(&store->common, STOP_RESTART,
-                   "a primary needs a damaged file to apply its log, so a backup takes over");
+                   "a primary needs a damaged file to go on, so a backup takes over");
     if (!hand_over_is_idle(shard)) return false;
     if (shard_leads(shard)) {
         const bool is_patient = store->damage.covered_beats < PATIENT_BEATS;

@@ -70,6 +70,16 @@ static enum status store_make_room(struct shard *shard) {
     return defragment_insist(store) ? STATUS_END : STATUS_FULL;
 }
 
+static uint64_t store_txn_kept_bytes(struct shard *shard, const struct shard_txn *txn) {
+    const struct store *store = CONTAINER_OF(shard->store, struct store, common);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < store->shard_count; i++) {
+        const struct shard_txn *part = participant_find(store->shards[i], txn->id);
+        if (part != NULL) bytes += participant_kept_bytes(store->shards[i], part);
+    }
+    return bytes;
+}
+
 void store_limit_memory(struct store *store, uint64_t bytes) {
     struct store_common *common = &store->common;
     common->budget = budget_divide(&common->options, MIN(bytes, common->options.memory_bytes));
@@ -108,6 +118,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
     arena_open(&arena, options->source, 0);
     struct store *store = arena_new(&arena, struct store);
     store->common.make_room = store_make_room;
+    store->common.txn_kept_bytes = store_txn_kept_bytes;
     store->common.options = *options;
     if (options->step_work == 0) store->common.options.step_work = STEP_WORK_MAX;
     if (options->step_rows == 0) store->common.options.step_rows = STEP_ROWS_MAX;

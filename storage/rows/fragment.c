@@ -561,6 +561,8 @@ enum status fragment_write(struct fragment *fragment, const struct fragment_writ
     if (table_is_replicated(fragment->schema->definition)) writer->has_replicated = true;
     if (writer->spill == MEMORY_NONE && writer_may_spill(fragment->owner, writer))
         writer_spill_open(fragment->owner, write->writer);
+    if (writer->spill != MEMORY_NONE && !parts.replaces)
+        writer_spill_charge(fragment, write->writer, parts.row);
     fragment_count_row(fragment, parts.row, row_live(fragment, parts.row) - live);
     return STATUS_OK;
 }

@@ -279,6 +279,8 @@ bool row_try_evict(struct fragment *fragment, uint32_t row, struct fragment_evic
 
 /* Makes a writer a candidate for spilling. */
 void writer_spill_open(struct fragments *fragments, uint32_t writer);
+/* Must follow the addition of an entry for this row to such a writer's write set. */
+void writer_spill_charge(struct fragment *fragment, uint32_t writer, uint32_t row);
 /* Must follow the removal of entries from such a writer's write set. */
 void writer_spill_follow(struct fragments *fragments, uint32_t writer);
 void writer_spills_abandon(struct fragments *fragments);

@@ -28,6 +28,9 @@ enum {
     GAIN_BYTES_MIN = 48,    /* So does a row that would free less. */
     READ_AHEAD_RECORDS = 2048,
     REVISIT_PART = 64, /* A new pass must be able to spill this fraction of the writes. */
+    SPILLED_VERSION_BYTES = 2 * MEMORY_UNIT_BYTES,
+    HASH_ENTRY_BYTES = 8,
+    AVERAGED_ROWS_MIN = 256, /* The trees of fewer rows consist mostly of free space. */
 };
 #define RECORD_TIMESTAMP 1
 
@@ -49,6 +52,8 @@ struct writer_spill {
      * pass might spill. */
     struct fragment_written_cursor cursor;
     uint64_t passed_count, revisit_count;
+    /* The result of writer_kept_bytes, and the size of the write set to which it belongs. */
+    uint64_t kept_bytes, kept_count;
 };
 
 /* The contents of a spilled version. */
@@ -56,7 +61,7 @@ struct __attribute__((packed)) spill_reference {
     uint32_t number;
     const uint8_t *buffered; /* the record, until its write buffer is flushed */
 };
-static_assert(VERSION_HEADER_BYTES + sizeof(struct spill_reference) <= 2 * MEMORY_UNIT_BYTES,
+static_assert(VERSION_HEADER_BYTES + sizeof(struct spill_reference) <= SPILLED_VERSION_BYTES,
               "a spilled version takes two units");
 
 static struct writer_spill *spill_of(const struct fragments *fragments, uint32_t writer) {
@@ -99,9 +104,45 @@ void writer_spills_abandon(struct fragments *fragments) {
     spill_close(fragments, CONTAINER_OF(link, struct writer_spill, link));
 }
 
+uint64_t writer_kept_bytes(const struct fragments *fragments, uint32_t writer) {
+    const struct writer_spill *spill = spill_of(fragments, writer);
+    return spill == NULL ? 0 : spill->kept_bytes;
+}
+
+/* Estimates the memory of a row's anchor and index entries. */
+static uint64_t row_key_bytes(const struct fragment *fragment, const struct row_anchor *anchor) {
+    uint64_t tree_bytes = 0;
+    for (uint32_t i = 0; i < fragment->index_count; i++)
+        tree_bytes += ordered_index_bytes(&fragment->indexes[i].tree);
+    return (uint64_t)row_anchor_units(anchor->key_size) * MEMORY_UNIT_BYTES + HASH_ENTRY_BYTES +
+           tree_bytes / MAX(fragment_resident_count(fragment), (uint64_t)AVERAGED_ROWS_MIN);
+}
+
+void writer_spill_charge(struct fragment *fragment, uint32_t writer, uint32_t row) {
+    const struct memory *memory = fragment_memory(fragment);
+    const struct row_anchor *anchor = row_at(memory, row);
+    const uint32_t older = version_older(version_at(memory, anchor->newest));
+    struct writer_spill *spill = spill_of(fragment->owner, writer);
+    spill->kept_count = writer_at(&fragment->owner->writers, writer)->write_count;
+    spill->kept_bytes += sizeof(struct writer_entry);
+    if (older != MEMORY_NONE) spill->kept_bytes += sizeof(struct garbage_entry);
+    if (fragment->priority >= CACHE_PINNED) return; /* Its rows count as pinned memory. */
+    spill->kept_bytes += SPILLED_VERSION_BYTES;
+    if (older == MEMORY_NONE)
+        spill->kept_bytes += row_key_bytes(fragment, anchor);
+    else if (!version_is_pending(version_at(memory, older)))
+        spill->kept_bytes += row_key_bytes(fragment, anchor) + SPILLED_VERSION_BYTES;
+}
+
 void writer_spill_follow(struct fragments *fragments, uint32_t writer) {
     const struct writer_slot *slot = writer_at(&fragments->writers, writer);
     struct writer_spill *spill = spill_of(fragments, writer);
+    if (slot->write_count < spill->kept_count) {
+        /* Entries do not record their size, so this subtracts the average. */
+        spill->kept_bytes -=
+            spill->kept_bytes / spill->kept_count * (spill->kept_count - slot->write_count);
+        spill->kept_count = slot->write_count;
+    }
     if (slot->write_count == 0) {
         CHECK(spill->spilled_count == 0);
         spill_close(fragments, spill);

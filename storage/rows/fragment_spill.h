@@ -25,6 +25,9 @@ void fragments_spill(struct fragments *fragments, struct fragment_spilling *spil
 bool fragments_have_spilled(const struct fragments *fragments);
 bool fragment_has_spilled(const struct fragment *fragment);
 bool writer_has_spilled(const struct fragments *fragments, uint32_t writer);
+/* Estimates the memory that a transaction's writes would keep if all their rows were spilled. The
+ * writes before it became large do not count. */
+uint64_t writer_kept_bytes(const struct fragments *fragments, uint32_t writer);
 
 /* Loads the row that fragment_commit or fragment_undo would process next. Those functions stop at a
  * row that they cannot load. Returns OK, NOT_CACHED, DAMAGED or FULL. */

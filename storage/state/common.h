@@ -17,6 +17,7 @@
 struct lsm;
 struct redo;
 struct shard;
+struct shard_txn;
 struct checkpoint;
 
 struct store_common {
@@ -29,6 +30,8 @@ struct store_common {
      * again, NOT_CACHED if it must wait for a flush, and FULL if nothing can be freed. Only the
      * store knows all shards, so it supplies this. */
     enum status (*make_room)(struct shard *shard);
+    /* Returns the sum of participant_kept_bytes for this transaction over all shards. */
+    uint64_t (*txn_kept_bytes)(struct shard *shard, const struct shard_txn *txn);
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct lsm *lsm;

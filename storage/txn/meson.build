@@ -16,6 +16,7 @@ sources = files(
     'participant_end.c',
     'participant_entry.c',
     'participant_key.c',
+    'participant_limit.c',
     'participant_load.c',
     'participant_parts.c',
     'participant_range.c',

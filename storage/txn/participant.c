@@ -141,7 +141,7 @@ bool txn_may_wait_for_memory(const struct run *run) {
     const struct shard *shard = run->shard;
     const struct request *request = run->request;
     struct memory *memory = &shard->store->memory;
-    if (request != NULL && request->is_last_try) return false;
+    if (run->limit_detail != 0 || (request != NULL && request->is_last_try)) return false;
     const bool has_waited = request != NULL && request->since_us != 0;
     if (!run->exceeds_pins && (memory_want_room(memory) || !has_waited ||
                                !memory_is_exhausted(memory, request->eviction_turn)))

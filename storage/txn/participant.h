@@ -103,6 +103,8 @@ struct shard_txn {
     uint16_t daemon_node;
     uint32_t request_count; /* locking and writing requests received so far (PARTICIPANT-1) */
     uint32_t undo_from; /* the first request whose writes are being undone; 0: no undo is running */
+    uint64_t damaged_file; /* the sorted file that keeps its cleanup from a spilled row, or 0 */
+    bool awaits_retry;     /* It reads that file again only at damage_retry_us. */
     struct txn_statement *statements; /* in ascending order (PARTICIPANT-4) */
     uint32_t statement_count, statement_capacity;
     struct txn_statement statements_inline[4];
@@ -217,6 +219,7 @@ struct participants {
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
+    uint64_t damage_retry_us;   /* when those with a damaged_file try again, or 0 */
     struct list memory_waiting; /* requests that wait for memory which is being freed */
     /* The requests in memory_waiting are retried when the used memory falls below
      * memory_used_bytes, or when compaction has made room, but not before memory_retry_us. */
@@ -257,6 +260,8 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
 void participants_close(struct participants *participants);
 
 struct shard_txn *participant_find(const struct shard *shard, struct writer_id id);
+/* Estimates the memory of the transaction in this shard that spilling cannot free. */
+uint64_t participant_kept_bytes(const struct shard *shard, const struct shard_txn *txn);
 
 /* Runs a transaction's request, such as READ, WRITE, COMMIT or PREPARE. The caller has checked the
  * role and the term. */

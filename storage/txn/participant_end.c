@@ -12,9 +12,12 @@
  *   (PARTICIPANT-END-3) Stamping, undoing and unlocking use the step's work budget, as requests do.
  *       A small transaction finishes at once, and a large one shares later steps with other
  *       requests.
+ *   (PARTICIPANT-END-4) A cleanup that needs a damaged block keeps its locks and tries again every
+ *       second. The requests that wait for those locks then fail with DAMAGED (L11).
  */
 #include "base/planted.h"
 #include "storage/log/checkpoint.h"
+#include "storage/lsm/cursor.h"
 #include "storage/replica/durable.h"
 #include "storage/rows/fragment_persist.h"
 #include "storage/rows/fragment_spill.h"
@@ -22,6 +25,9 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
+
+#define CLEANUP_RETRY_US 1000000 /* PARTICIPANT-END-4 */
+#define REFUSALS_AT_ONCE 64
 
 /* Returns the log position that must be durable before a successful reply is sent (DURABLE-1). The
  * replies that acknowledge an ordinary commit wait for nothing. */
@@ -93,12 +99,54 @@ static bool txn_stamp_rows(struct shard *shard, uint32_t slot, uint32_t budget) 
 
 /* Loads the next row of a decided transaction, or arranges another attempt (L11). */
 static bool slot_load_next(struct shard *shard, uint32_t slot) {
+    struct participants *participants = shard->participants;
+    struct shard_txn *txn = participants->by_slot[slot];
+    if (txn != NULL && txn->awaits_retry && shard_leads(shard)) return false;
     const enum status status = writer_load_next(shard->fragments, slot);
     if (status == STATUS_NOT_CACHED) (void)shard_take_ticket(shard);
-    /* No event announces the end of these two, so both are retried after a pause. */
-    if ((status == STATUS_DAMAGED || status == STATUS_FULL) && shard->log.retry_us == 0)
+    if (status == STATUS_OK && txn != NULL) txn->damaged_file = 0;
+    /* No event announces the end of DAMAGED or FULL, so both are retried after a pause. */
+    if (status == STATUS_DAMAGED && txn != NULL && shard_leads(shard)) {
+        txn->damaged_file = lsm_failed_file(shard->store->lsm);
+        txn->awaits_retry = true;
+        if (participants->damage_retry_us == 0)
+            participants->damage_retry_us = shard->store->now_us + CLEANUP_RETRY_US;
+    } else if ((status == STATUS_DAMAGED || status == STATUS_FULL) && shard->log.retry_us == 0) {
         shard_log_note_damage(shard);
+    }
     return status == STATUS_OK;
+}
+
+/* Returns the damaged_file of a transaction for whose lock `txn` waits, or 0. */
+static uint64_t txn_awaited_damage(const struct shard *shard, const struct shard_txn *txn) {
+    struct lock_waiting wait;
+    if (txn->suspended == NULL || txn->suspended->wait != REQUEST_LOCK ||
+        !lock_wait_of(shard->locks, txn->slot, &wait))
+        return 0;
+    uint32_t holders[LOCK_BLOCKERS_MAX];
+    const uint32_t count = lock_awaited_holders(shard->locks, txn->slot, holders);
+    for (uint32_t i = 0; i < MIN(count, (uint32_t)LOCK_BLOCKERS_MAX); i++) {
+        const struct shard_txn *holder = shard->participants->by_slot[holders[i]];
+        if (holder != NULL && holder->damaged_file != 0) return holder->damaged_file;
+    }
+    return 0;
+}
+
+void participant_retry_damaged(struct shard *shard, struct effects *out) {
+    uint32_t refused_count = 0;
+    store_want_turn_end(shard->store);
+    for (uint32_t slot = 0; slot < shard->writers->slot_count; slot++) {
+        struct shard_txn *txn = shard->participants->by_slot[slot];
+        if (txn == NULL) continue;
+        txn->awaits_retry = false;
+        const uint64_t file_number = txn_awaited_damage(shard, txn);
+        if (file_number == 0) continue;
+        if (refused_count++ == REFUSALS_AT_ONCE) return; /* The timer stays due. */
+        request_explain_stuck(shard, txn->suspended, file_number, out);
+        txn_refuse_suspended(shard, txn, STATUS_DAMAGED, out);
+        txn_run_queued(shard, txn);
+    }
+    shard->participants->damage_retry_us = 0;
 }
 
 bool slot_may_stamp(struct shard *shard, uint32_t slot) {

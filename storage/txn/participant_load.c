@@ -62,6 +62,20 @@ void request_explain_damage(struct shard *shard, const struct message *request,
     explain(shard, request, text, out);
 }
 
+void request_explain_stuck(struct shard *shard, const struct request *request, uint64_t file_number,
+                           struct effects *out) {
+    const char *remedy =
+        shard->configured.replica_count > 1
+            ? "try again when another replica has taken over"
+            : "restart that daemon, but first dump all that can be read (docs/operating/disks.md)";
+    const char *text = arena_printf(
+        out->arena,
+        "The file sorted/%020lu.sorted of %s is damaged, so a finished transaction cannot release "
+        "its locks; check that disk, and %s",
+        (unsigned long)file_number, shard->store->disks.own.description, remedy);
+    explain(shard, request->message, text, out);
+}
+
 struct run_end run_wait_after(const struct run *run, enum status status) {
     if (status == STATUS_NOT_CACHED) return (struct run_end){RUN_WAIT_DISK, WRITER_NONE};
     if (status == STATUS_FULL && txn_may_wait_for_memory(run))

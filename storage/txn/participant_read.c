@@ -48,7 +48,7 @@ static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     struct message answer;
     shard_answer_open(run->shard, run->message, MESSAGE_ROWS, &answer);
     answer.rows.status = (uint8_t)status;
-    answer.rows.error_detail = detail;
+    answer.rows.error_detail = run->limit_detail != 0 ? run->limit_detail : detail;
     answer.rows.waits = run_waits_encoded(run);
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
@@ -138,6 +138,7 @@ static enum status read_view(struct run *run, struct version_view *view_out) {
                                   read->statement_number,
                                   read->lock_round};
     enum status status = txn_enter(run, &request);
+    if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK && status != STATUS_END) return status;
     *view_out = version_view_newest();
     view_out->writer = run->txn->slot;

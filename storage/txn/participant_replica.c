@@ -535,6 +535,8 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
     participant_expire_locks(shard, out);
     participant_expire_outcomes(shard, out);
     inherited_range_on_deadline(shard, out);
+    if (participants->damage_retry_us != 0 && participants->damage_retry_us <= now_us)
+        participant_retry_damaged(shard, out);
     if (participants->memory_retry_us != 0 && participants->memory_retry_us <= now_us) {
         participants->memory_retry_us = 0;
         store_want_turn_end(shard->store);
@@ -570,6 +572,8 @@ uint64_t participant_deadline(const struct shard *shard) {
     earliest = deadline_min(earliest, memory_deadline(participants));
     if (participants->memory_retry_us != 0)
         earliest = deadline_min(earliest, participants->memory_retry_us);
+    if (participants->damage_retry_us != 0)
+        earliest = deadline_min(earliest, participants->damage_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
     if (participants->floor_requested_us != 0)

@@ -49,7 +49,7 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     const struct run_end end = run_wait_after(run, status);
     if (end.result != RUN_DONE) return end;
     struct written written = {.status = (uint8_t)status,
-                              .error_detail = detail,
+                              .error_detail = run->limit_detail != 0 ? run->limit_detail : detail,
                               .met_range = run->txn != NULL ? run->txn->met_range : MET_RANGE_NONE};
     answer_written(run, &written);
     return run_done();
@@ -362,6 +362,7 @@ struct run_end participant_write(struct run *run) {
     uint32_t at = 0;
     enum status status = txn_enter(run, &request);
     if (write->is_deferred) return write_deferred(run, status);
+    if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = write_use_table(run, write->table_id, &table);
     if (status != STATUS_OK) return write_failed(run, status, 0);
@@ -576,6 +577,7 @@ struct run_end participant_change(struct run *run) {
     scan.context = &work;
     scan.locked_rows = locked_rows_of(run, change->cache_bytes_max);
     enum status status = txn_enter(run, &request);
+    if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = change_open(run, &scan);
     if (status != STATUS_OK) return write_failed(run, status, 0);

@@ -33,6 +33,7 @@ struct run {
     const struct bucket_set *scope;
     uint64_t held_until_us; /* for RUN_WAIT_BUCKET, when the request runs again at the latest */
     bool exceeds_pins;      /* A pinned table has refused a write, so eviction cannot help. */
+    uint32_t limit_detail;  /* the reply's error_detail if txn_check_limit has refused, or 0 */
     struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
 };
 
@@ -132,6 +133,8 @@ static inline void txn_note_awaited_row(struct shard_txn *txn, struct slice key)
 void txn_undo_request(struct shard *shard, struct shard_txn *txn, uint32_t request_number);
 /* Starts a single-shard commit. The reply to run->message is sent when the commit is confirmed. */
 void participant_commit(struct run *run);
+/* Returns FULL if the transaction is too large to write or lock more rows (L11). */
+MUST_USE enum status txn_check_limit(struct run *run);
 /* Returns whether a request that ran out of memory should wait, because memory is being freed. */
 bool txn_may_wait_for_memory(const struct run *run);
 /* Frees memory after a restore has found none. Returns as store_common.make_room. */
@@ -162,6 +165,8 @@ void txn_stamp_begin(struct shard *shard, struct shard_txn *txn);
 /* Returns false if the cleanup of a decided transaction waits for room in the write buffer (L9),
  * or for a spilled row (L11). */
 bool slot_may_stamp(struct shard *shard, uint32_t slot);
+/* Runs at damage_retry_us (PARTICIPANT-END-4). */
+void participant_retry_damaged(struct shard *shard, struct effects *out);
 /* Does up to `budget` rows of a decided transaction's cleanup. Returns true if it has freed the
  * transaction. */
 bool txn_stamp(struct shard *shard, struct shard_txn *txn, uint32_t budget);
@@ -209,6 +214,9 @@ void run_pin_rows(const struct run *run, struct request *request);
 void request_await_blocks(struct shard *shard, struct list *list, struct request *request);
 /* Returns the first request of such a list if its ticket is served, and otherwise NULL. */
 struct request *request_first_served(struct shard *shard, const struct list *list);
+/* Tells the sender of a request why the holder of its lock cannot end (PARTICIPANT-END-4). */
+void request_explain_stuck(struct shard *shard, const struct request *request, uint64_t file_number,
+                           struct effects *out);
 /* Names the file that has just caused STATUS_DAMAGED to the sender of a request. */
 void request_explain_damage(struct shard *shard, const struct message *request,
                             struct effects *out);

@@ -3,6 +3,8 @@
 Only an oversized transaction and a table with STORAGE MEMORY get ER_RECORD_FILE_FULL (1114), and
 neither may stop the other clients.
 """
+import re
+
 import pymysql
 import pytest
 from live import EMBEDDED, Cluster, wait_until
@@ -26,7 +28,7 @@ class Server:
             self(f"INSERT INTO {table} (b, c) VALUES {rows}")
 
     def cache(self):
-        return self.cluster.status()[0]["detail"]["store"]["row_cache"]
+        return next(node["detail"]["store"]["row_cache"] for node in self.cluster.status() if "store" in node["detail"])
 
     def misses_of(self, table):
         before = self.cache()["misses"]
@@ -53,18 +55,31 @@ def test_rows_of_changing_sizes_exceed_the_memory(server):
     assert Server(server.cluster)("SELECT SUM(LENGTH(b)) FROM t") == 150000000
 
 
-def test_an_oversized_transaction_fails_alone(server):
-    """The values of a transaction can spill, but its keys cannot."""
-    server("CREATE TABLE wide_keys (b VARBINARY(1000) PRIMARY KEY)")
-    server("BEGIN")
-    with pytest.raises(pymysql.Error, match=f"{ER_RECORD_FILE_FULL}.*The memory of store.*split the transaction"):
-        for _ in range(200):
-            server("INSERT INTO wide_keys VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 500))
-    other = Server(server.cluster)
-    for _ in range(500):
-        other("INSERT INTO t (b) VALUES (REPEAT('y', 8000))")
-    server("COMMIT")
-    assert other("SELECT SUM(LENGTH(b)) FROM wide_keys") > 0.7 * server.cache()["limit_bytes"]
+def test_an_oversized_transaction_fails_early_and_alone():
+    """The values of a transaction can spill, but its keys cannot. The limit covers all shards of a daemon."""
+    too_large = f"{ER_RECORD_FILE_FULL}.*too large.* ([0-9]+) MiB on store.*DELETE with LIMIT.*LOAD DATA"
+    insert = "INSERT INTO wide_keys VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 500)
+    with Cluster("--storage", "1", "--replicas", "1", "--shards", "4", "--memory", "128M", "--durability", "replicated") as cluster:
+        cluster.mysql(f"CREATE DATABASE d; CREATE TABLE d.t {COLUMNS}; CREATE TABLE d.wide_keys (b VARBINARY(1000) PRIMARY KEY)")
+        server, other = Server(cluster), Server(cluster)
+        server("BEGIN")
+        with pytest.raises(pymysql.Error, match=too_large) as caught:
+            for done in range(200):
+                server(insert)
+                other("INSERT INTO t (b) VALUES (REPEAT('y', 8000))")
+        cache = server.cache()
+        assert 0.6 < done * 500000 / cache["limit_bytes"] < 0.8
+        assert int(re.search(too_large, str(caught.value))[1]) << 20 == pytest.approx(0.8 * cache["limit_bytes"], rel=0.05)
+        other.insert("t", 20)
+        server("COMMIT")
+        for _ in range(20):
+            server(insert)
+        server("BEGIN")
+        with pytest.raises(pymysql.Error, match=too_large):
+            server("DELETE FROM wide_keys")
+        server("DELETE FROM wide_keys LIMIT 10000")
+        server("COMMIT")
+        assert other("SELECT COUNT(*) FROM wide_keys") == done * 500
 
 
 def test_the_rows_of_a_transaction_exceed_the_memory(server):

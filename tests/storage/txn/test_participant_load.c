@@ -297,6 +297,37 @@ Test(participant_load, a_damaged_block_fails_only_its_keys_and_names_its_file) {
     world_close(world);
 }
 
+/* PARTICIPANT-END-4 */
+Test(participant_load, a_damaged_spilled_row_fails_the_waiters_for_its_locks_and_no_others) {
+    struct shard_world *world = world_open(1, 1);
+    world_create_table(world);
+    evict_always(world, 0);
+    struct world_write write = {.txn = BOB, .kind = WRITE_INSERT, .note_bytes = NOTE_BYTES};
+    for (write.request = 1; write.id < ID_END; write.id += 200, write.request++)
+        ask_ok(world, write_many(world, write, 100, 2));
+    world_run_for(world, SECOND_US);
+    damage_files(world, 0);
+    struct message *abort = world_request(world, MESSAGE_ABORT, 1);
+    abort->abort = (struct abort){.incarnation = WORLD_INCARNATION, .txn_number = BOB};
+    ask_ok(world, abort);
+    for (uint64_t txn = 10; txn < 12; txn++) {
+        struct message *waiter = locking_read(world, txn, ID_END - 2);
+        world_send(world, waiter);
+        world_run_for(world, 3 * SECOND_US / 2);
+        cr_assert_eq(status_of(world_answer(world, waiter)), STATUS_DAMAGED);
+    }
+    cr_assert(failure_mentions(world, "its locks") && failure_mentions(world, "restart"));
+    write = (struct world_write){.kind = WRITE_INSERT, .id = ID_END, .mode = COMMIT_AFTER};
+    ask_ok(world, write_many(world, write, 1, 0));
+
+    world_kill(world, 0);
+    world_start(world, 0);
+    world_run_for(world, 3 * SECOND_US);
+    write.id = 0;
+    ask_ok(world, write_many(world, write, ROW_COUNT, 2));
+    world_close(world);
+}
+
 /* ---- the log ---- */
 
 Test(participant_load, a_backup_reads_the_rows_of_many_records_together) {
