@@ -560,6 +560,10 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         run->txn->suspended = request;
         request->writer_slot = run->txn->slot;
     }
+    if (end->result == RUN_WAIT_LOCK || end->result == RUN_WAIT_OUTCOME) {
+        fragment_unpin_all(&request->pins); /* PARTICIPANT-LOAD-5 */
+        request->since_us = 0;              /* Loading the rows again may need a new wait. */
+    }
     struct shard_txn *other;
     switch (end->result) {
     case RUN_WAIT_LOCK: run_wait_for_lock(run, request); return;

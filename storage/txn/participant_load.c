@@ -9,6 +9,8 @@
  *       progress returns it, so the work of a request stays linear.
  *   (PARTICIPANT-LOAD-4) A request that has lacked memory pins the rows that it loads. Otherwise
  *       their eviction would count as progress after each attempt, and it would never be refused.
+ *   (PARTICIPANT-LOAD-5) A request drops its pins when it waits for another transaction. That wait
+ *       may take hours, and the pinned rows could leave no memory for any other client.
  */
 #include "storage/lsm/cursor.h"
 #include "storage/state/rows.h"
@@ -86,10 +88,19 @@ struct run_end run_wait_after(const struct run *run, enum status status) {
 
 /* ---- writes ---- */
 
+static bool run_sees_row(const struct run *run, const struct shard_table *table,
+                         const struct fragment_key *key) {
+    struct version_view view = version_view_newest();
+    struct version_read read;
+    view.writer = run->txn->slot;
+    return fragment_read(table->fragment, key, &view, &read) == VERSION_VISIBLE;
+}
+
 enum status run_load_ops(struct run *run, const struct shard_table *table, uint32_t *at_out) {
     if (!fragment_has_cold_rows(table->fragment)) return STATUS_OK;
     struct reader ops = reader_of(run->message->write.ops);
     uint32_t missed_count = 0;
+    bool only_inserts = true;
     struct pack_op op;
     for (*at_out = 0; unpack_op(&ops, &op); (*at_out)++) {
         const struct fragment_key key = fragment_key_of(op.key);
@@ -98,6 +109,10 @@ enum status run_load_ops(struct run *run, const struct shard_table *table, uint3
         enum status status = fragment_load(table->fragment, &key, MEMORY_SHRINK);
         if (status == STATUS_OK && op.kind != WRITE_INSERT)
             status = fragment_load_parts(table->fragment, &key, MEMORY_SHRINK);
+        /* The request waits or fails at a duplicate (PARTICIPANT-KEY-2). Its later keys may have
+         * rows too, whose size is unrelated to that of the request. */
+        only_inserts &= op.kind == WRITE_INSERT;
+        if (status == STATUS_OK && only_inserts && run_sees_row(run, table, &key)) break;
         if (status == STATUS_OK) continue;
         if (status != STATUS_NOT_CACHED) return status;
         if (++missed_count > *at_out / LOADED_PER_REQUESTED &&

@@ -256,6 +256,31 @@ Test(participant_load, a_granted_lock_stays_while_its_row_is_loaded) {
     world_close(world);
 }
 
+Test(participant_load, a_write_that_waits_for_a_lock_pins_no_row) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    ask_ok(world, locking_read(world, ANN, 80));
+    struct message *write =
+        write_many(world, (struct world_write){.txn = BOB, .kind = WRITE_UPDATE}, 100, 8);
+    cr_assert_null(world_ask(world, write));
+    ask_ok(world, world_read_message(world, 1, 2, 0));
+    cr_assert_eq(fragment_resident_count(fragment_on(world, 0)), 0);
+    cr_assert_eq(world_commit(world, 1, ANN, 1), STATUS_OK);
+    cr_assert_eq(status_of(world_answer(world, write)), STATUS_OK);
+    world_close(world);
+}
+
+Test(participant_load, inserts_load_no_row_after_their_first_duplicate) {
+    struct shard_world *world = world_with_rows(1, 1);
+    evict_always(world, 0);
+    const struct world_write insert = {.txn = ANN, .kind = WRITE_INSERT, .id = 1};
+    const struct message *answer = world_ask(world, write_many(world, insert, 300, 7));
+    cr_assert_eq(status_of(answer), STATUS_DUPLICATE);
+    cr_assert_eq(answer->written.error_detail, 1);
+    cr_assert_lt(fragments_cache_totals(world_shard(world, 0, 1)->fragments).miss_count, 10);
+    world_close(world);
+}
+
 Test(participant_load, reads_rollbacks_and_commits_queue_after_a_deferred_write) {
     struct shard_world *world = world_with_rows(1, 1);
     ask_ok(world, locking_read(world, ANN, 8));
