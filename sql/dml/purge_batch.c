@@ -6,10 +6,14 @@
  *
  *   (PURGE-BATCH-1) A background batch never waits for a lock, so it is in no deadlock.
  *       It leaves out a row if that row or one of its unique keys is locked.
+ *   (PURGE-BATCH-2) The delete of a long row keeps all its parts in the shard's memory (L11), but
+ *       the search sees only stubs. A batch leaves surplus long rows to the next one, because a
+ *       batch that does not fit would fail in every pass.
  */
 #include "sql/dml/purge_batch.h"
 
 #include "cluster/cluster.h"
+#include "row/format/stub.h"
 #include "sql/dml/foreign_key.h"
 
 #define BATCH_ROWS     1000
@@ -36,6 +40,17 @@ static enum status lock_rows(struct execution *execution, const struct table *ta
         batch->is_full = deletes->count >= rows_max || deletes->bytes >= BATCH_BYTES;
     }
     return status;
+}
+
+/* Returns how many of the deletes the batch can take (PURGE-BATCH-2). */
+static uint32_t count_fitting(const struct table *table, const struct write_list *deletes) {
+    uint32_t count = 0;
+    for (size_t bytes = 0; count < deletes->count && bytes < BATCH_BYTES; count++) {
+        if (!row_is_stub(deletes->items[count].old_row)) continue;
+        const struct stub stub = stub_open(deletes->items[count].old_row);
+        bytes += stub_whole_bytes(&stub, table->layout, NULL);
+    }
+    return count;
 }
 
 /* Sends the deletes, and removes those from the list that meet a lock (PURGE-BATCH-1). */
@@ -80,9 +95,17 @@ static enum status run(struct execution *execution, struct purge_batch *batch) {
     batch->request_count = 0;
     batch->is_full = false;
     enum status status = lock_rows(execution, table, batch, &deletes);
+    const uint32_t fitting_count = count_fitting(table, &deletes);
+    const bool has_surplus = fitting_count < deletes.count;
+    deletes.count = fitting_count;
     if (status == STATUS_OK && deletes.count > 0)
         status = delete_rows(execution, table, batch->kind, &deletes);
     if (status != STATUS_OK) return exec_report_failure(execution, status);
+    if (has_surplus &&
+        deletes.count > 0) { /* Without progress, the next batch would be the same. */
+        batch->until = batch->from;
+        batch->is_full = true;
+    }
     batch->until.entry = arena_copy(batch->arena, batch->until.entry);
     batch->deleted_count = deletes.count;
     return STATUS_OK;

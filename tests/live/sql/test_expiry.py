@@ -291,3 +291,14 @@ def test_the_purge_frees_a_full_cluster():
         assert error == ER_RECORD_FILE_FULL
         release_purge(ann)
         assert is_purged(ann, "e") and wait_until(lambda: error_of(ann, insert) is None)
+
+
+@pytest.mark.slow
+def test_the_purge_deletes_long_rows_that_exceed_the_memory():
+    with Cluster(*EMBEDDED, "--memory", "400M", "--durability", "replicated") as small, connect(small.port) as ann:
+        run_all(ann, f"CREATE DATABASE d\nUSE d\nCREATE TABLE e (id INT PRIMARY KEY, t DATETIME, pad LONGBLOB) {TTL}")
+        hold_purge(ann)
+        for i in range(8):
+            run(ann, f"INSERT INTO e VALUES ({i}, {PAST}, REPEAT('x', 34000000))")
+        run(ann, "ALTER TABLE e COMMENT 'NDB_TABLE=TTL=OFF'")  # Its single pass must leave no expired row.
+        assert stored_count(ann, "e") == 0
