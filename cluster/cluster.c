@@ -12,6 +12,7 @@
  *       that wait in cluster_wait_change.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/fault.h"
 #include "cluster/monitor/tables.h"
 #include "cluster/rpc/rpc_time.h"
 #include "cluster/topology.h"
@@ -607,6 +608,9 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "incarnation", cluster->incarnation);
     json_add_bool(json, "ready", cluster_is_ready(cluster));
     json_add_bool(json, "cut_off", cluster->reach.cut_off_since_us != UINT64_MAX);
+    struct cluster_reason obstacle;
+    if (!cluster_reaches_all_data(cluster, &obstacle))
+        json_add_text(json, "obstacle", obstacle.text);
     json_add_number(json, "revision", configuration == NULL ? 0 : configuration->revision);
     json_add_number(json, "schema_version",
                     cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version);

@@ -38,6 +38,7 @@
 #include "meta/placement/rebalance.h"
 #include "meta/placement/recover.h"
 #include "meta/placement/replica_move.h"
+#include "meta/placement/tolerance.h"
 #include "row/json/json_build.h"
 
 #define RETRY_US           100000
@@ -708,6 +709,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     replica_moves_describe(controller, json);
     zones_describe(placement, json);
     rebalance_describe(controller, json);
+    tolerance_describe(controller, json);
     binlog_describe(placement, json);
     clocks_describe(controller, json);
     event_log_describe(controller, json);

@@ -55,6 +55,8 @@ meta_sources = files(
     'placement/replica_move.c',
     'placement/replica_plan.c',
     'placement/replica_report.c',
+    'placement/spread.c',
+    'placement/tolerance.c',
     'state/binlog_statement.c',
     'state/child_index.c',
     'state/ddl_list.c',

@@ -131,6 +131,8 @@ struct totals {
     T(joins.voters_replaced, "voters replaced")                                                    \
     T(joins.reused_numbers, "node numbers reused")                                                 \
     T(joins.command_crashes, "crashes during a command")                                           \
+    T(unequal.stopped, "dispensable hosts stopped")                                                \
+    T(unequal.spared, "indispensable hosts spared")                                                \
     T(zones.lost, "zones lost")                                                                    \
     T(zones.cut_off, "zones cut off")                                                              \
     T(zones.nearest_reads, "nearest reads")                                                        \

@@ -40,6 +40,7 @@ sim_sources = files(
     'operator/members.c',
     'operator/planned.c',
     'operator/restart.c',
+    'operator/unequal.c',
     'operator/upgrade.c',
     'operator/zones.c',
     'workload/applier_client.c',

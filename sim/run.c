@@ -68,6 +68,7 @@ struct run {
     struct elastic elastic;
     struct hosts joins;
     struct sim_zones zones;
+    struct unequal unequal;
     struct upgrades upgrades;
     struct job_crashes job_crashes;
     struct partition_counts partitions;
@@ -448,6 +449,16 @@ static void busy_with_sizes(struct run *run) {
     }
 }
 
+/* Tests the reported fault tolerance while some processes are still down from other faults. */
+static void busy_with_host_losses(struct run *run) {
+    while (unequal_step(&run->unequal)) {
+        one_fault(run);
+        some_up(run);
+        unequal_stop_host(&run->unequal);
+        all_up(run);
+    }
+}
+
 /* ---- Phases ---- */
 
 static void wait_for_first_commits(struct run *run) {
@@ -520,6 +531,7 @@ static void collect_faults(const struct run *run, struct seed_result *result_out
     result_out->elastic = run->elastic.counts;
     result_out->joins = run->joins.counts;
     result_out->zones = run->zones.counts;
+    result_out->unequal = run->unequal.counts;
     result_out->upgrades = run->upgrades.counts;
     result_out->mix_ups = run->mix_ups;
     result_out->disasters = run->disasters;
@@ -622,6 +634,8 @@ static void run_faults(struct run *run, struct outage_counts *outages) {
         busy_with_moves(run);
     else if (run->has[FEATURE_ELASTIC])
         busy_with_sizes(run);
+    else if (run->has[FEATURE_UNEQUAL])
+        busy_with_host_losses(run);
     else if (run->has[FEATURE_PLANNED])
         planned_run(&run->members, &run->planned);
     else if (run->has[FEATURE_POWER])
@@ -635,6 +649,8 @@ static void run_faults(struct run *run, struct outage_counts *outages) {
     buckets_await_cut_overs(&run->buckets, 1);
     if (run->has[FEATURE_ELASTIC])
         elastic_finish(&run->elastic);
+    else if (run->has[FEATURE_UNEQUAL])
+        unequal_finish(&run->unequal);
     else if (run->has[FEATURE_MEMBERS])
         members_finish(&run->members);
     else if (run->has[FEATURE_HOSTS])
@@ -683,6 +699,7 @@ void run_seed(const struct run_options *options, struct seed_result *result_out)
     members_open(&run.members, run.sim_cluster);
     hosts_open(&run.joins, run.sim_cluster);
     if (cluster_options.has[FEATURE_ZONES]) sim_zones_open(&run.zones, &run.joins);
+    if (cluster_options.has[FEATURE_UNEQUAL]) unequal_open(&run.unequal, &run.joins);
     upgrades_open(&run.upgrades, run.sim_cluster);
     elastic_open(&run.elastic, run.sim_cluster);
     buckets_open(&run.buckets, run.sim_cluster);

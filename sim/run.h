@@ -14,6 +14,7 @@
 #include "sim/operator/members.h"
 #include "sim/operator/planned.h"
 #include "sim/operator/restart.h"
+#include "sim/operator/unequal.h"
 #include "sim/operator/upgrade.h"
 #include "sim/operator/zones.h"
 #include "sim/seed_options.h"
@@ -66,6 +67,7 @@ struct seed_result {
     struct elastic_counts elastic;
     struct hosts_counts joins;
     struct zones_counts zones;
+    struct unequal_counts unequal;
     struct upgrade_counts upgrades;
     struct planned_counts planned;
     struct mix_up_counts mix_ups;

@@ -11,6 +11,7 @@
 #include "sim/operator/buckets.h"
 #include "sim/operator/elastic.h"
 #include "sim/operator/planned.h"
+#include "sim/operator/unequal.h"
 #include "sim/operator/zones.h"
 
 #define SHORT_ROW_BYTES (14u << 10) /* Longer rows keep their long values outside. */
@@ -197,6 +198,7 @@ struct sim_cluster_options seed_options_draw(uint64_t seed, const char *pins) {
     if (options.has[FEATURE_CONTROLLERS]) elections_draw(&options);
     if (options.has[FEATURE_MEMBERS]) draw_members(&options);
     if (options.has[FEATURE_HOSTS]) draw_hosts(&options);
+    if (options.has[FEATURE_UNEQUAL]) unequal_draw(&options);
     if (options.has[FEATURE_PLANNED]) planned_draw(&options);
     if (options.has[FEATURE_ZONES]) sim_zones_draw(&options);
     if (options.has[FEATURE_ELASTIC]) elastic_draw(&options);

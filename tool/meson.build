@@ -128,6 +128,7 @@ tool_sources = files(
     'status/disk_note.c',
     'status/etcd_note.c',
     'status/logs.c',
+    'status/probe.c',
     'status/status.c',
     'status/status_backups.c',
     'status/status_binlog.c',

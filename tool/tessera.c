@@ -43,6 +43,7 @@ static const struct {
     {"plan", tool_plan, START, "Show which daemons `up` would start, and why."},
     {"status", tool_status, OBSERVE,
      "Say whether the cluster is healthy, and show the state of each daemon."},
+    {"health", tool_health, OBSERVE, "Check whether this host is alive, ready or safe to stop."},
     {"top", tool_top, OBSERVE,
      "Watch the running statements, their waits and the costliest statements."},
     {"logs", tool_logs, OBSERVE, "Print the daemons' logs, merged by time."},

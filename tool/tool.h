@@ -17,6 +17,7 @@ int tool_join(int argument_count, char **arguments);
 int tool_plan(int argument_count, char **arguments);
 int tool_down(int argument_count, char **arguments);
 int tool_status(int argument_count, char **arguments);
+int tool_health(int argument_count, char **arguments);
 int tool_top(int argument_count, char **arguments);
 int tool_start(int argument_count, char **arguments);
 int tool_restart(int argument_count, char **arguments);

@@ -83,6 +83,26 @@ groups:
           summary: "Some rows of {{ $labels.job }} have too few copies."
           description: "Start the storage daemons that are down, or replace their host."
 
+      - alert: TesseraReplicasCrowded
+        expr: max by (job) (tessera_controller_overcrowded_groups) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Copies of some rows of {{ $labels.job }} share a host or a zone."
+          description: "`tessera status` says whether the controller can move them apart."
+
+      # A smaller cluster never survives the loss of every host, so an alert would not help.
+      - alert: TesseraHostIndispensable
+        expr: |
+          max by (job) (tessera_controller_host_failures_tolerated) == 0
+          and count by (job) (up{job=~"tessera.*"}) >= 3
+          and min by (job) (tessera_cluster_replicas_wanted) >= 2
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "The loss of one more host would stop {{ $labels.job }}."
+          description: "`tessera status` names the host and the reason."
+
       - alert: TesseraEtcdMemberFailing
         expr: max by (job) (tessera_controller_etcd_members_failing) > 0
         for: 5m

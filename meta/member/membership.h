@@ -77,6 +77,12 @@ struct member {
     struct binlog_report binlog_report;
 };
 
+/* Returns whether the node is registered and connected, and is not suspected. */
+static inline bool member_is_responsive(const struct member *member) {
+    return member->is_registered && member->closed_since_us == UINT64_MAX &&
+           member->suspect_since_us == UINT64_MAX;
+}
+
 /* Returns the entry of a node, and creates it if necessary. Returns NULL if the table is full. */
 struct member *member_of(struct controller *controller, uint16_t node);
 void members_on_message(struct controller *controller, const struct message *message);

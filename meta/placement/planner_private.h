@@ -64,6 +64,9 @@ const struct configuration_shard *group_shard(const struct group_planner *planne
 uint32_t group_crowding(const struct group *group);
 /* Scores how many of the group's staying members share a host or zone with the node. 0 is best. */
 uint32_t node_crowding(const struct group *group, const struct meta_node *node);
+/* Returns whether replacing some member by the spare would spread the group over more hosts or
+ * zones. Each such swap strictly lowers the sum of nodes_closeness, so the swaps cannot loop. */
+bool spare_spreads(const struct group *group, const struct meta_node *spare);
 bool member_is_healthy(const struct group *group, const struct group_member *member);
 bool node_is_spare(const struct meta_node *node);
 /* Returns whether the node at this index of the placement could join a group now. */

@@ -1,14 +1,17 @@
 /* rebalance.c: forms and dissolves groups of storage nodes, and plans which shard should own each
  * hash bucket. rebalance.h has the invariants. */
 #include "meta/placement/rebalance.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
 #include "meta/placement/bucket_map.h"
 #include "meta/placement/replica_move.h"
+#include "meta/placement/spread.h"
 #include "wire/admin_command.h"
 
 #define QUIET_US  2000000
 #define REPLAN_US 5000000
+#define SPREAD_US 10000000
 
 bool rebalance_may_change(const struct controller *controller, const struct placement *placement) {
     return !placement->is_paused && !controller->options.never_rebalances;
@@ -107,14 +110,18 @@ static bool members_are_changing(const struct controller *controller) {
     return false;
 }
 
+static void exchanges_begin(struct decision *decision, const struct replica_move *exchanges) {
+    for (uint32_t i = 0, count = placement_group_count(&decision->proposed); i < count; i++)
+        if (exchanges[i].kind == REPLICA_ADD)
+            replica_moves_add_member(decision, (uint16_t)(i + 1), &exchanges[i]);
+}
+
 /* Forms replica groups from unassigned nodes, or first swaps nodes to spread them over hosts. */
 static void groups_grow(struct controller *controller, struct decision *decision,
                         const struct planner_facts *facts) {
     const struct growth_plan plan = rebalance_plan_growth(facts, decision->arena);
     controller->rebalance->may_grow = plan.exchange_count > 0 || plan.group_count > 0;
-    for (uint32_t i = 0; i < controller->replica_moves->count && plan.exchange_count > 0; i++)
-        if (plan.exchanges[i].kind == REPLICA_ADD)
-            replica_moves_add_member(decision, (uint16_t)(i + 1), &plan.exchanges[i]);
+    if (plan.exchange_count > 0) exchanges_begin(decision, plan.exchanges);
     for (uint32_t i = 0; i < plan.group_count; i++) group_create(decision, &plan.groups[i]);
     if (plan.group_count > 0) rebalance_want_plan(decision);
 }
@@ -221,6 +228,38 @@ static bool group_revive(struct decision *decision, const struct planner_facts *
     return true;
 }
 
+/* ---- repairing overcrowded groups ---- */
+
+static bool has_overcrowded(const struct decision *decision) {
+    struct overcrowding example;
+    return spread_count_overcrowded(&decision->proposed, decision->arena, &example) > 0 &&
+           !PLANTED(KEEP_CROWDED);
+}
+
+bool rebalance_has_work(const struct controller *controller, const struct decision *decision) {
+    if (controller->rebalance->may_grow || bucket_orders_lack_space(controller)) return true;
+    return rebalance_may_change(controller, &decision->proposed) &&
+           (controller->rebalance->spread_step != SPREAD_NONE || has_overcrowded(decision));
+}
+
+/* Dissolves groups only if two plans in a row say so (REBALANCE-5). */
+static void groups_spread(struct controller *controller, struct decision *decision,
+                          const struct planner_facts *facts) {
+    struct rebalance *rebalance = controller->rebalance;
+    if (rebalance->spread_step != SPREAD_NONE && controller->now_us < rebalance->spread_us) return;
+    const struct spread_plan plan = rebalance_plan_spread(facts, decision->arena);
+    if (plan.step == SPREAD_EXCHANGE) exchanges_begin(decision, plan.exchanges);
+    if (plan.step == SPREAD_DISSOLVE && rebalance->spread_step == SPREAD_DISSOLVE)
+        for (uint32_t i = 0; i < plan.group_count; i++)
+            rebalance_drain_group(decision, plan.groups[i]);
+    rebalance->spread_step = plan.step;
+    rebalance->spread_us = controller->now_us + SPREAD_US;
+}
+
+static bool is_spreading(const struct rebalance *rebalance) {
+    return rebalance->spread_step == SPREAD_EXCHANGE || rebalance->spread_step == SPREAD_DISSOLVE;
+}
+
 /* ---- planning the target bucket map ---- */
 
 static bool placement_has_draining(const struct placement *placement) {
@@ -270,6 +309,11 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
     if (has_draining && groups_retire(controller, decision)) return;
     if (!facts->may_rebalance || !knows_sizes || proposed->is_repair_due) return;
     if (is_quiet && controller->rebalance->may_grow) groups_grow(controller, decision, facts);
+    if (is_quiet && !has_draining && !controller->rebalance->may_grow && has_overcrowded(decision))
+        groups_spread(controller, decision, facts);
+    else
+        controller->rebalance->spread_step = SPREAD_NONE;
+    if (is_spreading(controller->rebalance)) return;
     /* Plan the buckets when the groups have stopped changing. While a group is being dissolved,
      * plan at once, because other groups may be waiting for its nodes. */
     bool is_last_change = has_draining || (is_quiet && !controller->rebalance->may_grow);
@@ -281,7 +325,8 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
 
 bool controller_is_balanced(const struct controller *controller) {
     const struct placement *placement = &controller->state.placement;
-    bool may_change = placement->is_plan_due || controller->rebalance->may_grow;
+    bool may_change = placement->is_plan_due || controller->rebalance->may_grow ||
+                      is_spreading(controller->rebalance);
     if (may_change && rebalance_may_change(controller, placement)) return false;
     return !placement->is_repair_due && !placement_has_draining(placement) &&
            rebalance_count_loading(placement) == 0 && bucket_orders_count_left(placement) == 0;

@@ -21,6 +21,8 @@
  *   (REBALANCE-4) The shards of a group are marked as retiring when the map gives them nothing, and
  *       are removed together once each has reported that it can retire. A primary reports that only
  *       after it has seen the mark and takes no more buckets, so a late order loses no rows.
+ *   (REBALANCE-5) Overcrowding also dissolves groups (E14), but only if the rows fit and
+ *       all replicas are in sync. It first waits for some seconds, since more hosts may be joining.
  */
 #ifndef META_PLACEMENT_REBALANCE_H
 #define META_PLACEMENT_REBALANCE_H
@@ -35,10 +37,14 @@ struct rebalance {
     uint64_t quiet_us;    /* Spares form no group before then, in case more are starting. */
     uint64_t replan_us; /* The earliest time to plan again because a shard is out of disk space. */
     bool may_grow;      /* There may be enough spare nodes to form another node group. */
+    enum spread_step spread_step; /* The last plan against overcrowded groups. */
+    uint64_t spread_us;           /* When to make the next one. */
 };
 
 /* Returns whether rebalancing is enabled and not paused. */
 bool rebalance_may_change(const struct controller *controller, const struct placement *placement);
+/* Returns whether rebalance_decide has to run, even if all groups are complete. */
+bool rebalance_has_work(const struct controller *controller, const struct decision *decision);
 /* Takes the next step in forming or dissolving groups. Call it after replica_plan has run. */
 void rebalance_decide(struct controller *controller, struct decision *decision,
                       const struct planner_facts *facts);
@@ -55,6 +61,8 @@ uint32_t rebalance_count_loading(const struct placement *placement);
 
 /* Adds the progress of rebalancing to the controller's status. */
 void rebalance_describe(const struct controller *controller, struct json_builder *json);
+/* Returns the instruction for an operator whose cluster has an overcrowded group. */
+const char *rebalance_spread_remedy(const struct controller *controller);
 /* Appends the current step of rebalancing, if any, to the status's list of running changes. */
 void rebalance_describe_step(const struct controller *controller, struct json_builder *steps);
 /* Adds the group, the stage and the size of a shard to its status. */

@@ -9,7 +9,7 @@
  *       that growing never lowers the tolerance for the loss of a host or a zone. If the spares are
  *       too close to each other, some of them first take the places of members of other groups
  *       (REPLICA-PLAN-5).
- *   (REBALANCE-PLAN-2) Only as many groups are dissolved as storage nodes are lacking, and never
+ *   (REBALANCE-PLAN-2) A command dissolves as many groups as storage nodes are lacking, and never
  *       that of the system shard. The rows must then fit into three quarters of the remaining
  *       disk space.
  *   (REBALANCE-PLAN-3) All groups get the same number of buckets, as far as three quarters of their
@@ -18,6 +18,10 @@
  *       bucket moves twice.
  *   (REBALANCE-PLAN-4) When a cluster with several groups is rebalanced, each group gets at
  *       least as many shards as members, so that every member can be a primary.
+ *   (REBALANCE-PLAN-5) No new group is overcrowded (spread.h). An existing one gets a member of
+ *       another group, which a spare replaces there. If no spare can, groups are dissolved: as many
+ *       as SPREAD-2 demands, or else one, whose members serve as spares and then form a group
+ *       again. The rows must fit, whichever nodes end up in the remaining groups.
  */
 #ifndef META_PLACEMENT_REBALANCE_PLAN_H
 #define META_PLACEMENT_REBALANCE_PLAN_H
@@ -52,6 +56,23 @@ struct shrink_plan {
 };
 /* Plans which groups to dissolve, so that the staying storage nodes suffice for the others. */
 struct shrink_plan rebalance_plan_shrink(const struct planner_facts *facts, struct arena *arena);
+
+/* The next step against overcrowded groups: either swaps of nodes, or groups to dissolve. */
+struct spread_plan {
+    enum spread_step {
+        SPREAD_NONE, /* No group is overcrowded, or some group is changing or incomplete. */
+        SPREAD_EXCHANGE,
+        SPREAD_DISSOLVE,
+        SPREAD_LACKS_ROOM,  /* The rows would not fit into the remaining groups. */
+        SPREAD_LACKS_NODES, /* No step would help. */
+    } step;
+    struct replica_move *exchanges; /* The swap, if any, of each existing group. */
+    uint16_t *groups;
+    uint32_t group_count;
+};
+/* Plans REBALANCE-PLAN-5. Call it only if replica_plan has no step left. */
+struct spread_plan rebalance_plan_spread(const struct planner_facts *facts, struct arena *arena);
+
 /* Returns a group whose dissolution can be cancelled, since there are enough nodes again, or 0. */
 uint16_t rebalance_plan_revival(const struct planner_facts *facts, struct arena *arena);
 /* Returns how many shards each group must gain so that each of its members can be a primary. */

@@ -102,6 +102,8 @@ static const char *step_text(const struct controller *controller, struct arena *
     if (draining != NULL && placement->is_paused)
         return arena_printf(arena, "group %u keeps its buckets until `tessera scale --resume`",
                             draining->group);
+    if (controller->rebalance->spread_step == SPREAD_DISSOLVE)
+        return "a node group will be dissolved, because replicas share a host or a zone";
     return controller->rebalance->may_grow ? "the spare storage daemons may form node groups next"
                                            : "checking whether any buckets have to move";
 }
@@ -128,6 +130,18 @@ static const char *idle_text(const struct controller *controller) {
                "restore a dump into a new cluster.";
     return "The spare storage daemons form no node group, because its replicas would share a host "
            "or a zone. Add storage daemons elsewhere.";
+}
+
+const char *rebalance_spread_remedy(const struct controller *controller) {
+    const enum spread_step step = controller->rebalance->spread_step;
+    if (controller->state.placement.is_paused)
+        return "add storage daemons elsewhere, or run tessera scale --resume";
+    if (step == SPREAD_LACKS_ROOM)
+        return "add storage daemons or disk space elsewhere, because the rows do not fit into "
+               "fewer node groups";
+    if (step == SPREAD_LACKS_NODES)
+        return "check the spare storage daemons and their disk space, or add some elsewhere";
+    return "wait while the controller moves the copies apart";
 }
 
 void rebalance_describe_step(const struct controller *controller, struct json_builder *steps) {

@@ -77,8 +77,7 @@ static struct planner_node node_facts(struct controller *controller,
                              node->departure == DEPARTURE_NONE && !node_is_gone(controller, node)};
     const struct member *member = member_of(controller, node->node);
     if (member == NULL || !node->is_live) return facts;
-    facts.is_present = member->is_registered && member->closed_since_us == UINT64_MAX &&
-                       member->suspect_since_us == UINT64_MAX &&
+    facts.is_present = member_is_responsive(member) &&
                        reachability_isolation(controller, placement, SHARD_SYSTEM, node->node) == 0;
     if (member->storage.incarnation != node->incarnation) return facts;
     facts.has_just_led =
@@ -342,9 +341,8 @@ void replica_moves_decide(struct controller *controller, struct decision *decisi
     struct placement *proposed = &decision->proposed;
     uint32_t group_count = placement_group_count(proposed);
     moves->count = 0;
-    moves->is_busy =
-        group_count > 0 && (controller->rebalance->may_grow || placement_may_change(proposed) ||
-                            bucket_orders_lack_space(controller));
+    moves->is_busy = group_count > 0 &&
+                     (placement_may_change(proposed) || rebalance_has_work(controller, decision));
     if (!moves->is_busy) {
         replica_moves_review_force(controller, proposed);
         return;

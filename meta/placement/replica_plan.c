@@ -143,9 +143,7 @@ static uint32_t closeness_within(const struct group *group, const struct meta_no
     return 0;
 }
 
-/* Returns whether replacing some member by the spare would spread the group over more hosts or
- * zones. Each such swap strictly lowers the sum of nodes_closeness, so the swaps cannot loop. */
-static bool spare_spreads(const struct group *group, const struct meta_node *spare) {
+bool spare_spreads(const struct group *group, const struct meta_node *spare) {
     uint32_t crowding = node_crowding(group, spare);
     for (uint32_t i = 0; i < group->member_count; i++) {
         const struct meta_node *member = group->members[i].node;

@@ -21,7 +21,7 @@
  *       go.
  *   (REPLICA-PLAN-5) A spare that would crowd the group that needs it joins another group instead,
  *       if it does no harm there and displaces a member that suits the first group better. Without
- *       a further spare, the crowding could never be repaired afterwards.
+ *       a further spare, only dissolving a group could repair the crowding afterwards.
  *   (REPLICA-PLAN-6) The members of a group that is being dissolved do not change (rebalance.h).
  */
 #ifndef META_PLACEMENT_REPLICA_PLAN_H

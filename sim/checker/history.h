@@ -76,6 +76,7 @@ enum history_outcome {
     F(COPIES, "copies")           /* a planned change gave up a copy that was needed */            \
     F(MEMBERS, "members")         /* the groups do not have the wanted members */                  \
     F(ADMISSION, "admission")     /* a host was wrongly admitted or refused */                     \
+    F(TOLERANCE, "tolerance")     /* the cluster needed a host that was said to be dispensable */  \
     F(QUORUM, "quorum")           /* a planned change took a member that etcd needed */            \
     F(HAND_OVER, "hand-over")     /* a client noticed a planned move of a primary */               \
     F(DELAY, "delay")             /* a planned change has delayed a request */                     \

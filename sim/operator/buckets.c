@@ -206,7 +206,9 @@ void buckets_open(struct buckets *buckets, struct sim_cluster *sim_cluster) {
 
 void buckets_begin(struct buckets *buckets) {
     const struct sim_cluster_options *options = sim_cluster_options(buckets->sim_cluster);
-    if (!options->has[FEATURE_BUCKETS] || options->has[FEATURE_ELASTIC]) return;
+    if (!options->has[FEATURE_BUCKETS] || options->has[FEATURE_ELASTIC] ||
+        options->has[FEATURE_UNEQUAL])
+        return;
     buckets->gives_orders = true;
     buckets->nonce = 1;
     /* The bulk clients will soon leave no target any room. */

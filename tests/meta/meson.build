@@ -14,6 +14,7 @@ meta_tests = [
     'placement/replica_plan',
     'placement/placement',
     'placement/rebalance_plan',
+    'placement/tolerance',
     'state/decision',
 ]
 

@@ -47,6 +47,8 @@ foreach seeds : [
     ['hosts', 1801, 1803, []],
     ['zones', 1901, 1906, []],
     ['zones', 1907, 1914, ['extended']],
+    ['unequal', 2701, 2701, []],
+    ['unequal', 2702, 2706, ['extended']],
     ['upgrades', 2001, 2004, []],
     ['buckets', 2101, 2104, []],
     ['buckets', 2105, 2110, ['extended']],

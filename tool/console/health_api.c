@@ -180,6 +180,7 @@ static struct json_builder health_of(const struct view *view, const struct conso
     json_add_text(&json, "health", health_name(verdict->health));
     json_add_text(&json, "reason", verdict->reason);
     json_add_text(&json, "next", verdict->next);
+    if (verdict->tolerance != NULL) json_add(&json, "tolerance", verdict->tolerance);
     json_add_text(&json, "host", survey->deployment.host.name);
     json_add_number(&json, "time_ms", survey->wall_us / 1000);
     json_add_number(&json, "age_ms", (clock_monotonic_us() - survey->began_us) / 1000);

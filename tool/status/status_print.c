@@ -356,6 +356,7 @@ void report_print(struct status_report *report, const struct verdict *verdict) {
     const char *notes = report_notes_text(report);
     printf("The cluster is %s: %s.\nNext: %s\n", health_name(verdict->health), verdict->reason,
            verdict->next);
+    printf("%s", json_get_text(verdict->tolerance, "summary", &report->arena));
     hosts_print(report);
     states_print(report);
     usage_print(report);
@@ -452,6 +453,7 @@ void report_print_json(struct status_report *report, const struct verdict *verdi
     json_add_text(&json, "health", health_name(verdict->health));
     json_add_text(&json, "reason", verdict->reason);
     json_add_text(&json, "next", verdict->next);
+    if (verdict->tolerance != NULL) json_add(&json, "tolerance", verdict->tolerance);
     json_add_number(&json, "format_level", report_format_level(report));
     json_add_bool(&json, "encrypted", report_is_encrypted(report));
     json_add_text(&json, "upgrade", report_upgrade_note(report));

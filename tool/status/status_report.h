@@ -160,6 +160,9 @@ struct verdict {
     enum health health;
     const char *reason; /* A clause such as "store1 is down". */
     const char *next;   /* The command to type next, or an instruction if no command applies. */
+    /* The leading controller's report on the failures that the cluster would survive (E14). It is
+     * NULL if the cluster is unavailable, or if that report is missing or outdated. */
+    const struct json *tolerance;
 };
 /* `data_option` is appended to a suggested command (tool_data_option). */
 struct verdict status_verdict_of(struct status_report *report, const char *data_option);

@@ -4,7 +4,8 @@
  *       do not wait for good. They do so if an in-sync backup has failed and the controller, which
  *       alone can remove that backup from the in-sync set, has failed too (R1).
  *   (STATUS-VERDICT-2) The cluster is unavailable if a shard is, or if no SQL daemon serves.
- *       Otherwise it is degraded if a shard lacks a copy or any daemon needs attention.
+ *       Otherwise it is degraded if a shard lacks a copy, if copies share a host or a zone
+ *       needlessly (E14), or if any daemon needs attention.
  *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
  *       with the first problem in enum problem. A daemon that only waits for them is not named.
  */
@@ -273,7 +274,8 @@ static struct verdict verdict_of_etcd(struct status_report *report, struct verdi
         HEALTH_DEGRADED,
         arena_printf(arena, "%s does not serve, %s %s", node.name,
                      of_rows.health == HEALTH_HEALTHY ? "but" : "and", of_rows.reason),
-        arena_printf(arena, "tessera %s %s%s", is_down ? "start" : "logs", node.name, data_option)};
+        arena_printf(arena, "tessera %s %s%s", is_down ? "start" : "logs", node.name, data_option),
+        NULL};
 }
 
 static const char *next_of_removed_host(const struct status_report *report) {
@@ -295,18 +297,18 @@ static uint32_t channel_error_of(const struct status_report *report) {
     return 0;
 }
 
-struct verdict status_verdict_of(struct status_report *report, const char *data_option) {
+static struct verdict verdict_of_daemons(struct status_report *report, const char *data_option) {
     struct arena *arena = &report->arena;
     struct cause cause = cause_of(report);
     struct verdict verdict = verdict_of_rows(report);
     if (!report->is_remote && deployment_is_removed(&report->deployment))
         return (struct verdict){HEALTH_UNAVAILABLE, "this host has left it",
-                                next_of_removed_host(report)};
+                                next_of_removed_host(report), NULL};
     if (cause.problem == PROBLEM_DOWN && cause.count == report->count && !report->is_remote) {
         const char *command =
             foreground_pid(&report->deployment) != 0 ? "start" : "up --background";
         return (struct verdict){HEALTH_UNAVAILABLE, "no daemon is running",
-                                arena_printf(arena, "tessera %s%s", command, data_option)};
+                                arena_printf(arena, "tessera %s%s", command, data_option), NULL};
     }
     if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
         verdict.health != HEALTH_UNAVAILABLE)
@@ -316,14 +318,14 @@ struct verdict status_verdict_of(struct status_report *report, const char *data_
         return (struct verdict){
             HEALTH_DEGRADED,
             arena_printf(arena, "%s, but %s", report_binlog_problem(report), verdict.reason),
-            arena_printf(arena, "tessera binlog status%s", data_option)};
+            arena_printf(arena, "tessera binlog status%s", data_option), NULL};
     const uint32_t channel_error = channel_error_of(report);
     if (cause.problem == PROBLEM_NONE && verdict.health == HEALTH_HEALTHY && channel_error != 0)
         return (struct verdict){
             HEALTH_DEGRADED,
             arena_printf(arena, "a replication channel has stopped with error %u, but %s",
                          channel_error, verdict.reason),
-            "read the error in SHOW REPLICA STATUS"};
+            "read the error in SHOW REPLICA STATUS", NULL};
     if (cause.problem == PROBLEM_NONE) {
         bool is_healthy = verdict.health == HEALTH_HEALTHY;
         if (report->is_remote)
@@ -338,5 +340,34 @@ struct verdict status_verdict_of(struct status_report *report, const char *data_
                                   has_all_copies ? "but" : "and", verdict.reason);
     if (has_all_copies) verdict.health = HEALTH_DEGRADED;
     verdict.next = next_of(report, &cause, data_option);
+    return verdict;
+}
+
+/* Returns whether a daemon is silent or stopping, although the controller still counts on it. */
+static bool report_has_unnoticed_failure(const struct status_report *report) {
+    for (uint32_t i = 0; i < report->count; i++) {
+        const struct node_state *node = &report->nodes[i];
+        const bool is_silent = node->reply == NULL && !node->is_out_of_reach;
+        if ((is_silent || strcmp(node->state, "stopping") == 0) && node->node.role != ROLE_STREAM &&
+            list_has(json_get(report->newest, "live"), node->node.node))
+            return true;
+    }
+    return false;
+}
+
+struct verdict status_verdict_of(struct status_report *report, const char *data_option) {
+    const struct node_state *controller = report_controller(report);
+    /* The only daemon of an embedded server contains the controller. */
+    const struct json *reply = controller != NULL ? controller->reply : report->newest;
+    const struct json *tolerance = json_get(json_get(reply, "meta"), "tolerance");
+    struct verdict verdict = verdict_of_daemons(report, data_option);
+    if (verdict.health == HEALTH_HEALTHY && json_get_number(tolerance, "overcrowded_groups") > 0) {
+        verdict.health = HEALTH_DEGRADED;
+        verdict.reason = json_get_text(tolerance, "overcrowding", &report->arena);
+        verdict.next = json_get_text(tolerance, "remedy", &report->arena);
+    }
+    if (verdict.health != HEALTH_UNAVAILABLE && json_get_flag(tolerance, "serves") &&
+        !report_has_unnoticed_failure(report))
+        verdict.tolerance = tolerance;
     return verdict;
 }

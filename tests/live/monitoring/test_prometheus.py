@@ -46,7 +46,8 @@ def test_promtool_accepts_the_metrics_of_the_optional_features_too():
 
 # The host a has a controller, a SQL daemon and a backup replica. The host b has the primary.
 HEALTHY = {
-    'up{instance="a"}': 1, 'up{instance="b"}': 1,
+    'up{instance="a"}': 1, 'up{instance="b"}': 1, 'up{instance="c"}': 1,
+    'tessera_controller_host_failures_tolerated{instance="a"}': 1, 'tessera_controller_overcrowded_groups{instance="a"}': 0,
     'tessera_daemon_up{instance="a",node="sql1",role="sql"}': 1, 'tessera_daemon_serving{instance="a",node="sql1",role="sql"}': 1,
     'tessera_daemon_up{instance="b",node="store2"}': 1, 'tessera_daemon_serving{instance="b",node="store2"}': 1,
     'tessera_daemon_start_time_seconds{instance="b"}': "1+0x20 2+0x20",
@@ -78,7 +79,7 @@ FAULTS = [
     ("", {}),
     ("HostDown", {'^up.*"b"': 0, '^tessera.*"b"': None}),
     ("HostDown ShardUnavailable", {'^up.*"b"': 0, '^tessera.*"b"': None, "primary_live": 0}),
-    ("ClusterDown HostDown HostDown", {"^up": 0, "^tessera": None}),
+    ("ClusterDown HostDown HostDown HostDown", {"^up": 0, "^tessera": None}),
     ("DaemonDown", {"store2": 0}),
     ("DaemonRestarting", {"start_time": "0+1x40"}),
     ("DaemonNotServing", {"serving.*store2": 0}),
@@ -88,6 +89,10 @@ FAULTS = [
     ("NoController", {"controller": None}),
     ("ReplicasMissing", {"in_sync": 1}),
     ("", {"in_sync": "2+0x31 1+0x8"}),
+    ("ReplicasCrowded", {"overcrowded": 1}),
+    ("HostIndispensable", {"tolerated": 0}),
+    ("", {"tolerated": 0, '^up.*"c"': None}),
+    ("", {"tolerated": 0, "replicas_wanted": 1}),
     ("EtcdMemberFailing", {"etcd": 1}),
     ("ReplicasDiffer", {"differences": 1}),
     ("PinnedMemoryNearlyFull", {"pinned_bytes": 81}),
@@ -198,7 +203,8 @@ def test_killing_a_host_fires_its_alert_and_no_wrong_one():
             assert wait_until(lambda: alerts_of(prometheus, "firing"), 120)
             assert alerts_of(prometheus, "firing") == {("TesseraHostDown", targets[0])}
             # These would fire minutes later, and rightly so.
-            assert alerts_of(prometheus, "pending") <= {("TesseraEtcdMemberFailing", None), ("TesseraReplicasMissing", None)}
+            assert alerts_of(prometheus, "pending") <= {("TesseraEtcdMemberFailing", None), ("TesseraReplicasMissing", None),
+                                                        ("TesseraHostIndispensable", None), ("TesseraReplicasCrowded", None)}
             assert ("TesseraEtcdMemberFailing", None) in alerts_of(prometheus, "pending")
             assert second.mysql("SELECT COUNT(*) > 0 FROM mysql.user", "-N") == "1\n"
             first.up()

@@ -4,7 +4,9 @@
  */
 #include <criterion/criterion.h>
 
+#include "base/random.h"
 #include "meta/placement/rebalance_plan.h"
+#include "meta/placement/spread.h"
 #include "tests/base/chunks.h"
 
 enum { MEMORY_BYTES = 1000000, SHARD_COUNT_MAX = 2 * NODES_MAX };
@@ -165,18 +167,20 @@ static void host_set_departure(uint8_t host, enum departure departure) {
         if (world.nodes[i].host.data[0] == host) world.nodes[i].departure = departure;
 }
 
+static void groups_drain(const uint16_t *groups, uint32_t count) {
+    for (uint32_t i = 0; i < count; i++)
+        for (uint32_t k = 0; k < world.placement.shard_count; k++)
+            world.shards[k].is_draining |= world.shards[k].group == groups[i];
+}
+
 static struct shrink_plan shrink_begin(void) {
     world_sync();
     const struct shrink_plan plan = rebalance_plan_shrink(&world.facts, &world.arena);
-    for (uint32_t i = 0; i < plan.group_count; i++)
-        for (uint32_t k = 0; k < world.placement.shard_count; k++)
-            world.shards[k].is_draining |= world.shards[k].group == plan.groups[i];
+    groups_drain(plan.groups, plan.group_count);
     return plan;
 }
 
-static void world_shrink(void) {
-    world.moved_count = world.copy_count = 0;
-    cr_assert_eq(shrink_begin().shortage.node_count, 0);
+static void drained_remove(void) {
     buckets_move();
     for (uint32_t k = world.placement.shard_count; k-- > 0;) {
         if (!world.shards[k].is_draining) continue;
@@ -186,6 +190,34 @@ static void world_shrink(void) {
     }
     members_settle();
     cr_assert(replica_plan_is_complete(&world.placement));
+}
+
+static void world_shrink(void) {
+    world.moved_count = world.copy_count = 0;
+    cr_assert_eq(shrink_begin().shortage.node_count, 0);
+    drained_remove();
+}
+
+/* Repairs the overcrowded groups, and returns the step with which the planner ends. */
+static enum spread_step world_spread(void) {
+    for (uint32_t steps = 0;; steps++) {
+        cr_assert_lt(steps, 20);
+        members_settle();
+        const struct spread_plan plan = rebalance_plan_spread(&world.facts, &world.arena);
+        if (replica_moves_apply(plan.exchanges, placement_group_count(&world.placement))) continue;
+        if (plan.step != SPREAD_DISSOLVE) return plan.step;
+        groups_drain(plan.groups, plan.group_count);
+        cr_assert_eq(rebalance_plan_revival(&world.facts, &world.arena), 0);
+        drained_remove();
+    }
+}
+
+/* Opens a cluster in which each letter is a node on that host. The first nodes form the groups. */
+static void world_arrange(uint8_t replicas, const char *hosts) {
+    world_open(replicas);
+    host_join(0, (uint32_t)strlen(hosts) - replicas, MEMORY_BYTES);
+    world_grow();
+    for (uint32_t i = 0; hosts[i] != '\0'; i++) world.nodes[i].host = slice_of(hosts + i, 1);
 }
 
 static uint32_t host_buckets(uint8_t host) {
@@ -361,4 +393,66 @@ Test(rebalance_plan, a_cluster_grows_to_960_daemons_and_spares_the_system_shard)
     world_shrink();
     cr_assert(spare_count() == 0 && groups_are_spread());
     cr_assert_eq(world.placement.shard_count, NODES_MAX / 2);
+}
+
+Test(rebalance_plan, a_large_host_gives_up_groups_only_if_the_rows_fit) {
+    world_arrange(2, "aaaaaa");
+    host_join(1, 1, MEMORY_BYTES);
+    host_join(2, 1, MEMORY_BYTES);
+    world.bucket_bytes = 400;
+    cr_assert_eq(world_spread(), SPREAD_LACKS_ROOM);
+    cr_assert_eq(spare_count(), 2);
+    world.bucket_bytes = 300;
+    cr_assert_eq(world_spread(), SPREAD_NONE);
+    cr_assert(groups_are_spread() && spare_count() == 4);
+}
+
+Test(rebalance_plan, equal_hosts_without_a_spare_are_spread_and_keep_their_groups) {
+    world_arrange(3, "aabbcc");
+    world.node_facts[0].is_present = false;
+    cr_assert_eq(rebalance_plan_spread(&world.facts, &world.arena).step, SPREAD_NONE);
+    world.node_facts[0].is_present = true;
+    cr_assert_eq(world_spread(), SPREAD_NONE);
+    cr_assert(groups_are_spread() && spare_count() == 0);
+}
+
+Test(rebalance_plan, a_spare_on_the_crowded_host_spreads_it_without_moving_buckets) {
+    world_arrange(2, "aabca");
+    world.moved_count = 0;
+    cr_assert_eq(world_spread(), SPREAD_NONE);
+    cr_assert(groups_are_spread() && world.moved_count == 0);
+}
+
+Test(rebalance_plan, a_spare_that_cannot_be_used_costs_no_group) {
+    world_arrange(2, "aaaab");
+    world.node_facts[4].is_present = false;
+    cr_assert(world_spread() == SPREAD_LACKS_NODES && spare_count() == 1);
+}
+
+Test(rebalance_plan, a_large_zone_costs_no_group) {
+    world_arrange(2, "abcdef");
+    for (uint32_t i = 0; i < 5; i++) world.nodes[i].zone = SLICE_LITERAL("east");
+    cr_assert(world_spread() == SPREAD_NONE && spare_count() == 0);
+}
+
+Test(rebalance_plan, random_arrangements_end_without_an_overcrowded_group) {
+    struct random random;
+    random_open(&random, 1);
+    for (uint32_t round = 0; round < 600; round++) {
+        char hosts[16] = "";
+        const uint8_t replicas = (uint8_t)random_range(&random, 2, REPLICAS_MAX);
+        const uint32_t count = (uint32_t)random_range(&random, replicas, sizeof hosts - 1);
+        const uint64_t host_count = random_range(&random, 2, 6);
+        const bool has_zones = round % 3 == 0;
+        for (uint32_t i = 0; i < count; i++) hosts[i] = "abcdef"[random_below(&random, host_count)];
+        world_arrange(replicas, hosts);
+        for (uint32_t i = 0; i < count && has_zones; i++)
+            world.nodes[i].zone = slice_of(&"xyxzyz"[hosts[i] - 'a'], 1);
+        cr_assert_eq(world_spread(), SPREAD_NONE, "%u replicas on %s", replicas, hosts);
+        /* REBALANCE-PLAN-1 may keep the members of one dissolved group from forming another. */
+        const struct spread spread = spread_of(&world.placement, &world.arena);
+        cr_assert_geq((count - spare_count()) / replicas + (replicas > 2 || has_zones),
+                      spread_group_count_max(&spread, count / replicas), "%u replicas on %s",
+                      replicas, hosts);
+    }
 }

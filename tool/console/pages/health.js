@@ -37,13 +37,13 @@ export function healthBanner({ data, error }) {
         h('a', { href: link('health') }, 'See Health'));
 }
 
-function verdict({ health, reason, next }, isStale) {
+function verdict({ health, reason, next, tolerance }, isStale) {
     const tone = isStale ? 'neutral' : VERDICT_TONES[health] ?? 'neutral';
     const sentence = /^[a-z]+\d/.test(reason) ? reason : format.capitalized(reason);
     return h('section.verdict', { class: tone }, icon(tone),
         h('div.grow', h('h1', { tabindex: -1 }, sentence),
             h('p.muted', isStale ? `The cluster was ${health} when the console last answered.`
-                : `The cluster is ${health}.`)),
+                : `The cluster is ${health}. ${tolerance?.summary ?? ''}`.trim())),
         health !== 'healthy' &&
             h('div.row', muted('Next:'), next.startsWith('tessera ') ? command(next) : next));
 }
