@@ -10,6 +10,7 @@
 #include "meta/placement/binlog.h"
 #include "meta/placement/bucket_map.h"
 #include "meta/placement/rebalance.h"
+#include "meta/placement/repair.h"
 #include "meta/placement/replica_move.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
@@ -80,6 +81,9 @@ void admin_decide(struct controller *controller, struct decision *decision,
         replica_moves_decide_leave_nodes(controller, decision, pending_request);
         return;
     case ADMIN_STAY_NODES: replica_moves_decide_stay_nodes(decision, pending_request); return;
+    case ADMIN_REPAIR_DELAY:
+    case ADMIN_SUSPEND_REPAIRS:
+    case ADMIN_RESUME_REPAIRS: repair_decide_command(decision, pending_request); return;
     case ADMIN_SIZE_HOST: hosts_decide_size(decision, pending_request); return;
     case ADMIN_FOUND: hosts_decide_found(decision, pending_request); return;
     case ADMIN_INVITE: hosts_decide_invite(controller, decision, pending_request); return;

@@ -37,6 +37,7 @@
 #include "meta/placement/placement.h"
 #include "meta/placement/rebalance.h"
 #include "meta/placement/recover.h"
+#include "meta/placement/repair.h"
 #include "meta/placement/replica_move.h"
 #include "meta/placement/tolerance.h"
 #include "row/json/json_build.h"
@@ -254,7 +255,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     }
     if (hosts_own_vote_has_moved(controller)) {
         effects_stop_as(controller->out, STOP_REFUSED,
-                        "a host in another zone has taken over this controller's vote");
+                        "another host has taken over this controller's vote");
         return;
     }
     if (placement_store_follow_mark(controller)) {
@@ -400,6 +401,7 @@ static void decision_build(struct controller *controller, struct decision *decis
     placement_decide(controller, decision);
     inbox_decide(controller, decision, MESSAGE_PROPOSE);
     hosts_decide_voter(decision);
+    repair_decide(controller, decision);
     bucket_map_decide(controller, decision);
     zones_decide_voters(controller, decision);
     shard_load_decide(controller, decision);
@@ -522,6 +524,7 @@ static void on_beat(struct controller *controller, const struct message *message
         members_on_answer(controller, message);
         log_floors_on_beat(controller, message);
         replica_moves_on_beat(controller, message);
+        repair_on_beat(controller, message);
         bucket_map_on_beat(controller, message);
         return;
     }
@@ -571,7 +574,8 @@ static void on_deadline(struct controller *controller) {
     members_on_deadline(controller);
     if (MIN(placement_deadline(controller), zones_deadline(controller)) <= controller->now_us)
         controller->is_decision_wanted = true;
-    if (log_floors_deadline(controller) <= controller->now_us) controller->is_placement_due = true;
+    if (MIN(log_floors_deadline(controller), repair_deadline(controller)) <= controller->now_us)
+        controller->is_placement_due = true;
     if (MIN(replica_moves_deadline(controller), binlog_deadline(controller)) <= controller->now_us)
         controller->is_placement_due = true;
 }
@@ -584,7 +588,7 @@ static void controller_set_deadline(struct controller *controller) {
     /* While the controller loads the configuration store or writes to it, it cannot decide the
      * placement, so these deadlines apply only in the state LEADING. */
     if (controller->decider->machine.state == LEADING) {
-        at_us = MIN(at_us, placement_deadline(controller));
+        at_us = MIN(at_us, MIN(placement_deadline(controller), repair_deadline(controller)));
         at_us = MIN(at_us, MIN(log_floors_deadline(controller), binlog_deadline(controller)));
         at_us = MIN(at_us, MIN(replica_moves_deadline(controller), zones_deadline(controller)));
         if (controller->is_placement_due) at_us = controller->now_us;
@@ -707,6 +711,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     dictionary_describe(controller, json);
     recover_describe(controller, json);
     replica_moves_describe(controller, json);
+    repair_describe(controller, json);
     zones_describe(placement, json);
     rebalance_describe(controller, json);
     tolerance_describe(controller, json);

@@ -51,6 +51,7 @@ meta_sources = files(
     'placement/rebalance_report.c',
     'placement/recover.c',
     'placement/recover_plan.c',
+    'placement/repair.c',
     'placement/replica_command.c',
     'placement/replica_move.c',
     'placement/replica_plan.c',

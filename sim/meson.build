@@ -33,6 +33,7 @@ sim_sources = files(
     'fault/outage.c',
     'fault/partition.c',
     'fault/power.c',
+    'fault/slow_disk.c',
     'operator/binlog.c',
     'operator/buckets.c',
     'operator/elastic.c',

@@ -29,6 +29,7 @@
 #include "sim/fault/link_cut.h"
 #include "sim/fault/outage.h"
 #include "sim/fault/power.h"
+#include "sim/fault/slow_disk.h"
 
 #define BUSY_US          1500000
 #define MEMBERS_BUSY_US  8000000
@@ -614,6 +615,7 @@ static void run_scripted_faults(struct run *run, struct outage_counts *outages) 
     if (run->has[FEATURE_DAEMON_PAUSE])
         run->daemon_pauses += daemon_pause_run(run->sim_cluster, &run->random);
     if (run->has[FEATURE_DISK_TROUBLE]) disk_trouble_run(run->sim_cluster, seed);
+    if (run->has[FEATURE_SLOW_DISK]) slow_disk_run(run->sim_cluster, seed);
     if (run->has[FEATURE_FILE_DAMAGE]) file_damage_run(run->sim_cluster, seed);
     if (run->has[FEATURE_OUTAGE]) outage_run(run->sim_cluster, seed, outages);
     if (run->has[FEATURE_PARTITIONS]) partition_run(run->sim_cluster, &run->partitions);

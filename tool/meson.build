@@ -115,6 +115,7 @@ tool_sources = files(
     'members/members.c',
     'members/move_watch.c',
     'members/recover.c',
+    'members/repair.c',
     'members/rolling.c',
     'members/rotate_key.c',
     'members/scale.c',

@@ -59,6 +59,7 @@ static const struct {
     {"replicas", tool_replicas, CHANGE,
      "Change the number of copies of each row, while the cluster serves."},
     {"zone", tool_zone, CHANGE, "Put a host into a zone, or choose the zone of the primaries."},
+    {"repair", tool_repair, CHANGE, "Show, delay or suspend the replacement of dead hosts."},
     {"upgrade", tool_upgrade, CHANGE,
      "Restart the daemons into the installed programs, while the cluster serves."},
     {"rotate-key", tool_rotate_key, CHANGE,

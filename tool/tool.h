@@ -34,6 +34,7 @@ int tool_import(int argument_count, char **arguments);
 int tool_compare(int argument_count, char **arguments);
 int tool_rotate_key(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
+int tool_repair(int argument_count, char **arguments);
 int tool_binlog(int argument_count, char **arguments);
 int tool_switchover(int argument_count, char **arguments);
 int tool_backup(int argument_count, char **arguments);

@@ -7,6 +7,8 @@
 #define ADMIN_REQUEST_BYTES_MAX 16384
 /* The lease on restarts ends this long after its last renewal. */
 #define ADMIN_LEASE_US 10000000
+/* The longest delay of repairs is 30 days. */
+#define ADMIN_REPAIR_DELAY_S_MAX 2592000
 
 enum admin_command {
     /* Changes nothing. The reply's payload is the leading controller's status as JSON. */
@@ -57,6 +59,11 @@ enum admin_command {
     /* Withdraws that for the listed daemons, unless they have been told to exit. The numbers of
      * those that have been removed become free for new daemons. */
     ADMIN_STAY_NODES = 34,
+    /* Sets the seconds after which a dead or slow node is replaced to `number` (E15). */
+    ADMIN_REPAIR_DELAY = 35,
+    /* These stop such replacements, and allow them again. */
+    ADMIN_SUSPEND_REPAIRS = 36,
+    ADMIN_RESUME_REPAIRS = 37,
     /* Sets how many storage and SQL daemons the host `name` runs, which the payload gives as two
      * u16. It reserves further node numbers if necessary. The reply's payload is the host's record.
      */

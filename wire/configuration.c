@@ -34,7 +34,7 @@ static uint16_t map_run_count(const struct configuration_map *map) {
 
 static size_t node_size(const struct configuration_node *node) {
     return 2 + 1 + 1 + 4 + 2 + varint_size(node->name.size) + node->name.size +
-           varint_size(node->address.size) + node->address.size;
+           varint_size(node->address.size) + node->address.size + 1;
 }
 
 static size_t shard_size(const struct configuration_shard *shard) {
@@ -69,6 +69,7 @@ static void node_write(struct writer *writer, const struct configuration_node *n
     writer_u16(writer, node->group);
     writer_slice(writer, node->name);
     writer_slice(writer, node->address);
+    writer_u8(writer, node->speed);
 }
 
 static void shard_write(struct writer *writer, const struct configuration_shard *shard) {
@@ -128,7 +129,9 @@ static void node_read(struct reader *reader, struct arena *arena, struct configu
     node->group = reader_u16(reader);
     node->name = arena_copy(arena, reader_slice(reader));
     node->address = arena_copy(arena, reader_slice(reader));
-    if (node->role < ROLE_META || node->role > ROLE_STREAM || node->is_live > 1)
+    node->speed = reader_u8(reader);
+    if (node->role < ROLE_META || node->role > ROLE_STREAM || node->is_live > 1 ||
+        node->speed > SPEED_SIDELINED)
         reader_fail(reader);
 }
 

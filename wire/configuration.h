@@ -30,6 +30,13 @@
 
 enum durability { DURABILITY_SYNC = 0, DURABILITY_REPLICATED = 1 };
 
+/* How a storage node's disk compares with the others of its group (R14). */
+enum node_speed {
+    SPEED_NORMAL,
+    SPEED_SLOW,      /* The node hands its primaries over, but its shards need it in sync. */
+    SPEED_SIDELINED, /* The node is slow, and the primaries keep it out of their in-sync sets. */
+};
+
 struct configuration_node {
     uint16_t node;
     uint8_t role; /* enum node_role */
@@ -45,6 +52,7 @@ struct configuration_node {
     /* The address that the node has registered: unix:/path or host:port. If the node's host has a
      * record, other hosts use another one (configuration_node_address). */
     struct slice address;
+    uint8_t speed; /* enum node_speed */
 };
 
 struct configuration_replica {

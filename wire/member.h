@@ -146,6 +146,7 @@ enum node_action {
  * take as capacity_bytes, which is never 0, and the space that they do take as data_bytes. Those
  * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
  * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1).
+ * sync_us is the duration of the log's last sync, or 0 if none has ended since the last BEAT (R14).
  *
  * The remaining fields agree on the cluster time (X21). An offset turns the monotonic clock of the
  * node into microseconds since 1970, and is 0 if it is unknown.
@@ -164,6 +165,7 @@ enum node_action {
     F(u64, capacity_bytes)                                                                         \
     F(u64, data_bytes)                                                                             \
     F(bytes, led_shards)                                                                           \
+    F(u32, sync_us)                                                                                \
     F(u8, wants_clocks)                                                                            \
     F(u64, monotonic_us)                                                                           \
     F(u64, wall_offset_us)                                                                         \

@@ -169,6 +169,14 @@ groups:
           summary: "The disk of {{ $labels.node }} on {{ $labels.instance }} does not complete writes."
           description: "Check the disk and the kernel's log on that host."
 
+      - alert: TesseraDiskSlow
+        expr: tessera_storage_disk_slow == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node }} on {{ $labels.instance }} is much slower than those of the other replicas."
+          description: "Check that disk. `tessera repair` shows when its replicas move."
+
       - alert: TesseraRedoSyncSlow
         expr: histogram_quantile(0.99, rate(tessera_redo_sync_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -59,6 +59,7 @@ struct controller {
     uint64_t beat_at_us;     /* When to send the next heartbeats to all nodes. */
     uint64_t lease_until_us; /* When the lease of a rolling restart expires, or 0 if unknown. */
     uint64_t binlog_tick_us; /* When to check again for a dead binlog writer to replace. */
+    uint64_t repair_tick_us; /* When to check again whether a repair is due, or 0. */
 };
 
 struct message *controller_message(struct controller *controller, enum message_kind kind,

@@ -354,7 +354,7 @@ static bool leader_must_rewrite(struct controller *controller) {
     bool has_lost_standby = false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (node->departure == DEPARTURE_REMOVED) continue;
+        if (node->departure == DEPARTURE_REMOVED || node->is_given_up) continue;
         store_count += node->role == ROLE_STORAGE;
         live_count += node->role == ROLE_STORAGE && node->is_live;
         if (!is_other_controller(controller, node->node)) continue;

@@ -44,6 +44,16 @@ struct member_storage {
     uint64_t copy_since_us, copy_first_bytes;
 };
 
+/* The evidence that a node is slow or lost (meta/placement/repair.h). */
+struct member_repair {
+    uint64_t sync_us;     /* A moving average of the duration of its log syncs, or 0. */
+    uint64_t sampled_us;  /* When it last reported a sync. */
+    bool was_slow;        /* The placement then had it as slow. */
+    uint64_t evidence_us; /* For how long its syncs have contradicted that. */
+    uint32_t slow_count;  /* How often it has become slow. */
+    uint64_t failed_us;   /* Since when it has been dead or slow, or 0. */
+};
+
 /* The controller's volatile knowledge about a node. It is not stored, so a controller that restarts
  * has to rebuild it. */
 struct member {
@@ -72,6 +82,7 @@ struct member {
     struct member_reach reach;
     struct member_vote vote;
     struct member_storage storage;
+    struct member_repair repair;
     struct member_program program;
     /* A binlog node's latest, still unprocessed report of which binlog files it has. */
     struct binlog_report binlog_report;

@@ -31,6 +31,7 @@
  *   (PLACEMENT-8) If the operator prefers a zone, its replicas come first in failovers and in
  *       balancing (E8). The system shard moves there first and alone, because every snapshot and
  *       most commits wait for it. The others follow ZONE_HAND_OVERS_MAX at a time.
+ *   (PLACEMENT-9) Primaries leave a slow node in the same way, even for another zone (R14).
  */
 #include <stdlib.h>
 
@@ -55,11 +56,14 @@ static uint32_t primary_count(const struct placement *placement, uint16_t node) 
     return count;
 }
 
-/* Returns whether primaries prefer a zone, and the node is not in it (PLACEMENT-8). */
-static bool node_is_unpreferred(const struct placement *placement, uint16_t node) {
-    if (placement->primary_zone.size == 0) return false;
-    const struct meta_node *found = placement_node(placement, node);
-    return found == NULL || !slice_equal(found->zone, placement->primary_zone);
+/* Ranks a node as a place for primaries, from 0 for the best to 3 (PLACEMENT-8, PLACEMENT-9). */
+static uint32_t node_handicap(const struct placement *placement, uint16_t number) {
+    const struct meta_node *node = placement_node(placement, number);
+    if (node == NULL) return 0;
+    const bool is_slow = node->speed != SPEED_NORMAL && !PLANTED(KEEP_SLOW_PRIMARY);
+    const bool is_outside =
+        placement->primary_zone.size > 0 && !slice_equal(node->zone, placement->primary_zone);
+    return 2u * is_slow + is_outside;
 }
 
 static void shard_elect(struct decision *decision, struct configuration_shard *shard, uint16_t node,
@@ -145,11 +149,11 @@ static bool node_is_present(struct controller *controller, uint16_t node) {
 }
 
 /* Returns how unsuitable a node is as the shard's primary. Reachability counts first, then
- * the zone, and then the load. */
+ * the speed and the zone, and then the load. */
 static uint64_t candidate_cost(struct controller *controller, const struct placement *proposed,
                                const struct configuration_shard *shard, uint16_t node) {
     return (uint64_t)reachability_isolation(controller, proposed, shard->shard, node) << 32 |
-           (uint64_t)node_is_unpreferred(proposed, node) << 31 | primary_count(proposed, node);
+           (uint64_t)node_handicap(proposed, node) << 30 | primary_count(proposed, node);
 }
 
 /* Returns the live, connected in-sync replica with the least candidate_cost, or NULL.
@@ -297,7 +301,7 @@ static void shard_decide(struct controller *controller, struct decision *decisio
 }
 
 /* Returns a live in-sync replica whose node leads at least two shards fewer than the primary's
- * node (PLACEMENT-5), or that is in the preferred zone while the primary is not. Returns NULL if
+ * node (PLACEMENT-5), or that has a lower node_handicap. Returns NULL if
  * there is none. */
 static const struct configuration_replica *shard_better(const struct decision *decision,
                                                         const struct configuration_shard *shard) {
@@ -306,11 +310,9 @@ static const struct configuration_replica *shard_better(const struct decision *d
         const struct configuration_replica *replica = &shard->replicas[i];
         if (replica->node == shard->primary) continue;
         if (!replica_is_live(proposed, replica->node, replica->incarnation)) continue;
-        bool is_unpreferred = node_is_unpreferred(proposed, replica->node);
-        if (is_unpreferred != node_is_unpreferred(proposed, shard->primary)) {
-            if (is_unpreferred) continue;
-            return replica;
-        }
+        const uint32_t handicap = node_handicap(proposed, replica->node);
+        if (handicap > node_handicap(proposed, shard->primary)) continue;
+        if (handicap < node_handicap(proposed, shard->primary)) return replica;
         if (primary_count(proposed, shard->primary) >= primary_count(proposed, replica->node) + 2)
             return replica;
     }
@@ -336,13 +338,6 @@ shard_successor(struct controller *controller, const struct decision *decision,
                : better;
 }
 
-static bool hand_over_enters_zone(const struct placement *placement,
-                                  const struct configuration_shard *shard,
-                                  const struct configuration_replica *successor) {
-    return node_is_unpreferred(placement, shard->primary) &&
-           !node_is_unpreferred(placement, successor->node);
-}
-
 /* Asks primaries to hand over to better placed replicas. The search is round-robin, so that a shard
  * that cannot hand over does not block the others. The system shard (index 0) moves to the
  * preferred zone first, unless it was the last one asked. */
@@ -352,7 +347,7 @@ static void placement_balance(struct controller *controller, const struct decisi
     if (controller->balancer->is_unbalanced) controller->balancer->tried_us = controller->now_us;
     uint32_t first = controller->balancer->place, zone_count = 0;
     if (first != 1 && proposed->shard_count > 0 &&
-        node_is_unpreferred(proposed, proposed->shards[0].primary) &&
+        node_handicap(proposed, proposed->shards[0].primary) > 0 &&
         shard_successor(controller, decision, &proposed->shards[0]) != NULL)
         first = 0;
     for (uint32_t i = 0; i < proposed->shard_count && zone_count < ZONE_HAND_OVERS_MAX; i++) {
@@ -361,7 +356,8 @@ static void placement_balance(struct controller *controller, const struct decisi
         const struct configuration_replica *successor =
             shard_successor(controller, decision, shard);
         if (successor == NULL) continue;
-        bool is_alone = place == 0 || !hand_over_enters_zone(proposed, shard, successor);
+        bool is_alone = place == 0 || node_handicap(proposed, successor->node) ==
+                                          node_handicap(proposed, shard->primary);
         if (is_alone && zone_count > 0) continue;
         hand_over_request(controller, shard, successor);
         controller->balancer->place = place + 1;

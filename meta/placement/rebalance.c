@@ -87,7 +87,7 @@ static bool spares_are_quiet(struct controller *controller, const struct planner
     for (uint32_t i = 0; i < facts->placement->node_count; i++) {
         const struct meta_node *node = &facts->placement->nodes[i];
         bool is_spare = node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
-                        node->departure == DEPARTURE_NONE;
+                        meta_node_stays(node) && node->speed == SPEED_NORMAL;
         coming_count += facts->nodes[i].is_becoming_spare;
         count += is_spare || facts->nodes[i].is_becoming_spare;
         if (is_spare)
@@ -135,7 +135,7 @@ static void displaced_review(struct decision *decision) {
         uint32_t other_count = 0;
         for (uint32_t k = 0; k < proposed->node_count; k++)
             other_count += k != i && proposed->nodes[k].group == node->group &&
-                           proposed->nodes[k].departure == DEPARTURE_NONE;
+                           meta_node_stays(&proposed->nodes[k]);
         if (other_count >= proposed->replicas_wanted) continue;
         node->is_displaced = false;
         decision_put_node(decision, node);
@@ -161,6 +161,25 @@ static void group_set_stage(struct decision *decision, uint16_t group, enum grou
 void rebalance_drain_group(struct decision *decision, uint16_t group) {
     group_set_stage(decision, group, GROUP_DRAINING);
     rebalance_want_plan(decision);
+}
+
+bool rebalance_relieve_shortage(struct decision *decision, const struct planner_facts *facts) {
+    if (!rebalance_plan_knows_sizes(facts)) return false;
+    const struct shrink_plan plan = rebalance_plan_shrink(facts, decision->arena);
+    if (plan.shortage.node_count > 0 || plan.row_bytes > plan.room_bytes) return false;
+    for (uint32_t i = 0; i < plan.group_count; i++) rebalance_drain_group(decision, plan.groups[i]);
+    return plan.group_count > 0;
+}
+
+/* Returns whether a group has a member that is given up, while all shards serve. The size of the
+ * rows would be unknown otherwise. */
+static bool repair_needs_nodes(const struct placement *placement) {
+    bool is_needed = false;
+    for (uint32_t i = 0; i < placement->node_count; i++)
+        is_needed |= placement->nodes[i].is_given_up && placement->nodes[i].group != 0;
+    for (uint32_t i = 0; i < placement->shard_count && is_needed; i++)
+        is_needed = shard_has_live_primary(placement, &placement->shards[i]);
+    return is_needed && !PLANTED(AWAIT_SPARE);
 }
 
 static void group_remove(struct decision *decision, uint16_t group) {
@@ -308,6 +327,7 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
     if (has_draining && knows_sizes && group_revive(decision, facts)) return;
     if (has_draining && groups_retire(controller, decision)) return;
     if (!facts->may_rebalance || !knows_sizes || proposed->is_repair_due) return;
+    if (repair_needs_nodes(proposed) && rebalance_relieve_shortage(decision, facts)) return;
     if (is_quiet && controller->rebalance->may_grow) groups_grow(controller, decision, facts);
     if (is_quiet && !has_draining && !controller->rebalance->may_grow && has_overcrowded(decision))
         groups_spread(controller, decision, facts);

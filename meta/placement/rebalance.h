@@ -16,8 +16,8 @@
  *   (REBALANCE-2) Each change of the groups makes a plan due. The wanted map is planned once, when
  *       all new shards are loaded, and stays as it is until the next change. Only a target that
  *       runs out of disk space has it planned again, because the rows have then outgrown the plan.
- *   (REBALANCE-3) Only a command dissolves a group, because only then can a shrink that does not
- *       fit be refused. A failure never does.
+ *   (REBALANCE-3) A group is dissolved only if the rows fit into the others. A failure causes that
+ *       only after the controller has given up on a member (E15).
  *   (REBALANCE-4) The shards of a group are marked as retiring when the map gives them nothing, and
  *       are removed together once each has reported that it can retire. A primary reports that only
  *       after it has seen the mark and takes no more buckets, so a late order loses no rows.
@@ -50,6 +50,9 @@ void rebalance_decide(struct controller *controller, struct decision *decision,
                       const struct planner_facts *facts);
 /* Begins to dissolve a node group, by moving its buckets to the other groups. */
 void rebalance_drain_group(struct decision *decision, uint16_t group);
+/* Dissolves groups if storage nodes are lacking and the rows fit into the others. Returns whether
+ * it did. */
+bool rebalance_relieve_shortage(struct decision *decision, const struct planner_facts *facts);
 /* Requests a new target bucket map, because the node groups have changed. */
 void rebalance_want_plan(struct decision *decision);
 /* Handles `tessera scale --pause` and `--resume`. */

@@ -213,7 +213,7 @@ static uint64_t newcomer_bytes_least(const struct group_planner *planner) {
         uint64_t bytes = planner->facts->nodes[i].capacity_bytes;
         bool is_free = node->group == 0 || node->group > planner->group_count ||
                        planner->groups[node->group - 1].is_draining;
-        if (is_free && bytes != 0 && node->departure == DEPARTURE_NONE) least = MIN(least, bytes);
+        if (is_free && bytes != 0 && meta_node_stays(node)) least = MIN(least, bytes);
     }
     return least;
 }

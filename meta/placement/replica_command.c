@@ -233,15 +233,6 @@ static void leavers_decide(struct controller *controller, struct decision *decis
     }
 }
 
-/* Dissolves further groups if storage nodes are lacking, and the rows fit into the others. */
-static void shortage_review(struct controller *controller, struct decision *decision) {
-    const struct planner_facts facts = replica_moves_gather(controller, decision);
-    if (!rebalance_plan_knows_sizes(&facts)) return;
-    const struct shrink_plan plan = rebalance_plan_shrink(&facts, decision->arena);
-    if (plan.shortage.node_count > 0 || plan.row_bytes > plan.room_bytes) return;
-    for (uint32_t i = 0; i < plan.group_count; i++) rebalance_drain_group(decision, plan.groups[i]);
-}
-
 void replica_moves_decide_leave(struct controller *controller, struct decision *decision,
                                 struct pending_request *pending_request) {
     struct placement *proposed = &decision->proposed;
@@ -266,7 +257,10 @@ void replica_moves_decide_leave(struct controller *controller, struct decision *
     /* No daemon of the host has ever registered, for example because `tessera join` has failed. */
     if (has_record && !is_new && !is_departing) hosts_mark_removed(decision, host);
     /* A repeated command checks the capacity again, because a spare may have died since. */
-    if (!is_new && is_departing) shortage_review(controller, decision);
+    if (!is_new && is_departing) {
+        const struct planner_facts facts = replica_moves_gather(controller, decision);
+        (void)rebalance_relieve_shortage(decision, &facts);
+    }
     if (!is_new || !cluster_is_formed(decision, pending_request)) return;
     if (host_may_leave(controller, proposed, host, pending_request))
         leavers_decide(controller, decision, &(struct leavers){host, is_marked, false},

@@ -72,9 +72,9 @@ static bool node_is_gone(struct controller *controller, const struct meta_node *
 static struct planner_node node_facts(struct controller *controller,
                                       const struct placement *placement,
                                       const struct meta_node *node) {
-    struct planner_node facts = {
-        .is_becoming_spare = (node->is_displaced || node->left_group != 0) &&
-                             node->departure == DEPARTURE_NONE && !node_is_gone(controller, node)};
+    struct planner_node facts = {.is_becoming_spare =
+                                     (node->is_displaced || node->left_group != 0) &&
+                                     meta_node_stays(node) && !node_is_gone(controller, node)};
     const struct member *member = member_of(controller, node->node);
     if (member == NULL || !node->is_live) return facts;
     facts.is_present = member_is_responsive(member) &&
@@ -317,6 +317,7 @@ static bool placement_may_change(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (meta_node_is_departing(node) || node->is_displaced) return true;
+        if (node->is_given_up && node->group != 0) return true;
         if (node->role == ROLE_STORAGE && node->group == 0 && node->is_live) return true;
     }
     return placement->is_plan_due || !replica_plan_is_complete(placement) ||

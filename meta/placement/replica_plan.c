@@ -65,7 +65,7 @@ static void group_summarize(const struct group_planner *planner, struct group *g
         /* A node that is still copying must go if the rows no longer fit into its disk space. */
         bool is_outgrown = member->listed_count == 0 && bytes != 0 &&
                            bytes < MIN(group->row_bytes, group->capacity_bytes);
-        member->must_go = member->node->departure != DEPARTURE_NONE || is_outgrown;
+        member->must_go = !meta_node_stays(member->node) || is_outgrown;
         group->staying_count += !member->must_go;
     }
     group_summarize_displaced(planner, group);
@@ -170,15 +170,18 @@ bool group_is_settled(const struct group_planner *planner, const struct group *g
 /* ---- adding a spare (an unassigned storage node) to a replica group ---- */
 
 bool node_is_spare(const struct meta_node *node) {
-    return node->role == ROLE_STORAGE && node->group == 0 && node->is_live &&
-           node->departure == DEPARTURE_NONE;
+    return node->role == ROLE_STORAGE && node->group == 0 && node->is_live && meta_node_stays(node);
 }
 
-bool spare_is_usable(const struct group_planner *planner, uint32_t place) {
+static bool spare_is_ready(const struct group_planner *planner, uint32_t place) {
     const struct meta_node *node = &planner->placement->nodes[place];
     const struct planner_node *facts = &planner->facts->nodes[place];
     return node_is_spare(node) && !planner->is_taken[place] && meta_node_is_admitted(node) &&
            node->left_group == 0 && facts->is_present && facts->capacity_bytes != 0;
+}
+
+bool spare_is_usable(const struct group_planner *planner, uint32_t place) {
+    return spare_is_ready(planner, place) && planner->placement->nodes[place].speed == SPEED_NORMAL;
 }
 
 /* Returns the disk space that a new member needs: that of the smallest one, or 4/3 of the rows. */
@@ -186,8 +189,9 @@ static uint64_t group_needs_bytes(const struct group *group) {
     return MIN(group->capacity_bytes, group->row_bytes / 3 * 4);
 }
 
-/* Ranks a spare for the group, and lower is better. It first avoids the members' hosts and zones.
- * It then prefers the host with the most spares, and then the one that is in the most groups. */
+/* Ranks a spare for the group, and lower is better. It first avoids the members' hosts and zones,
+ * and slow disks. It then prefers the host with the most spares, and then the one that is in
+ * the most groups. */
 static uint64_t spare_cost(const struct group_planner *planner, const struct group *group,
                            const struct meta_node *spare) {
     uint64_t spare_count = 0, member_count = 0;
@@ -197,11 +201,12 @@ static uint64_t spare_cost(const struct group_planner *planner, const struct gro
         spare_count += node_is_spare(node) && !planner->is_taken[i];
         member_count += node->group != 0;
     }
-    return (uint64_t)node_crowding(group, spare) << 32 | (UINT16_MAX - spare_count) << 16 |
+    return (uint64_t)node_crowding(group, spare) << 33 |
+           (uint64_t)(spare->speed != SPEED_NORMAL) << 32 | (UINT16_MAX - spare_count) << 16 |
            (UINT16_MAX - member_count);
 }
 
-enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD };
+enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD, ADD_TO_RELIEVE };
 
 /* Plans to add the best suitable unassigned node to the group. Returns false if there is none. */
 static bool group_plan_add(struct group_planner *planner, const struct group *group,
@@ -212,7 +217,9 @@ static bool group_plan_add(struct group_planner *planner, const struct group *gr
     if (group->capacity_bytes == 0 || group->member_count >= GROUP_NODES_MAX) return false;
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (!spare_is_usable(planner, i)) continue;
+        /* A slow replica is better than a missing one. */
+        if (!(purpose == ADD_TO_FILL ? spare_is_ready(planner, i) : spare_is_usable(planner, i)))
+            continue;
         if (planner->facts->nodes[i].capacity_bytes < group_needs_bytes(group)) continue;
         if (purpose == ADD_TO_SPREAD && !spare_spreads(group, node)) continue;
         uint64_t cost = spare_cost(planner, group, node);
@@ -225,6 +232,28 @@ static bool group_plan_add(struct group_planner *planner, const struct group *gr
     move->kind = REPLICA_ADD;
     move->node = placement->nodes[best].node;
     return true;
+}
+
+/* Plans to replace a slow member by a spare that crowds the group no more (REPLICA-PLAN-7). */
+static void group_plan_relief(struct group_planner *planner, const struct group *group,
+                              struct replica_move *move) {
+    const struct placement *placement = planner->placement;
+    if (placement->are_repairs_suspended || !group_is_kept(group)) return;
+    if (group->member_count != placement->replicas_wanted || move->kind == REPLICA_ADD) return;
+    for (uint32_t i = 0; i < group->member_count; i++) {
+        const struct meta_node *slow = group->members[i].node;
+        if (slow->speed == SPEED_NORMAL) continue;
+        struct group without = *group;
+        struct replica_move added = {.displaced = slow->node, .row_bytes = group->row_bytes};
+        without.members[i].must_go = true;
+        if (!group_plan_add(planner, &without, ADD_TO_RELIEVE, &added)) return;
+        const struct meta_node *spare = placement_node(placement, added.node);
+        if (node_crowding(&without, spare) <= node_crowding(&without, slow)) {
+            *move = added;
+            return;
+        }
+        planner->is_taken[spare - placement->nodes] = false;
+    }
 }
 
 /* ---- swapping a spare for another group's member on a more suitable host ---- */
@@ -317,6 +346,10 @@ static bool group_can_spare(const struct group_planner *planner, const struct gr
     for (uint32_t i = 0; i < group->member_count; i++)
         healthy_count +=
             &group->members[i] != surplus && member_is_healthy(group, &group->members[i]);
+    /* REPLICA-PLAN-7 */
+    if (surplus->node->is_given_up && surplus->in_sync_count > 0 &&
+        group_crowding(group) > node_crowding(group, surplus->node))
+        return false;
     if (PLANTED(REMOVE_FIRST) && healthy_count > 0) return true;
     return healthy_count >= planner->placement->replicas_wanted;
 }
@@ -369,7 +402,8 @@ static void group_plan_wait(const struct group *group, struct replica_move *move
     for (uint32_t i = 0; i < group->member_count && move->kind != MOVE_AWAIT_COPY; i++) {
         const struct group_member *member = &group->members[i];
         if (member->must_go || member_is_healthy(group, member)) continue;
-        move->kind = member->facts->is_present ? MOVE_AWAIT_COPY : MOVE_AWAIT_NODE;
+        const bool copies = member->facts->is_present && member->node->speed != SPEED_SIDELINED;
+        move->kind = copies ? MOVE_AWAIT_COPY : MOVE_AWAIT_NODE;
         move->node = member->node->node;
     }
 }
@@ -423,6 +457,8 @@ void replica_plan(const struct planner_facts *facts, struct arena *arena,
             group_plan_exchange(&planner, &planner.groups[i], moves_out);
     /* Spares improve the spread over hosts only if no group needs one for a missing replica. */
     if (!is_any_added) plan_spreading(&planner, moves_out);
+    for (uint32_t i = 0; i < planner.group_count && !is_any_added; i++)
+        group_plan_relief(&planner, &planner.groups[i], &moves_out[i]);
 }
 
 /* ---- whether there are enough storage nodes ---- */
@@ -453,7 +489,7 @@ static uint32_t group_count_surplus(const struct group *group, uint32_t wanted) 
     uint32_t count = 0;
     for (uint32_t i = 0; i < group->member_count; i++) {
         const struct group_member *member = &group->members[i];
-        if (member->node->departure != DEPARTURE_NONE) continue;
+        if (!meta_node_stays(member->node)) continue;
         if (group_is_kept(group))
             count += !member->must_go || member->node->is_displaced;
         else

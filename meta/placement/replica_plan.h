@@ -23,6 +23,8 @@
  *       if it does no harm there and displaces a member that suits the first group better. Without
  *       a further spare, only dissolving a group could repair the crowding afterwards.
  *   (REPLICA-PLAN-6) The members of a group that is being dissolved do not change (rebalance.h).
+ *   (REPLICA-PLAN-7) A spare replaces a slow member (R14), unless the group would then be more
+ *       crowded. A slow spare only fills a place that would otherwise stay empty.
  */
 #ifndef META_PLACEMENT_REPLICA_PLAN_H
 #define META_PLACEMENT_REPLICA_PLAN_H

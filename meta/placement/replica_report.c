@@ -53,7 +53,8 @@ static const char *move_text(const struct controller *controller, const struct r
                              struct json_builder *json) {
     const struct placement *placement = &controller->state.placement;
     struct arena *arena = json->arena;
-    const char *node = node_text(placement_node(placement, move->node), arena);
+    const struct meta_node *found = placement_node(placement, move->node);
+    const char *node = node_text(found, arena);
     switch (move->kind) {
     case REPLICA_NONE: break;
     case REPLICA_ADD: return arena_printf(arena, "%s is joining", node);
@@ -66,6 +67,8 @@ static const char *move_text(const struct controller *controller, const struct r
     case MOVE_AWAIT_COPY:
         return arena_printf(arena, "%s %s", node, copy_describe(controller, move, json));
     case MOVE_AWAIT_NODE:
+        if (found != NULL && found->is_live && found->speed == SPEED_SIDELINED)
+            return arena_printf(arena, "waiting for %s, whose disk is slow", node);
         return arena_printf(arena, "waiting for %s, which is down or cannot be reached", node);
     case MOVE_AWAIT_EXCHANGE: return "waiting for a storage daemon that another group gives up";
     case MOVE_AWAIT_SOURCE: return "waiting for a replica that serves, to copy from";
@@ -170,6 +173,10 @@ void replica_moves_log(struct controller *controller, const struct meta_node *be
                                          [DEPARTURE_LEAVING] = "is leaving the cluster",
                                          [DEPARTURE_EXITING] = "is told to exit",
                                          [DEPARTURE_REMOVED] = "is removed from the cluster"};
+    static const char *const speeds[] = {
+        [SPEED_NORMAL] = "is no longer slow",
+        [SPEED_SLOW] = "is slow, so it should lead no shard. Check its disk.",
+        [SPEED_SIDELINED] = "is slow, so it leaves the in-sync sets. Check its disk."};
     struct arena *arena = controller->out->arena;
     const char *text = NULL;
     if (before == NULL || placement_group_count(&controller->state.placement) == 0) return;
@@ -178,6 +185,11 @@ void replica_moves_log(struct controller *controller, const struct meta_node *be
                             after->group != 0 ? after->group : before->group);
     else if (before->departure != after->departure)
         text = stages[after->departure];
+    else if (before->speed != after->speed)
+        text = speeds[after->speed];
+    else if (before->is_given_up != after->is_given_up)
+        text = after->is_given_up ? "is given up, so its replicas move to other daemons"
+                                  : "is no longer given up";
     if (text == NULL) return;
     event_log_print(controller, CLUSTER_EVENT_NODE, LOG_LEVEL_INFO,
                     arena_printf(arena, "%s %s", node_text(after, arena), text));

@@ -32,7 +32,7 @@ struct spread spread_of(const struct placement *placement, struct arena *arena) 
             kind, arena_array(arena, struct domain, placement->node_count), 0};
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
-        if (node->role != ROLE_STORAGE || node->departure != DEPARTURE_NONE) continue;
+        if (node->role != ROLE_STORAGE || !meta_node_stays(node)) continue;
         if (node->group == 0 && !node->is_live) continue;
         domain_tally_add(&spread.supply[DOMAIN_HOST], node);
         domain_tally_add(&spread.supply[DOMAIN_ZONE], node);
@@ -91,7 +91,7 @@ uint32_t spread_count_overcrowded(const struct placement *placement, struct aren
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->group == 0 || node->group > number_max) continue;
-        if (node->departure != DEPARTURE_NONE || node->is_displaced) continue;
+        if (!meta_node_stays(node) || node->is_displaced) continue;
         struct staying_members *group = &groups[node->group];
         for (uint32_t k = 0; k < group->count; k++)
             is_any_shared |= meta_nodes_share_zone(group->nodes[k], node);

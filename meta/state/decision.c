@@ -108,6 +108,8 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     pack_u16(&value, node->left_group);
     put_u8(&value, node->leaves_alone);
     put_u8(&value, node->is_displaced);
+    put_u8(&value, (uint8_t)node->speed);
+    put_u8(&value, node->is_given_up);
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
@@ -226,6 +228,14 @@ void decision_put_primary_zone(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
     buffer_append_sized(&value, decision->proposed.primary_zone);
     decision_put(decision, SLICE_LITERAL("zone"), buffer_slice(&value));
+    decision->is_placement_changed = true;
+}
+
+void decision_put_repair(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    pack_u32(&value, decision->proposed.repair_delay_s);
+    put_u8(&value, decision->proposed.are_repairs_suspended);
+    decision_put(decision, SLICE_LITERAL("repair"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }
 

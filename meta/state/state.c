@@ -8,13 +8,15 @@
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
 
-#define DONE_BYTES (META_DONE_MAX * sizeof(struct meta_done))
+#define REPAIR_DELAY_S_DEFAULT 600
+#define DONE_BYTES             (META_DONE_MAX * sizeof(struct meta_done))
 
 static void placement_open(struct meta_state *state) {
     struct placement *placement = &state->placement;
     struct arena *arena = &state->state_arena;
     state->map_entries = arena_array(arena, uint16_t, (size_t)(META_MAPS + 1) * BUCKET_COUNT);
     *placement = (struct placement){.shard_capacity = SHARDS_TOTAL_MAX,
+                                    .repair_delay_s = REPAIR_DELAY_S_DEFAULT,
                                     .format_level = FORMAT_LEVEL,
                                     .weights_version = COLLATION_WEIGHTS_VERSION};
     placement->nodes = arena_array(arena, struct meta_node, META_NODES_STORED_MAX);
@@ -189,6 +191,12 @@ static enum status apply_primary_zone(struct meta_state *state, struct reader *r
     return read_end(reader);
 }
 
+static enum status apply_repair(struct meta_state *state, struct reader *reader) {
+    state->placement.repair_delay_s = reader_u32(reader);
+    state->placement.are_repairs_suspended = reader_u8(reader) != 0;
+    return read_end(reader);
+}
+
 static enum status apply_binlog(struct meta_state *state, struct reader *reader) {
     binlog_state_read(reader, &state->placement.binlog);
     return read_end(reader);
@@ -221,6 +229,10 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     node->left_group = reader_u16(reader);
     node->leaves_alone = reader_u8(reader) != 0;
     node->is_displaced = reader_u8(reader) != 0;
+    uint8_t speed = reader_u8(reader);
+    if (speed > SPEED_SIDELINED) return STATUS_CORRUPT;
+    node->speed = (enum node_speed)speed;
+    node->is_given_up = reader_u8(reader) != 0;
     return read_end(reader);
 }
 
@@ -535,7 +547,7 @@ bool state_key_is_placement(struct slice key) {
            slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
            slice_equal(key, SLICE_LITERAL("wanted")) || slice_equal(key, SLICE_LITERAL("shape")) ||
            slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone")) ||
-           slice_equal(key, SLICE_LITERAL("binlog"));
+           slice_equal(key, SLICE_LITERAL("binlog")) || slice_equal(key, SLICE_LITERAL("repair"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -554,6 +566,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, STATE_KEY_LEVEL)) return apply_level(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("restarts"))) return apply_restarter(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("repair"))) return apply_repair(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("binlog"))) return apply_binlog(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("wanted"))) return apply_wanted(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_rebalance(state, &reader);
@@ -647,9 +660,9 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->departure == DEPARTURE_REMOVED) continue;
-        configuration.nodes[configuration.node_count++] =
-            (struct configuration_node){node->node,  node->role, node->is_live, node->incarnation,
-                                        node->group, node->name, node->address};
+        configuration.nodes[configuration.node_count++] = (struct configuration_node){
+            node->node,  node->role, node->is_live, node->incarnation,
+            node->group, node->name, node->address, (uint8_t)node->speed};
     }
     size_t size = configuration_encoded_size(&configuration);
     struct writer writer = writer_of(arena_alloc(arena, size), size);

@@ -10,7 +10,8 @@
  *     node/00011          u8 role, u8 live, u32 incarnation, u16 group, u64 nonce, name, address,
  *                         host, u32 recorded incarnation, u64 its nonce, u64 highest revision that
  *                         the node can have seen, u8 departure, u16 group that the node has left,
- *                         u8 whether it leaves alone, u8 whether it is displaced
+ *                         u8 whether it leaves alone, u8 whether it is displaced, u8 speed,
+ *                         u8 whether it is given up
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..,
  *                         u32 ownership version, u8 stage
@@ -25,6 +26,7 @@
  *     level               u8 format level, u16 version of the collation weights
  *     restarts            u64 id of the command that restarts the nodes, its description
  *     zone                the zone that primaries prefer (E8)
+ *     repair              u32 delay in seconds, u8 whether repairs are suspended (E15)
  *     binlog              the stream and its nodes (wire/binlog_state.c)
  *     floor/00011         how far the node's logs have been (meta/member/log_floor.c)
  *
@@ -100,6 +102,8 @@ struct meta_node {
     uint16_t left_group;
     bool leaves_alone; /* Only this daemon leaves the cluster, and its host stays. */
     bool is_displaced; /* It is being replaced in its group, to free it for another group. */
+    enum node_speed speed;
+    bool is_given_up; /* It has been dead or slow for so long that its replicas move (E15). */
 };
 
 /* Returns whether a storage node has written its current registration number (incarnation) to disk.
@@ -107,6 +111,11 @@ struct meta_node {
  * (N4a). */
 static inline bool meta_node_is_admitted(const struct meta_node *node) {
     return node->incarnation != 0 && node->recorded_incarnation == node->incarnation;
+}
+
+/* Returns whether the planners may count on a storage node to hold replicas. */
+static inline bool meta_node_stays(const struct meta_node *node) {
+    return node->departure == DEPARTURE_NONE && !node->is_given_up;
 }
 
 static inline bool meta_node_is_departing(const struct meta_node *node) {
@@ -147,6 +156,8 @@ struct placement {
     uint64_t restarter;
     struct slice restarter_name;
     struct slice primary_zone; /* The zone that primaries prefer, or empty (E8). */
+    uint32_t repair_delay_s;   /* How long a node may be dead or slow before it is given up. */
+    bool are_repairs_suspended;
     struct binlog_state binlog;
     uint32_t node_count, shard_count, ended_count;
     struct meta_node *nodes; /* Sorted by node number, with capacity META_NODES_STORED_MAX. */
@@ -287,6 +298,7 @@ void decision_put_level(struct decision *decision);
 /* Writes the holder of the lease for rolling restarts, without raising the revision. */
 void decision_put_restarter(struct decision *decision);
 void decision_put_primary_zone(struct decision *decision);
+void decision_put_repair(struct decision *decision);
 void decision_put_binlog(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Writes the target bucket map of rebalancing, which is proposed.wanted. */

@@ -202,7 +202,8 @@ static void processes_assign(struct host_model *model, struct model_host *host) 
         model->owners[process] = host;
         sim_cluster_assign_host(model->sim_cluster, node, &host->record);
         if (node <= HOST_CONTROLLERS_MAX) model->exited_members &= ~(uint32_t)BIT(node);
-        if (host != &model->hosts[0] && !host->is_off) process_begin(model, process);
+        /* The first processes start with the cluster. */
+        if (model->revision != 0 && !host->is_off) process_begin(model, process);
     }
 }
 
@@ -230,7 +231,7 @@ void host_model_open(struct host_model *model, struct sim_cluster *sim_cluster) 
 
 void host_model_update(struct host_model *model) {
     processes_lock_out(model, 0);
-    for (uint32_t i = 1; i < model->host_count; i++)
+    for (uint32_t i = 0; i < model->host_count; i++)
         if (model->hosts[i].stage == HOST_GRANTED && model->hosts[i].record.number != 0)
             processes_assign(model, &model->hosts[i]);
     members_update(model);

@@ -58,6 +58,7 @@ struct sim_disk {
     uint64_t free_bytes, reserved_bytes;
     enum sim_room room;
     bool is_stalled, are_flushes_stalled;
+    uint32_t sync_delay_us;
     struct dirty *dirty; /* For each file, the bytes submitted since its last sync. */
     uint32_t dirty_count, dirty_capacity;
     /* For each queue of disk operations (enum lane), the time at which it becomes empty. */
@@ -244,6 +245,8 @@ void sim_disk_submit(struct sim_disk *disk, uint16_t node, uint32_t generation,
         sim_with_probability(disk->sim, faults->slow_read_rate))
         takes_us += random_below(sim_random(disk->sim), 10000);
     if (lane_of(op) == LANE_COMPACTION) takes_us *= 2;
+    if (lane_of(op) == LANE_LOG && (op->kind == DISK_WRITE_SYNC || op->kind == DISK_SYNC))
+        takes_us += disk->sync_delay_us;
     uint64_t at_us = payload->done_us = done_at_us(disk, op, takes_us);
     if (op->kind == DISK_TASK && lane_of(op) != LANE_READS)
         at_us -= random_range(sim_random(disk->sim), 0, takes_us);
@@ -518,6 +521,10 @@ void sim_disk_set_room(struct sim_disk *disk, enum sim_room room) {
 void sim_disk_stall(struct sim_disk *disk) { disk->is_stalled = true; }
 
 void sim_disk_stall_flushes(struct sim_disk *disk) { disk->are_flushes_stalled = true; }
+
+void sim_disk_delay_syncs(struct sim_disk *disk, uint32_t delay_us) {
+    disk->sync_delay_us = delay_us;
+}
 
 void sim_disk_resume(struct sim_disk *disk) {
     disk->is_stalled = disk->are_flushes_stalled = false;

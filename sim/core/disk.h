@@ -31,6 +31,8 @@ void sim_disk_set_room(struct sim_disk *disk, enum sim_room room);
 enum sim_room sim_disk_room(const struct sim_disk *disk);
 void sim_disk_stall(struct sim_disk *disk);
 void sim_disk_stall_flushes(struct sim_disk *disk);
+/* Makes each sync of the log take this much longer. */
+void sim_disk_delay_syncs(struct sim_disk *disk, uint32_t delay_us);
 void sim_disk_resume(struct sim_disk *disk);
 /* Removes all files, as if the disk had been replaced. */
 void sim_disk_wipe(struct sim_disk *disk);

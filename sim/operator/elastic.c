@@ -57,12 +57,18 @@ static const struct configuration_node *entry_of(const struct elastic *elastic, 
                                    node_storage_number(store));
 }
 
-static void command_send(struct elastic *elastic, enum admin_command command, struct slice nodes) {
+static void admin_send(struct elastic *elastic, struct admin admin) {
     struct message message = {
         .header = {.kind = MESSAGE_ADMIN, .wire_version = WIRE_VERSION, .from_node = OPERATOR_NODE},
-        .admin = {.nonce = ++elastic->nonce, .command = (uint8_t)command, .payload = nodes}};
+        .admin = admin};
+    message.admin.nonce = ++elastic->nonce;
     message.header.to_node = sim_cluster_leader(elastic->sim_cluster);
-    if (nodes.size > 0) sim_inject(elastic->sim, &message);
+    sim_inject(elastic->sim, &message);
+}
+
+static void command_send(struct elastic *elastic, enum admin_command command, struct slice nodes) {
+    if (nodes.size > 0)
+        admin_send(elastic, (struct admin){.command = (uint8_t)command, .payload = nodes});
 }
 
 /* Repeats all commands, because any of them may have been lost or overtaken. */
@@ -264,6 +270,62 @@ static void size_await(struct elastic *elastic) {
                           (unsigned long)elastic->counts.sizes, flaw);
 }
 
+/* ---- Dead nodes (ELASTIC-5) ---- */
+
+static bool node_is_replaced(const struct elastic *elastic, uint32_t store) {
+    const struct cluster_configuration *configuration =
+        sim_cluster_configuration(elastic->sim_cluster);
+    for (uint32_t i = 0; i < configuration->shard_count; i++)
+        if (configuration->shards[i].replica_count < configuration->replicas_wanted) return false;
+    return entry_of(elastic, store)->group == 0;
+}
+
+/* Lets time pass with short bursts of work, and sometimes restarts the leading controller. */
+static void repair_wait(struct elastic *elastic) {
+    const uint32_t leader = sim_cluster_process_of_leader(elastic->sim_cluster);
+    admin_send(elastic, (struct admin){.command = ADMIN_REPAIR_DELAY, .number = 1});
+    for (uint32_t i = 0; i < options_of(elastic)->sql_node_count; i++)
+        sim_cluster_work(elastic->sim_cluster, i);
+    outage_wait(elastic->sim_cluster, POLL_US / 5);
+    sim_cluster_quiet(elastic->sim_cluster);
+    if (random_chance(&elastic->random, 0.04) && sim_state(elastic->sim, leader) == SIM_UP) {
+        sim_kill(elastic->sim, leader);
+        sim_start(elastic->sim, leader);
+    }
+    outage_wait(elastic->sim_cluster, 4 * POLL_US);
+}
+
+/* Kills a node, and returns whether the cluster has replaced it within `limit_us`. */
+static bool node_lose(struct elastic *elastic, uint32_t store, uint64_t limit_us) {
+    const uint64_t end_us = sim_now(elastic->sim) + limit_us;
+    sim_keep_down(elastic->sim, process_of(elastic, store));
+    if (sim_state(elastic->sim, process_of(elastic, store)) != SIM_DOWN)
+        sim_kill(elastic->sim, process_of(elastic, store));
+    while (!node_is_replaced(elastic, store) && sim_now(elastic->sim) < end_us)
+        repair_wait(elastic);
+    return node_is_replaced(elastic, store);
+}
+
+static void nodes_lose(struct elastic *elastic) {
+    const uint32_t count = options_of(elastic)->store_count;
+    const uint32_t first = (uint32_t)random_below(&elastic->random, count);
+    const uint32_t second =
+        (first + (uint32_t)random_range(&elastic->random, 1, count - 1)) % count;
+    struct history *history = sim_cluster_history(elastic->sim_cluster);
+    size_want(elastic, count);
+    size_await(elastic);
+    if (history->found != FOUND_NOTHING) return;
+    history->drains_branches = true; /* A branch would stay prepared between the bursts. */
+    /* The second node often returns in the middle of its repair. */
+    if (node_lose(elastic, first, resize_us_max(elastic)))
+        (void)node_lose(elastic, second, random_below(&elastic->random, RESTART_US));
+    else
+        history_violation(history, FOUND_COPIES, "the replicas of a dead node are not restored");
+    for (uint32_t i = 0; i < count; i++) sim_allow_start(elastic->sim, process_of(elastic, i));
+    outage_start_all(elastic->sim_cluster);
+    size_await(elastic);
+}
+
 void elastic_finish(struct elastic *elastic) {
     const struct bucket_checker *buckets = sim_cluster_buckets(elastic->sim_cluster);
     size_await(elastic);
@@ -271,6 +333,8 @@ void elastic_finish(struct elastic *elastic) {
         size_next(elastic);
         size_await(elastic);
     }
+    if (options_of(elastic)->has[FEATURE_LOST_NODES] && options_of(elastic)->replica_count > 1)
+        nodes_lose(elastic);
     elastic->counts.created = buckets->created_count;
     elastic->counts.retired = buckets->retired_count;
     if (buckets->created_count == 0 || buckets->retired_count == 0) /* ELASTIC-4 */

@@ -11,6 +11,8 @@
  *       none.
  *   (ELASTIC-3) No node keeps a replica of a shard that has retired.
  *   (ELASTIC-4) Every seed creates a shard and retires one.
+ *   (ELASTIC-5) When nodes die one after the other, all shards get their replicas back without a
+ *       command (E15). After the nodes have returned, the cluster grows to its old size.
  */
 #ifndef SIM_OPERATOR_ELASTIC_H
 #define SIM_OPERATOR_ELASTIC_H

@@ -13,6 +13,7 @@
 #define FAILOVER_US 2500000
 /* This is longer than the wait before balancing. */
 #define STABLE_US 3500000
+#define REPAIR_US 30000000
 
 enum { ZONE_COUNT = 3 };
 
@@ -259,12 +260,67 @@ static void zone_lose(struct sim_zones *zones) {
     sim_rejoin_all(sim);
 }
 
+/* ---- dead hosts (SIM-ZONES-3) ---- */
+
+/* Switches off the host of a random controller, and returns it. */
+static struct model_host *voter_stop(struct sim_zones *zones) {
+    struct host_model *model = &zones->hosts->model;
+    struct model_host *host =
+        host_model_owner(model, (uint16_t)random_range(&zones->random, 1, HOST_CONTROLLERS_MAX));
+    host_model_stop(model, host);
+    sim_kill(model->sim,
+             sim_cluster_process_of_sql_node(cluster_of(zones), (uint32_t)(host - model->hosts)));
+    return host;
+}
+
+static bool host_is_replaced(const struct sim_zones *zones, const struct model_host *host) {
+    const struct members_checker *seen = sim_cluster_members(cluster_of(zones));
+    for (uint16_t i = 0; i < MEMBERS_STORES_MAX; i++)
+        if (seen->stores[i].group != 0 &&
+            host_nodes_have(&host->record.nodes, NODE_STORAGE_FIRST + i))
+            return false;
+    for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
+        if ((zones->hosts->model.live_nodes & BIT(node)) == 0) return false;
+    return true;
+}
+
+static void hosts_lose(struct sim_zones *zones) {
+    struct host_model *model = &zones->hosts->model;
+    hosts_command(zones->hosts, &(struct admin){.command = ADMIN_SUSPEND_REPAIRS});
+    hosts_command(zones->hosts, &(struct admin){.command = ADMIN_REPAIR_DELAY, .number = 1});
+    const struct model_host *first = voter_stop(zones);
+    run_for(zones, STABLE_US);
+    if (first->record.nodes.controller == 0)
+        history_violation(history_of(zones), FOUND_HOST,
+                          "a vote moves while repairs are suspended");
+    hosts_command(zones->hosts, &(struct admin){.command = ADMIN_RESUME_REPAIRS});
+    for (uint64_t us = 0; us < REPAIR_US && !host_is_replaced(zones, first); us += POLL_US)
+        run_for(zones, POLL_US);
+    if (host_is_replaced(zones, first))
+        (void)voter_stop(zones);
+    else
+        history_violation(history_of(zones), FOUND_HOST, "the dead host %s is not replaced",
+                          first->name);
+    run_for(zones, FAILOVER_US);
+    const uint64_t commits = history_of(zones)->commits;
+    clients_work(zones);
+    for (uint64_t us = 0; us < REPAIR_US && history_of(zones)->commits == commits; us += POLL_US)
+        run_for(zones, POLL_US);
+    if (history_of(zones)->commits == commits)
+        history_violation(history_of(zones), FOUND_HOST, "nothing commits without two hosts");
+    for (uint32_t i = 0; i < model->host_count; i++) host_model_start(model, &model->hosts[i]);
+    outage_start_all(cluster_of(zones));
+    (void)settle(zones, 0);
+}
+
 void sim_zones_finish(struct sim_zones *zones) {
     const struct nearest_history *nearest = sim_cluster_nearest_history(cluster_of(zones));
     if (settle(zones, STABLE_US)) {
         calm_reads_check(zones);
         zone_lose(zones);
-        (void)settle(zones, 0);
+        const bool loses_hosts = sim_cluster_options(cluster_of(zones))->has[FEATURE_LOST_HOSTS] &&
+                                 strlen(zones->layout) > HOST_CONTROLLERS_MAX;
+        if (settle(zones, loses_hosts ? STABLE_US : 0) && loses_hosts) hosts_lose(zones);
     }
     zones->delay_us = 0; /* The audit makes thousands of requests, one after the other. */
     run_for(zones, POLL_US);

@@ -9,6 +9,8 @@
  *       If a zone is preferred, it gets the primary of each shard that has a replica there.
  *   (SIM-ZONES-2) When a zone loses power or is cut off, each shard fails over at most once, and
  *       the clients of the other zones commit again. The usual checkers then find any lost commit.
+ *   (SIM-ZONES-3) With four or more hosts, the vote and the replicas of a dead voter move, unless
+ *       repairs are suspended (E15). Clients then commit after the death of a second voter.
  */
 #ifndef SIM_OPERATOR_ZONES_H
 #define SIM_OPERATOR_ZONES_H

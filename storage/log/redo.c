@@ -570,10 +570,16 @@ void redo_want_probe(struct redo *redo) {
 
 struct redo_progress redo_progress(const struct redo *redo) {
     bool is_waiting = redo_is_writing(redo) || redo->syncing_lsn != 0 || redo->extending_to != 0;
-    return (struct redo_progress){is_waiting, redo->done_count, redo->sync_count};
+    return (struct redo_progress){is_waiting, redo->done_count, redo->sync_count,
+                                  redo->synced_at_us, redo->sync_us};
 }
 
 /* ---- completion events ---- */
+
+static void redo_time_sync(struct redo *redo, uint64_t began_us) {
+    redo->synced_at_us = redo->now_us;
+    redo->sync_us = redo->now_us - began_us;
+}
 
 static void redo_on_written(struct redo *redo) {
     CHECK(redo->writer.state == REDO_WRITING || redo->writer.state == REDO_WRITE_SYNCING ||
@@ -582,6 +588,7 @@ static void redo_on_written(struct redo *redo) {
     redo->written_lsn = redo->writing_lsn;
     if (synced) redo->synced_lsn = redo->written_lsn;
     redo->sync_count += synced;
+    if (redo->writer.state == REDO_WRITE_SYNCING) redo_time_sync(redo, redo->write_us);
     for (uint32_t i = 0; i < redo->slot_count; i++) {
         struct redo_slot *slot = &redo->slots[i];
         CHECK(slot->writing <= slot->appended);
@@ -604,6 +611,7 @@ static void redo_on_background_synced(struct redo *redo) {
     }
     redo->syncing_lsn = 0;
     redo->unsynced_us = redo->syncing_us;
+    redo_time_sync(redo, redo->syncing_us);
 }
 
 /* Writes and syncs the first batch of this run of the store (epoch), so that a later recovery can

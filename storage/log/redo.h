@@ -126,9 +126,10 @@ void redo_sync_early(struct redo *redo, uint16_t shard, uint64_t position);
 void redo_want_probe(struct redo *redo);
 /* The progress of the log's writes and syncs, from which the store tells that its disk stalls. */
 struct redo_progress {
-    bool is_waiting;     /* an operation is in flight */
-    uint64_t done_count; /* operations that have completed */
-    uint64_t sync_count; /* those among them that made a batch durable */
+    bool is_waiting;                /* an operation is in flight */
+    uint64_t done_count;            /* operations that have completed */
+    uint64_t sync_count;            /* those among them that made a batch durable */
+    uint64_t synced_at_us, sync_us; /* when the last sync ended, and how long it took */
 };
 struct redo_progress redo_progress(const struct redo *redo);
 /* Advances the log and sets its next deadline in `out`. Pass every EVENT_DISK_DONE that is tagged

@@ -113,6 +113,7 @@ struct redo {
     uint8_t *zeros;            /* extend_bytes zero bytes, for preallocation */
     uint32_t extend_bytes;
     uint64_t done_count, sync_count; /* completed disk operations and syncs, to detect stalls */
+    uint64_t synced_at_us, sync_us;  /* when the last sync ended, and how long it took */
     /* How many removals of log and checkpoint files have begun, and how many have completed. */
     uint64_t removals_begun, removals_done;
     bool is_sync_wanted;

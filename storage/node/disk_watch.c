@@ -18,6 +18,8 @@
  *   (DISK-WATCH-5) A read, flush or compaction counts as such an operation once it has exceeded an
  *       allowance that grows with its input. Probes do not show that those tasks work, so a store
  *       gives up no peer while one of its own has used half of its allowance.
+ *   (DISK-WATCH-6) The controller finds the disks that are only slow (R14). A store that it has
+ *       marked keeps probing, because it may have no other writes that could show its recovery.
  */
 #include "storage/node/disk_watch.h"
 
@@ -34,6 +36,7 @@
 #define PROBES_NEEDED 5
 #define SHARED_FACTOR 10
 #define FORGET_BEATS  10 /* a report that is not repeated for this long is forgotten */
+#define IDLE_US       500000
 /* A task is allowed 5 s, and a second for every 2 MiB (DISK-WATCH-5). */
 #define TASK_BEATS          50
 #define TASK_BYTES_PER_BEAT (2 * MIB * AGENT_BEAT_US / 1000000)
@@ -187,6 +190,28 @@ static bool own_on_beat(struct store *store, struct effects *out) {
     return has_synced;
 }
 
+uint32_t disk_watch_take_sync_us(struct store *store) {
+    if (!store->common.is_recovered) return 0;
+    const struct redo_progress progress = redo_progress(store->common.redo);
+    if (progress.synced_at_us == store->disk_watch.synced_at_us) return 0;
+    store->disk_watch.synced_at_us = progress.synced_at_us;
+    return (uint32_t)MIN(progress.sync_us + 1, (uint64_t)UINT32_MAX);
+}
+
+static bool own_is_slow(const struct store *store) {
+    if (store->agent.configuration == NULL) return false;
+    const struct configuration_node *own =
+        configuration_node_find(store->agent.configuration, store->common.options.node);
+    return own != NULL && own->speed != SPEED_NORMAL;
+}
+
+/* DISK-WATCH-6. A probe would delay the next commit, so only an idle log gets one. */
+static bool own_needs_timing(const struct store *store) {
+    const struct redo_progress progress = redo_progress(store->common.redo);
+    return !progress.is_waiting && store->common.now_us >= progress.synced_at_us + IDLE_US &&
+           own_is_slow(store);
+}
+
 /* ---- the disks of the other nodes ---- */
 
 /* Returns whether a peer's disk is slow, and more test writes to our own disk are needed to tell a
@@ -218,7 +243,7 @@ static void shards_avoid_stalled(struct store *store, struct effects *out) {
 void disk_watch_on_beat(struct store *store, struct effects *out) {
     struct group_disks *disks = &store->common.disks;
     bool has_synced = own_on_beat(store, out);
-    bool probes = store->disk_watch.recovery_probes > 0;
+    bool probes = store->disk_watch.recovery_probes > 0 || own_needs_timing(store);
     for (uint32_t i = disks->other_count; i > 0; i--) {
         struct group_disk *disk = &disks->others[i - 1];
         disk->probe_count += has_synced && other_needs_probes(disk);
@@ -279,6 +304,7 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
 void disk_watch_describe(const struct store *store, struct json_builder *json) {
     json_add_text(json, "disk", store->common.disks.own.description);
     json_add_bool(json, "disk_stalled", store->disk_watch.recovery_probes > 0);
+    json_add_bool(json, "disk_slow", own_is_slow(store));
     json_add_number(json, "throttled_us", store->disk_watch.throttled_beats * AGENT_BEAT_US);
     json_add_bool(json, "has_lasting_backlog", store->disk_watch.excess_beats >= LASTING_BEATS);
 }

@@ -16,8 +16,9 @@ struct watched_wait {
 
 struct disk_watch {
     struct watched_wait log, tasks[TASK_COMPACTION + 1];
-    bool is_task_slow;   /* a task has used half of its allowance (DISK-WATCH-5) */
-    uint64_t sync_count; /* the syncs of the redo log at the previous heartbeat */
+    bool is_task_slow;     /* a task has used half of its allowance (DISK-WATCH-5) */
+    uint64_t sync_count;   /* the syncs of the redo log at the previous heartbeat */
+    uint64_t synced_at_us; /* the end of the last sync that was reported to the controller */
     /* The test writes that must still succeed before this disk's stall is over (DISK-WATCH-3). */
     uint32_t recovery_probes;
     uint64_t throttled_beats; /* the heartbeats at which a backlog has slowed writers (L9) */
@@ -30,6 +31,8 @@ void disk_watch_open(struct store *store);
 void disk_watch_on_beat(struct store *store, struct effects *out);
 /* Only sends that report. */
 void disk_watch_report(struct store *store, struct effects *out);
+/* Returns the duration of the log's last sync, or 0 if an earlier call has returned that one. */
+uint32_t disk_watch_take_sync_us(struct store *store);
 void disk_watch_on_report(struct store *store, const struct message *message, struct effects *out);
 /* Records how full this store's disk is, and tells the other nodes at once about a change. */
 void disk_watch_set_level(struct store *store, enum disk_level level, struct effects *out);

@@ -232,12 +232,14 @@ static bool node_has_ended(const struct cluster_configuration *configuration,
     return node->incarnation > peer->incarnation || !node->is_live;
 }
 
-/* Returns whether the configuration has the node outside the shard's group (E1). */
+/* Returns whether the configuration has the node outside the shard's group (E1), or keeps it out
+ * of the in-sync sets because it is slow (R14). */
 static bool node_is_outsider(const struct shard *shard, uint16_t number) {
     const struct cluster_configuration *configuration = shard->store->configuration;
     const struct configuration_node *node =
         configuration == NULL ? NULL : configuration_node_find(configuration, number);
-    return node != NULL && node->group != shard->configured.group;
+    return node != NULL &&
+           (node->group != shard->configured.group || node->speed == SPEED_SIDELINED);
 }
 
 void replica_on_nodes(struct shard *shard, const struct cluster_configuration *configuration,
@@ -312,7 +314,7 @@ void replica_on_join(struct shard *shard, const struct message *message, struct 
     uint16_t node = message->header.from_node;
     uint32_t incarnation = message->header.from_incarnation;
     if (!shard_is_primary(shard) || !shard_log_is_history(join->term_history)) return;
-    /* Ignore a node outside the shard's group. It retries, in case our configuration is old. */
+    /* An ignored node retries, in case our configuration is old or changes. */
     if (node_is_outsider(shard, node)) return;
     replica_leave_older(shard, node, incarnation, out);
     replica_forget_gone(shard);

@@ -83,6 +83,7 @@ live_tests = {
     'hosts/partitions': ['full'],
     'hosts/power': ['extended'],
     'hosts/tolerance': ['extended'],
+    'hosts/repair': ['full'],
     'hosts/three_commands': ['extended'],
     'limits/account_memory': [],
     'limits/full_memory': [],

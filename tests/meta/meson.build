@@ -15,6 +15,7 @@ meta_tests = [
     'placement/placement',
     'placement/rebalance_plan',
     'placement/tolerance',
+    'placement/repair',
     'state/decision',
 ]
 

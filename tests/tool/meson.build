@@ -5,6 +5,7 @@ foreach name : [
     'console/history',
     'console/logins',
     'host/etcd_admission',
+    'host/etcd_files',
     'host/etcd_turnover',
     'status/redact',
 ]

@@ -11,8 +11,7 @@
 
 #define DATABASE_FILE    ETCD_DATA_FOLDER "/member/snap/db"
 #define DISCARDED_FOLDER "discarded"
-#define OUTDATED_FILE    "outdated"
-#define OUTDATED_PANIC   "panic: tocommit("
+#define CRASHED_FILE     "crashed"
 
 enum { DATABASE_BYTES = 16 << 20, RESERVE_BYTES = 4 << 20, RELEASED_BYTES = 256 << 10 };
 
@@ -30,27 +29,50 @@ static void database_allocate(const char *directory) {
     close(fd);
 }
 
-static void data_discard(const char *directory) {
+bool etcd_files_take_crash(const char *directory) {
+    char path[PATH_MAX];
+    return unlink(path_of(directory, CRASHED_FILE, path)) == 0;
+}
+
+void etcd_files_discard(const char *directory) {
     char data[PATH_MAX], discarded[PATH_MAX];
     if (!file_exists(path_of(directory, ETCD_DATA_FOLDER, data))) return;
     path_of(directory, DISCARDED_FOLDER, discarded);
     (void)directory_remove(discarded);
     if (rename(data, discarded) != 0) die_errno("cannot move %s to %s", data, discarded);
-    log_warning("the data of this member was an old copy, and is now in %s. The member copies the "
-                "placement from the others.",
+    log_warning("the data of this member was an old copy or damaged, and is now in %s. The member "
+                "copies the placement from the others.",
                 discarded);
 }
 
 void etcd_files_prepare(const char *directory) {
-    char path[PATH_MAX];
-    bool is_outdated = unlink(path_of(directory, OUTDATED_FILE, path)) == 0;
-    /* An old copy may be all that the operator has left. */
-    if (is_outdated && !file_exists(path_of(directory, ETCD_ALONE_FILE, path)))
-        data_discard(directory);
     if (file_disk_is_full(directory))
         (void)reserve_release(directory, RELEASED_BYTES, 0);
     else
         (void)reserve_resize(directory, RESERVE_BYTES);
+}
+
+/* etcd has no common message for damage. So every crash counts, unless it names a cause that new
+ * data would not remove. */
+static bool line_blames_data(const char *line) {
+    static const char *const crashes[] = {"panic: ", "unexpected fault address",
+                                          "{\"level\":\"fatal\""};
+    static const char *const other_causes[] = {"listen tcp",
+                                               "no space left",
+                                               "quota exceeded",
+                                               "permission denied",
+                                               "read-only file system",
+                                               "too many open files",
+                                               "cannot allocate memory",
+                                               "already locked",
+                                               "tls: ",
+                                               ".pem"};
+    bool is_crash = false;
+    for (size_t i = 0; i < ARRAY_COUNT(crashes); i++)
+        is_crash |= strncmp(line, crashes[i], strlen(crashes[i])) == 0;
+    for (size_t i = 0; i < ARRAY_COUNT(other_causes) && is_crash; i++)
+        is_crash = strstr(line, other_causes[i]) == NULL;
+    return is_crash;
 }
 
 void etcd_files_on_line(const char *directory, const char *line) {
@@ -59,7 +81,7 @@ void etcd_files_on_line(const char *directory, const char *line) {
     if (strstr(line, "\"serving client traffic") != NULL ||
         strstr(line, "\"restored mvcc store") != NULL)
         database_allocate(directory);
-    if (strncmp(line, OUTDATED_PANIC, sizeof OUTDATED_PANIC - 1) != 0) return;
-    enum status status = file_write(path_of(directory, OUTDATED_FILE, path), SLICE_LITERAL("\n"));
+    if (!line_blames_data(line) || file_disk_is_full(directory)) return;
+    enum status status = file_write(path_of(directory, CRASHED_FILE, path), SLICE_LITERAL("\n"));
     if (status != STATUS_OK) log_error("cannot write %s: %s", path, file_status_text(status));
 }

@@ -17,6 +17,8 @@
  *       That also closes the connections of a removed host. The members need not take turns,
  *       because only two of them run at such a time, and either restart interrupts the quorum.
  *       The file RESTART_FILE tells the supervisor that this is no crash and needs no backoff.
+ *   (ETCD-MEMBER-6) A crashed member gives up its data only after the others have answered a
+ *       linearizable read without it. They then have a quorum, and so every committed write.
  */
 #include "tool/host/etcd_member.h"
 
@@ -185,6 +187,18 @@ static struct etcd_admission member_seek_admission(struct member *member) {
     return admission;
 }
 
+/* ETCD-MEMBER-6. Any key serves for the read. */
+static void member_discard_if_safe(struct member *member, const char *directory) {
+    const struct etcd_call call = {"/v3/kv/range", SLICE_LITERAL("{\"key\": \"AA==\"}"), true, NULL,
+                                   NULL};
+    if (member_call(member, call).reply != NULL)
+        etcd_files_discard(directory);
+    else
+        log_error("%s has crashed, and keeps its data because the other members of etcd have no "
+                  "quorum. Start their hosts.",
+                  member->node.name);
+}
+
 /* ---- executing etcd ---- */
 
 static const char *const fixed_arguments[] = {
@@ -324,14 +338,16 @@ static void member_try(struct member *member) {
     deployment_path(member->deployment, NULL, CERTIFICATE_FOLDER, path);
     controller_directory(member->deployment, directory);
     member->files = etcd_members_credentials(directory, path, &member->round_arena);
-    deployment_path(member->deployment, NULL, member->node.name, path);
-    etcd_files_prepare(path);
-    deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER "/member/wal", path);
-    bool has_data = file_exists(path);
+    deployment_path(member->deployment, NULL, member->node.name, directory);
+    etcd_files_prepare(directory);
+    const bool has_crashed = etcd_files_take_crash(directory);
     deployment_path(member->deployment, &member->node, ETCD_ALONE_FILE, path);
     if (unlink(path) == 0) /* ETCD-MEMBER-4 */
         member_execute(member, program, "new", "--force-new-cluster");
-    if (has_data) member_execute(member, program, "existing", NULL);
+    deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER "/member", path);
+    if (has_crashed && file_exists(path)) member_discard_if_safe(member, directory);
+    deployment_path(member->deployment, &member->node, ETCD_DATA_FOLDER "/member/wal", path);
+    if (file_exists(path)) member_execute(member, program, "existing", NULL);
     struct etcd_admission admission = member_seek_admission(member);
     if (admission.initial_cluster == NULL) return;
     member_execute(

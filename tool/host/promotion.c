@@ -10,7 +10,7 @@
 
 bool promotion_is_watched_by(const struct deployment *deployment,
                              const struct deployment_node *node) {
-    return deployment->host.is_joined && node->role == ROLE_STORAGE && node->index == 0;
+    return deployment->host.address[0] != '\0' && node->role == ROLE_STORAGE && node->index == 0;
 }
 
 /* Returns the number of the controller that the cluster expects on this host, or 0. */
@@ -41,8 +41,7 @@ static void voter_nodes_start(const struct deployment *deployment) {
     _exit(0);
 }
 
-/* Returns whether the cluster expects this host's controller number at another address. */
-static bool vote_has_moved(const struct deployment *deployment) {
+bool promotion_vote_has_moved(const struct deployment *deployment) {
     char list[HOST_CONTROLLERS_BYTES];
     uint16_t own = deployment_host_record(deployment).nodes.controller;
     struct deployment without = *deployment;
@@ -58,7 +57,7 @@ static void demotion_look(struct deployment *deployment) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment demoted;
     struct deployment_node nodes[2];
-    if (!vote_has_moved(deployment)) return;
+    if (!promotion_vote_has_moved(deployment)) return;
     uint32_t count = deployment_etcd_node(deployment, &nodes[0]);
     count += deployment_find_role(deployment, ROLE_META, &nodes[count]);
     for (uint32_t i = 0; i < count; i++)
@@ -69,9 +68,18 @@ static void demotion_look(struct deployment *deployment) {
         up_remove_tree(path);
     }
     demoted.meta = demoted.host.first_meta = 0;
+    /* From now on the first host is like any other, so it can never form a cluster again. */
+    const struct host_nodes own = deployment_host_record(&demoted).nodes;
+    char list[HOST_CONTROLLERS_BYTES];
+    if (!deployment_controllers(&demoted, list)) return;
+    strcpy(demoted.host.controllers, list);
+    demoted.host.is_joined = true;
+    demoted.host.first_storage = own.storage_first;
+    demoted.host.first_sql = own.sql_first;
     if (deployment_write(&demoted) != STATUS_OK) return;
-    deployment->meta = deployment->host.first_meta = 0;
-    log_info("a host in another zone has taken over this host's vote, so %s has stopped",
+    deployment->meta = 0;
+    deployment->host = demoted.host;
+    log_info("another host has taken over this host's vote, so %s has stopped",
              nodes[count - 1].name);
 }
 

@@ -23,6 +23,7 @@
 
 #include "io/service.h"
 #include "tool/host/foreground.h"
+#include "tool/host/promotion.h"
 #include "tool/host/supervisor.h"
 #include "tool/tool.h"
 
@@ -142,6 +143,10 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
     /* The other nodes of a removed host are locked out, and would wait in vain. */
     if (deployment_node_is_removed(deployment, &start->node))
         return deployment_is_removed(deployment) ? START_ENDED : START_SERVES;
+    /* The host's vote may have moved while it was down (E15). */
+    if ((start->node.role == ROLE_META || start->node.role == DEPLOYMENT_ROLE_ETCD) &&
+        promotion_vote_has_moved(deployment))
+        return START_SERVES;
     /* A stream node that is no longer needed disappears (STREAM-NODES-2). */
     if (start->node.role == ROLE_STREAM &&
         !deployment_find(deployment, start->node.name, &(struct deployment_node){0}))
@@ -152,6 +157,8 @@ static enum start_outcome start_look(const struct deployment *deployment, struct
     if (!is_ours) start->supervisor_pid = 0;
     supervisor_inspect(deployment, &start->node, &supervisor);
     bool has_ended = supervisor.last_exit[0] != '\0' && supervisor.pid == start->supervisor_pid;
+    /* A member of etcd that crashes on damaged files is rebuilt at its restart (ETCD-FILES-2). */
+    has_ended &= start->node.role != DEPLOYMENT_ROLE_ETCD;
     /* It is a failure if the daemon has exited under the supervisor that this command spawned
      * (START-2). */
     if (is_ours) return has_ended && !start->was_running ? START_ENDED : START_LATE;

@@ -45,6 +45,9 @@ const char *disk_note_of(const struct json *store, struct arena *arena) {
     if (disk_note_is_full(store))
         return "has a disk that is full, so inserts and updates are refused. Free space on it, or "
                "delete rows or drop tables.";
+    if (json_get_flag(store, "disk_slow"))
+        return "has a slow disk, whose syncs take many times as long as those of the other "
+               "replicas. Check that disk.";
     const char *difference = difference_note(store, arena);
     if (difference != NULL || !json_get_flag(store, "has_lasting_backlog")) return difference;
     return "has slowed writers for minutes, because its disk does not keep up with them. See "

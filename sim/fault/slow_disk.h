@@ -1,0 +1,16 @@
+/* sim/fault/slow_disk.h: scripted checks of disks whose syncs are slow (R14).
+ *
+ *   (SLOW-DISK-1) While all disks are slow alike, no node is marked as slow.
+ *   (SLOW-DISK-2) A node that alone is slow is marked, and loses its primaries. It leaves the
+ *       in-sync sets if two replicas remain on different hosts, and never if only one would.
+ *   (SLOW-DISK-3) When its disk is fast again, the node gets back in sync, even in an idle cluster.
+ */
+#ifndef SIM_FAULT_SLOW_DISK_H
+#define SIM_FAULT_SLOW_DISK_H
+
+#include "sim/cluster/sim_cluster.h"
+
+/* Call it after the random faults have stopped. All disks are fast again when it returns. */
+void slow_disk_run(struct sim_cluster *sim_cluster, uint64_t seed);
+
+#endif

@@ -1,0 +1,132 @@
+"""Tests that a cluster under load works around slow disks (R14) and replaces dead hosts (E15) by itself."""
+import pathlib
+import subprocess
+import time
+
+import pytest
+
+from etcd import needs_etcd
+from hosts import DISK, HostLoad, Hosts, needs_hosts
+from live import ROOT, wait_until
+
+pytestmark = [needs_hosts, needs_etcd]
+
+
+@pytest.fixture
+def slow_switch(tmp_path, monkeypatch):
+    """Returns a function that gives the file whose existence slows the syncs of a host."""
+    library = str(tmp_path / "slow_sync.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, f"{ROOT}/tests/live/programs/slow_sync.c"], check=True)
+    monkeypatch.setenv("LD_PRELOAD", library)
+    monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
+    monkeypatch.setenv("SLOW_SYNC_FILE", f"{DISK}/slow")
+    return lambda host: pathlib.Path(host.directory, "slow")
+
+
+def shards_of(host):
+    """Returns the hosts of each shard's in-sync replicas, with that of the primary first."""
+    details = [(node["detail"] or {}).get("meta", {}) for node in host.status()["nodes"]]
+    leader = max(details, key=lambda meta: meta.get("revision", 0) if meta.get("state") != "standby" else 0)
+    numbers = {node["node"]: int(node["host"].split(".")[2]) for node in leader.get("nodes", [])}
+    return [[numbers[node] for node in sorted(shard["in_sync"], key=lambda node: node != shard["primary"])]
+            for shard in leader.get("shards", [])]
+
+
+def expect(host, condition):
+    assert wait_until(lambda: condition() or time.sleep(1), 150), host.tool("status", check=False) + host.tool("repair", check=False)
+
+
+def expect_copies(host, count, on=(), not_on=()):
+    def are_placed():
+        shards = shards_of(host)
+        used = set().union(*shards)
+        return shards and all(len(set(shard)) == len(shard) == count for shard in shards) and used >= set(on) and used.isdisjoint(not_on)
+
+    expect(host, are_placed)
+
+
+def build(hosts, replicas):
+    """Gives each host one storage daemon."""
+    hosts[1].found("--storage", "1", "--replicas", "1", "--shards", "2", "--memory", "192M")
+    for host in hosts.all[1:]:
+        host.join(hosts[1].invite())
+    hosts[1].tool("replicas", str(replicas))
+    hosts[1].tool("scale", "--resume")
+    assert hosts.settle(), hosts[1].tool("status", check=False)
+
+
+def commits_outrun_slow_disk(load):
+    """A client that waited for the slow disk could commit at most seven times in two seconds."""
+    start, count = time.monotonic(), len(load.clients[0].acknowledged)
+    time.sleep(2)
+    return (len(load.clients[0].acknowledged) - count) / (time.monotonic() - start) > 10
+
+
+def test_a_slow_third_replica_leaves_the_in_sync_sets_and_returns(check, slow_switch):
+    with Hosts(3) as hosts:
+        build(hosts, 3)
+        with HostLoad(hosts, [1, 2], check) as load:
+            for host in hosts:
+                slow_switch(host).touch()
+            time.sleep(15)
+            check("no disk is blamed while all are slow", "is slow" not in hosts[1].tool("repair"))
+            assert not commits_outrun_slow_disk(load)
+            slow = hosts[shards_of(hosts[1])[0][0]]
+            for host in set(hosts) - {slow}:
+                slow_switch(host).unlink()
+            expect(hosts[1], lambda: "has a slow disk" in hosts[1].status()["reason"])
+            expect_copies(hosts[1], 2, not_on=[slow.number])
+            expect(hosts[1], lambda: commits_outrun_slow_disk(load))
+            slow_switch(slow).unlink()
+            expect_copies(hosts[1], 3)
+            assert hosts.settle(), hosts[1].tool("status", check=False)
+
+
+def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_switch):
+    with Hosts(4) as hosts:
+        build(hosts, 2)
+        expect_copies(hosts[2], 2, on=[1, 2, 3, 4])
+        with HostLoad(hosts, [2, 3], check) as load:
+            slow_switch(hosts[1]).touch()
+            expect(hosts[2], lambda: "store1 is slow, and is replaced in" in hosts[2].tool("repair"))
+            expect(hosts[2], lambda: all(shard[0] != 1 for shard in shards_of(hosts[2])))
+            expect_copies(hosts[2], 2, on=[1])
+            check("the cluster is not healthy", hosts[2].status()["health"] == "degraded")
+            hosts[2].tool("repair", "--delay", "10")
+            expect_copies(hosts[2], 2, not_on=[1])
+            expect(hosts[2], lambda: commits_outrun_slow_disk(load))
+            expect(hosts[2], lambda: "store1 has a slow disk" in hosts[2].status()["reason"])
+            slow_switch(hosts[1]).unlink()
+            expect_copies(hosts[2], 2, on=[1, 2, 3, 4])
+
+
+def expect_voter(host, name):
+    def votes():
+        is_there = any(node["name"] == name and node["host"] == host.address for node in host.status()["nodes"])
+        return is_there and "etcd: 3 of 3" in host.tool("status", check=False)
+
+    expect(host, votes)
+
+
+def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check):
+    with Hosts(4) as hosts:
+        build(hosts, 2)
+        expect_copies(hosts[4], 2, on=[1, 2, 3, 4])
+        assert hosts[4].tool("repair").startswith("repairs are on, with a delay of 600 s")
+        hosts[4].tool("repair", "--delay", "8")
+        with HostLoad(hosts, [3, 4], check) as load:
+            hosts[1].power_off()
+            expect_copies(hosts[4], 2, not_on=[1])
+            expect_voter(hosts[4], "meta1")
+            hosts[2].power_off()
+            check("every client commits after the second death", load.have_all_committed())
+            expect_copies(hosts[4], 2, not_on=[1, 2])
+
+            hosts[1].power_on()
+            hosts[1].tool("up", "--background")
+            expect_voter(hosts[1], "meta2")
+            hosts[2].power_on()
+            hosts[2].tool("up", "--background")
+            expect_copies(hosts[4], 2, on=[1, 2, 3, 4])
+            assert hosts.settle(2), hosts[2].tool("status", check=False)
+            assert hosts[1].query("SELECT COUNT(*) > 0 FROM ledger.pair") == ((1,),)
