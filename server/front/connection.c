@@ -155,8 +155,17 @@ enum status connection_drain_within(struct connection *connection, uint64_t time
 enum status connection_await(struct connection *connection) {
     connection_mark_dirty(connection);
     connection_watch(connection, LOOP_NOTHING);
-    return waiter_wait(&connection->waiter, WAIT_CLIENT_DATA) == WAIT_WOKEN ? STATUS_OK
-                                                                            : STATUS_CANCELLED;
+    /* A stalled upload holds locks like an idle transaction, so it has the same timeout. */
+    struct waiter *waiter = &connection->waiter;
+    const uint64_t until_us =
+        clock_monotonic_us() + (uint64_t)session_idle_timeout_s(connection->session) * 1000000;
+    waiter->deadline_us = until_us;
+    const enum wait_result result = waiter_wait(waiter, WAIT_CLIENT_DATA);
+    waiter->deadline_us = UINT64_MAX;
+    if (result == WAIT_CANCELLED) return STATUS_CANCELLED;
+    if (waiter->now_us < until_us) return STATUS_OK;
+    connection_leave(connection, CANCEL_CONNECTION);
+    return STATUS_CANCELLED;
 }
 
 /* Wakes the fiber if it waits to send or to receive. */

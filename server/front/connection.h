@@ -93,7 +93,7 @@ MUST_USE enum status connection_drain(struct connection *connection);
 /* Works like connection_drain, but waits for a slow client for `timeout_us`. */
 MUST_USE enum status connection_drain_within(struct connection *connection, uint64_t timeout_us);
 /* Suspends the fiber until more bytes have arrived. Returns STATUS_CANCELLED if the client has gone
- * or the statement is killed. */
+ * or the statement is killed. It closes a connection that stays silent for wait_timeout. */
 MUST_USE enum status connection_await(struct connection *connection);
 /* Closes the connection if its login or idle timeout has expired, and otherwise rearms the timer.
  */

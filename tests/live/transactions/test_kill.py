@@ -3,6 +3,7 @@
 KILL QUERY and timeouts undo only the statement, so the transaction continues and keeps its locks. A
 session that ends releases its locks at once, however it ends.
 """
+import os
 import threading
 import time
 
@@ -218,6 +219,20 @@ def test_wait_timeout_ends_an_idle_session(cluster):
     observer = Client(cluster.port)
     assert promptly(lambda: not observer.run(listed), 2), "the idle connection is still listed"
     assert idle.error("SELECT 1") in GONE | {IDLE}, "the idle connection lives"
+
+
+def test_wait_timeout_ends_a_stalled_upload(cluster, tmp_path):
+    cluster.mysql("CREATE DATABASE upload; CREATE TABLE upload.t (a INT); SET GLOBAL local_infile = 1")
+    os.mkfifo(tmp_path / "pipe")
+    listed = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'LOAD DATA%'"
+    load = f"SET wait_timeout = 1; LOAD DATA LOCAL INFILE '{tmp_path}/pipe' INTO TABLE upload.t"
+    loader = threading.Thread(target=lambda: cluster.mysql(load, "--local-infile=1", check=False))
+    loader.start()
+    with open(tmp_path / "pipe", "w") as pipe:  # This returns when the server has asked for the file.
+        pipe.write("1\n")
+        assert wait_until(lambda: not cluster.mysql(listed))
+    loader.join()
+    assert not cluster.mysql("SELECT * FROM upload.t")
 
 
 def test_kill_connection_releases_locks(cluster):
