@@ -185,15 +185,14 @@ bool tool_end_all(const struct deployment *deployment) {
 /* If the master key is lost, the running daemons are the last way to the data. Returns false after
  * printing a message. */
 static bool down_check_key(const struct deployment *deployment) {
-    const char *path = up_key_missing_path(deployment);
-    if (path == NULL) return true;
+    if (deployment_master_key(deployment) == NULL) return true;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     for (uint32_t i = 0, count = deployment_nodes(deployment, nodes); i < count; i++) {
         if (deployment_node_pid(deployment, &nodes[i]) == 0) continue;
-        log_error("%s is missing, and no daemon can start without the master key, so none was "
-                  "stopped. Put the key back. If it is lost, take a backup into a new store with "
-                  "--key-file. `tessera down --force` stops the daemons anyway.",
-                  path);
+        if (up_key_check(deployment)) return true;
+        log_error("no daemon could start again without the right master key, so none was stopped. "
+                  "Put the key back. If it is lost, take a backup into a new store with "
+                  "--key-file. `tessera down --force` stops the daemons anyway.");
         return false;
     }
     return true;

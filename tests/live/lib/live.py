@@ -158,7 +158,7 @@ class Cluster:
     def __exit__(self, *_):
         if self in Cluster.running:
             Cluster.running.remove(self)
-        self.tool("down", check=False)
+        self.tool("down", "--force", check=False)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def mysql(self, sql, *options, check=True):

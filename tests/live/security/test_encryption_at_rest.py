@@ -147,7 +147,10 @@ def test_a_missing_or_wrong_key_changes_nothing(key):
         assert "is missing" not in cluster.tool("status", check=False)
         kept = key.rename(key.with_name("kept"))
         assert f"{key} is missing" in cluster.tool("status", check=False)
-        assert f"{key} is missing" in cluster.fails("down") and cluster.has_all_rows()
+        assert "none was stopped" in cluster.fails("down")
+        key.write_text(NEW)
+        key.chmod(0o600)
+        assert "no master key in" in cluster.fails("down") and cluster.has_all_rows()
         assert "is down" in cluster.tool("down", "--force") and "is down" in cluster.tool("down")
         kept.rename(key)
 
