@@ -165,8 +165,8 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     if (status == STATUS_FULL)
         (void)!diagnostics_error_text(
             session->frame->diagnostics, ER_RECORD_FILE_FULL,
-            "A storage daemon has no memory for this change; keep less in tables with STORAGE "
-            "MEMORY, drop tables, or add memory");
+            "A storage daemon has no memory for this change, and `tessera status` shows the use of "
+            "each; keep less in tables with STORAGE MEMORY, drop tables, or add memory");
     return note_outcome(session, status);
 }
 

@@ -8,6 +8,7 @@
 
 #include "cluster/cluster.h"
 #include "cluster/dictionary.h"
+#include "sql/catalog/limit.h"
 #include "sql/catalog/privilege.h"
 #include "sql/session/stage.h"
 #include "sql/statement/authorize.h"
@@ -164,8 +165,9 @@ static enum status run_checksum(struct session *session, const struct argument *
 /* A bulk load rebuilds its table, so it needs the privileges of ALTER TABLE. */
 static enum status imported_find(struct session *session, const struct argument *arguments,
                                  const struct table **table_out) {
-    const enum status status = table_find(
+    enum status status = table_find(
         session, arguments, PRIVILEGE(ALTER) | PRIVILEGE(CREATE) | PRIVILEGE(INSERT), table_out);
+    if (status == STATUS_OK) status = limit_count(session, LIMITED_UPDATES);
     return status == STATUS_OK ? database_check_writable(session, arguments[0].bytes) : status;
 }
 

@@ -298,6 +298,10 @@ def test_a_bulk_load_bypasses_no_privilege_or_constraint(cluster, sql, tmp_path,
             call(*arguments)
     call(values, "(1), (2)", "(3)", "")
     assert sql("SELECT SUM(i) FROM t") == ["6"]
+    sql("TRUNCATE child; DELETE FROM t; ALTER USER tenant WITH MAX_UPDATES_PER_HOUR 1")
+    call(values, "")
+    with pytest.raises(pymysql.MySQLError, match="max_updates"):
+        call(values, "(1)", "")
 
 
 @pytest.mark.slow

@@ -54,6 +54,6 @@ def test_only_a_long_range_of_cold_rows_is_read_by_a_table_scan(cluster):
     def plan(rest):
         return cluster.mysql(f"USE plans; ANALYZE TABLE jobs, wanted; EXPLAIN FORMAT=TREE SELECT body FROM jobs {rest}")
 
-    wait_until(lambda: "by_kind" not in plan("WHERE kind < 3"))
+    assert wait_until(lambda: "by_kind" not in plan("WHERE kind < 3"))
     assert "by_state" in plan("WHERE state = 5")
     assert "by_state" in plan("JOIN wanted USING (state)")
