@@ -84,7 +84,10 @@ void log_line_send(enum log_level level, char *line, size_t size) {
     }
     log_file_rotate_if_full();
     write_once(STDERR_FILENO, line, size);
-    if (service_is_journal(STDOUT_FILENO)) journal_write(STDOUT_FILENO, level, name, line + size);
+    if (service_is_journal(STDOUT_FILENO))
+        journal_write(STDOUT_FILENO, level, name, line + size);
+    else if (service_takes_logs(STDOUT_FILENO) && !service_takes_logs(STDERR_FILENO))
+        write_once(STDOUT_FILENO, line, size);
 }
 
 static void line_write(enum log_level level, const char *message) {

@@ -9,6 +9,9 @@
  *   (OWNERSHIP-3) An entry of a safe directory is safe if a trusted user owns it, and if it is a
  *       socket, a safe directory, or a regular file that has one name and that only its owner can
  *       write. Links and FIFOs may date from a time when the directory was open to others.
+ *   (OWNERSHIP-4) The directory that $TESSERA_VOLUME names is safe whatever its owner and mode. A
+ *       container often cannot change those of its volume, which no other user can reach. The
+ *       entries of that directory are checked as usual.
  *
  * The path is resolved one component at a time with openat(2), and each check looks at the open
  * descriptor, so nothing can be exchanged between a check and the use. Because of OWNERSHIP-2, a
@@ -20,6 +23,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <grp.h>
 #include <libgen.h>
 #include <limits.h>
@@ -32,6 +36,9 @@
 
 #include "io/file.h"
 
+#define VOLUME_VARIABLE "TESSERA_VOLUME"
+
+enum { TREE_DESCRIPTORS_MAX = 16 };
 enum { LINKS_MAX = 40, ACCOUNT_BYTES_MAX = 4096, GROUP_NOGROUP = 65534 };
 
 /* ---- the rules ---- */
@@ -65,10 +72,19 @@ static bool user_is_trusted(uid_t user) {
     return user == geteuid() || user == 0 || (stat("/", &top) == 0 && user == top.st_uid);
 }
 
+/* OWNERSHIP-4 */
+static bool is_volume(const struct stat *facts) {
+    const char *path = getenv(VOLUME_VARIABLE);
+    struct stat volume;
+    return path != NULL && S_ISDIR(facts->st_mode) && stat(path, &volume) == 0 &&
+           volume.st_dev == facts->st_dev && volume.st_ino == facts->st_ino;
+}
+
 /* Returns whether a directory entry is safe, which means that only this user or root can change it
  * (OWNERSHIP-3). */
 static bool entry_check(const char *path, const struct stat *facts) {
     mode_t mode = facts->st_mode;
+    if (is_volume(facts)) return true;
     if (S_ISLNK(mode))
         return refuse(path, "it is a symbolic link. Remove it, or replace it with its target");
     if (!S_ISREG(mode) && !S_ISDIR(mode) && !S_ISSOCK(mode))
@@ -98,7 +114,7 @@ static bool group_is_owner_alone(const char *path, const struct stat *facts) {
 
 /* Returns whether no other user can replace an entry of this directory (OWNERSHIP-2). */
 static bool ancestor_check(const char *path, const struct stat *facts) {
-    if ((facts->st_mode & S_ISVTX) != 0) return true;
+    if ((facts->st_mode & S_ISVTX) != 0 || is_volume(facts)) return true;
     if ((facts->st_mode & S_IWOTH) != 0) return refuse_writable(path);
     if ((facts->st_mode & S_IWGRP) == 0 || group_is_owner_alone(path, facts)) return true;
     return refuse_writable(path);
@@ -153,7 +169,8 @@ static bool walk_follow(struct walk *walk, int link_fd) {
 static bool walk_enter(struct walk *walk, int fd, const char *path) {
     struct stat facts;
     if (fstat(fd, &facts) != 0) return false;
-    if (!user_is_trusted(facts.st_uid)) return refuse_owner(path, facts.st_uid);
+    if (!user_is_trusted(facts.st_uid) && !is_volume(&facts))
+        return refuse_owner(path, facts.st_uid);
     if (S_ISLNK(facts.st_mode)) return walk_follow(walk, fd);
     if (!S_ISDIR(facts.st_mode)) return fail_with(ENOTDIR);
     walk->facts = facts;
@@ -184,8 +201,7 @@ static bool walk_run(struct walk *walk, const char *path) {
     for (;;) {
         const char *start = walk->rest + strspn(walk->rest, "/");
         size_t size = strcspn(start, "/");
-        /* Only this user or root may be able to write to the final directory (OWNERSHIP-1). */
-        if (size == 0) return entry_check(walk->reached, &walk->facts);
+        if (size == 0) return true;
         memcpy(name, start, size);
         name[size] = '\0';
         memmove(walk->rest, start + size, strlen(start + size) + 1);
@@ -195,7 +211,8 @@ static bool walk_run(struct walk *walk, const char *path) {
 
 int ownership_open_directory(const char *path, enum directory_creation creation) {
     struct walk walk = {.fd = -1, .creation = creation};
-    if (walk_run(&walk, path)) return walk.fd;
+    /* Only this user or root may be able to write to the final directory (OWNERSHIP-1). */
+    if (walk_run(&walk, path) && entry_check(walk.reached, &walk.facts)) return walk.fd;
     close_keeping_errno(walk.fd);
     return -1;
 }
@@ -235,13 +252,15 @@ struct parent {
     const char *directory, *name;
 };
 
-static int parent_open(const char *path, struct parent *parent_out) {
-    if (strlen(path) >= PATH_MAX) {
-        errno = ENAMETOOLONG;
-        return -1;
-    }
+static bool parent_split(const char *path, struct parent *parent_out) {
+    if (strlen(path) >= PATH_MAX) return fail_with(ENAMETOOLONG);
     parent_out->directory = dirname(strcpy(parent_out->directory_memory, path));
     parent_out->name = basename(strcpy(parent_out->name_memory, path));
+    return true;
+}
+
+static int parent_open(const char *path, struct parent *parent_out) {
+    if (!parent_split(path, parent_out)) return -1;
     return ownership_open_directory(parent_out->directory, DIRECTORY_MUST_EXIST);
 }
 
@@ -269,7 +288,7 @@ bool ownership_check_entries(const char *directory) {
     DIR *entries = directory_fd < 0 ? NULL : opendir(directory);
     bool is_safe = entries != NULL || refuse(directory, strerror(errno));
     for (struct dirent *entry; is_safe && (entry = readdir(entries)) != NULL;)
-        if (strcmp(entry->d_name, "..") != 0)
+        if (strcmp(entry->d_name, "..") != 0 && strcmp(entry->d_name, "lost+found") != 0)
             is_safe = entry_check_at(directory_fd, directory, entry->d_name);
     if (entries != NULL) closedir(entries);
     close_keeping_errno(directory_fd);
@@ -282,7 +301,7 @@ bool ownership_check_entries(const char *directory) {
  * the daemons, and root's may hold credentials. */
 static void environment_reduce(void) {
     static const char *const kept[] = {
-        "PATH=", "TZ=", "TZDIR=", "LANG=", "LC_", "HWLOC_", "LD_LIBRARY_PATH="};
+        "PATH=", "TZ=", "TZDIR=", "LANG=", "LC_", "HWLOC_", "LD_LIBRARY_PATH=", "TESSERA_VOLUME="};
     size_t kept_count = 0;
     for (char **variable = environ; *variable != NULL; variable++) {
         bool is_kept = false;
@@ -306,16 +325,21 @@ static void process_become_owner(const char *directory, const struct stat *facts
     environment_reduce();
 }
 
+static bool owner_adopt(const char *directory) {
+    struct stat facts;
+    umask(S_IRWXG | S_IRWXO);
+    if (stat(directory, &facts) != 0 || !S_ISDIR(facts.st_mode) || facts.st_uid == geteuid())
+        return true;
+    if (geteuid() != 0) return is_volume(&facts) || refuse_owner(directory, facts.st_uid);
+    process_become_owner(directory, &facts);
+    return true;
+}
+
 /* The path is checked only after root has switched to the directory's owner. Suppose that one user
  * plants a symbolic link to the directory of a second user. stat(2) follows it here and the process
  * becomes the second user, but the check then refuses the first user's link. */
 bool ownership_adopt(const char *directory) {
-    struct stat facts;
-    umask(S_IRWXG | S_IRWXO);
-    if (stat(directory, &facts) == 0 && S_ISDIR(facts.st_mode) && facts.st_uid != geteuid()) {
-        if (geteuid() != 0) return refuse_owner(directory, facts.st_uid);
-        process_become_owner(directory, &facts);
-    }
+    if (!owner_adopt(directory)) return false;
     int fd = ownership_open_directory(directory, DIRECTORY_MUST_EXIST);
     if (fd >= 0) close(fd);
     if (fd >= 0 || (errno != EPERM && errno != EACCES)) return true;
@@ -330,4 +354,45 @@ void ownership_adopt_file(const char *path) {
     struct stat facts;
     if (geteuid() == 0 && lstat(path, &facts) == 0 && S_ISREG(facts.st_mode) && facts.st_uid != 0)
         process_become_owner(path, &facts);
+}
+
+/* ---- volumes ---- */
+
+/* Makes a file or directory of this user private, if others can write to it. A failure is ignored,
+ * because the checks then refuse the entry. A sticky directory is shared on purpose. */
+static void entry_make_private(const char *path, const struct stat *facts) {
+    const mode_t mode = facts->st_mode;
+    const bool is_plain = S_ISDIR(mode) || (S_ISREG(mode) && facts->st_nlink == 1);
+    if (!is_plain || facts->st_uid != geteuid() || (mode & S_ISVTX) != 0) return;
+    if ((mode & (S_IWGRP | S_IWOTH)) != 0)
+        (void)!fchmodat(AT_FDCWD, path, mode & S_IRWXU, AT_SYMLINK_NOFOLLOW);
+}
+
+bool ownership_adopt_volume(const char *directory) {
+    struct parent parent;
+    struct stat facts;
+    bool is_safe = owner_adopt(directory);
+    if (is_safe && lstat(directory, &facts) == 0) {
+        /* Another user must not be able to direct the change of mode elsewhere (OWNERSHIP-2). */
+        struct walk walk = {.fd = -1};
+        is_safe = parent_split(directory, &parent) && walk_run(&walk, parent.directory) &&
+                  ancestor_check(walk.reached, &walk.facts);
+        close_keeping_errno(walk.fd);
+        if (is_safe) entry_make_private(directory, &facts);
+    }
+    if (is_safe && ownership_adopt(directory)) return true;
+    log_error("if that is a container's volume, which no other user can reach, name it in the "
+              "environment variable " VOLUME_VARIABLE);
+    return false;
+}
+
+/* Shape fixed by nftw. It visits a directory before its entries, so those can no longer change. */
+static int tree_visit(const char *path, const struct stat *facts, int kind, struct FTW *place) {
+    if (kind == FTW_NS || place->level == 0) return FTW_CONTINUE;
+    entry_make_private(path, facts);
+    return kind == FTW_D && facts->st_uid != geteuid() ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
+}
+
+void ownership_make_tree_private(const char *directory) {
+    (void)nftw(directory, tree_visit, TREE_DESCRIPTORS_MAX, FTW_PHYS | FTW_ACTIONRETVAL);
 }

@@ -16,6 +16,11 @@
  * afterwards are private. Returns false if the directory is refused. A missing directory is
  * accepted if it would be safe to create it. */
 bool ownership_adopt(const char *directory);
+/* Works like ownership_adopt, but first makes the directory private if this user owns it. */
+bool ownership_adopt_volume(const char *directory);
+/* Makes this user's entries below a safe directory private again, if others can write to them.
+ * Kubernetes opens all files of a volume to the pod's fsGroup whenever it mounts it. */
+void ownership_make_tree_private(const char *directory);
 /* Makes root become the owner of a regular file in the same way, so that it may then open the file
  * with ownership_open. For any other user, and for any other path, it does nothing. */
 void ownership_adopt_file(const char *path);

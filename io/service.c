@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -12,6 +13,8 @@
 #include <unistd.h>
 
 #include "io/log.h"
+
+#define LOG_STREAM_VARIABLE "TESSERA_LOG_STREAM"
 
 void service_notify(const char *assignments) {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -27,11 +30,27 @@ void service_notify(const char *assignments) {
     if (fd >= 0) close(fd);
 }
 
-bool service_is_journal(int fd) {
-    const char *stream = getenv("JOURNAL_STREAM"); /* Its form is DEVICE:INODE. */
+static bool variable_names(const char *variable, int fd) {
+    const char *stream = getenv(variable); /* Its form is DEVICE:INODE. */
     struct stat facts;
     char *colon;
     if (stream == NULL || fstat(fd, &facts) != 0) return false;
     return strtoull(stream, &colon, 10) == facts.st_dev && *colon == ':' &&
            strtoull(colon + 1, NULL, 10) == facts.st_ino;
+}
+
+bool service_is_journal(int fd) { return variable_names("JOURNAL_STREAM", fd); }
+
+void service_collect_logs(void) {
+    char stream[48];
+    struct stat facts;
+    if (fstat(STDOUT_FILENO, &facts) != 0 || dup2(STDOUT_FILENO, STDERR_FILENO) < 0)
+        die_errno("cannot log to the standard output");
+    snprintf(stream, sizeof stream, "%llu:%llu", (unsigned long long)facts.st_dev,
+             (unsigned long long)facts.st_ino);
+    if (setenv(LOG_STREAM_VARIABLE, stream, 1) != 0) die_no_memory("the environment");
+}
+
+bool service_takes_logs(int fd) {
+    return service_is_journal(fd) || variable_names(LOG_STREAM_VARIABLE, fd);
 }

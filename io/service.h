@@ -1,5 +1,4 @@
-/* io/service.h: the two protocols by which a process talks to systemd. Without systemd, the
- * functions do nothing and return false. */
+/* io/service.h: how a process talks to systemd or a container runtime. */
 #ifndef IO_SERVICE_H
 #define IO_SERVICE_H
 
@@ -13,5 +12,9 @@
 void service_notify(const char *assignments);
 /* Returns whether the descriptor is the service's stream to the journal. It allocates no memory. */
 bool service_is_journal(int fd);
+/* Makes this process and all its descendants copy their logs to its standard output. */
+void service_collect_logs(void);
+/* Returns whether the descriptor is that output, or the journal. It allocates no memory. */
+bool service_takes_logs(int fd);
 
 #endif

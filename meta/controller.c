@@ -192,6 +192,10 @@ static void controller_push_all(struct controller *controller) {
             pushed.configuration = placement_encode(placement, controller->out->arena);
         controller_message(controller, MESSAGE_CONFIGURATION, member->node)->configuration = pushed;
     }
+    /* This process learns the keys of new hosts from the configurations that it sends. The first
+     * host may admit them while it runs no other node (TOOL-RUN-5). */
+    if (pushed.configuration.size == 0 && placement->host_count > 1 && !placement->is_shared)
+        controller_push_configuration(controller, controller->options.node);
 }
 
 /* ---- the configuration store ---- */

@@ -22,6 +22,9 @@ struct controller_options {
     /* The access settings, such as those for etcd, that the controller gives to each joining host.
      * The bytes are not copied, so the caller keeps them alive. */
     struct join_access join_access;
+    /* The hash of a token that never expires, which `tessera run` derives from a secret (N8). */
+    bool has_standing_token;
+    uint8_t standing_token_hash[JOIN_TOKEN_HASH_BYTES];
     uint8_t host_key[HOST_FINGERPRINT_BYTES]; /* The fingerprint of this host's key, or zeros. */
     uint64_t registration_nonce;
     struct chunk_source *source;

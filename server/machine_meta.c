@@ -10,6 +10,7 @@
 #include "row/json/json_build.h"
 #include "server/driver/config_store_jobs.h"
 #include "server/machines.h"
+#include "server/process/secret.h"
 
 #define FLUSH_US       1000000
 #define CLOCK_ORIGIN_S 1735689600 /* 2025-01-01, from which recover_clock counts seconds. */
@@ -66,6 +67,19 @@ static void host_key_read(const char *certificates, uint8_t key_out[HOST_FINGERP
     memcpy(key_out, facts.key.bytes, HOST_FINGERPRINT_BYTES);
 }
 
+static void standing_token_read(const char *certificates, struct controller_options *options) {
+    char path[PATH_MAX];
+    struct slice hash;
+    if (certificates == NULL) return;
+    snprintf(path, sizeof path, "%s/" SECRET_STANDING_TOKEN_FILE, certificates);
+    enum status status = file_read_owned(path, JOIN_TOKEN_HASH_BYTES, &hash);
+    if (status == STATUS_NOT_FOUND) return;
+    if (status != STATUS_OK) die("cannot read %s: %s", path, file_status_text(status));
+    options->has_standing_token = hash.size == JOIN_TOKEN_HASH_BYTES;
+    memcpy(options->standing_token_hash, hash.data, hash.size);
+    secret_free(hash);
+}
+
 struct controller *machines_open_meta(struct daemon *daemon, const char *directory,
                                       const struct meta_options *options,
                                       struct driven **driven_out) {
@@ -107,6 +121,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .durability = (enum durability)options->durability,
     };
     host_key_read(daemon->options.certificates, controller_options.host_key);
+    standing_token_read(daemon->options.certificates, &controller_options);
     recover_request_take(directory, &controller_options);
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));

@@ -22,6 +22,7 @@ struct streamd {
     struct daemon daemon;
     struct stream_node *stream;
     struct driven *driven;
+    char *interface;       /* The option --network-interface, or NULL. */
     uint64_t listen_at_us; /* UINT64_MAX once the daemon listens for other hosts. */
 };
 
@@ -36,7 +37,9 @@ static void streamd_listen(struct streamd *streamd) {
         host_of_node(configuration->hosts, configuration->host_count, node);
     if (host == NULL || clock_monotonic_us() < streamd->listen_at_us) return;
     int fd;
-    host_node_endpoint(host, node, endpoint);
+    struct host_record own = *host;
+    if (streamd->interface != NULL) own.address = slice_of_text(streamd->interface);
+    host_node_endpoint(&own, node, endpoint);
     enum status status = socket_listen(endpoint, SOCKET_OWNER, &fd);
     if (status != STATUS_OK) {
         log_error("cannot listen on %s, so no other host can copy the binlog: %s", endpoint,
@@ -59,9 +62,15 @@ static void streamd_on_turn(void *context) {
 
 int main(int argument_count, char **arguments) {
     struct daemon_options options = {.node = NODE_STREAM_FIRST, .name = "stream1"};
-    struct setting settings[DAEMON_SETTING_COUNT];
+    struct setting settings[DAEMON_SETTING_COUNT + 1];
     struct streamd streamd = {0};
     daemon_settings(&options, settings);
+    settings[DAEMON_SETTING_COUNT] = (struct setting){
+        .name = "network-interface",
+        .kind = SETTING_TEXT,
+        .value = &streamd.interface,
+        .what = "HOST",
+        .help = "The address on which to listen for other hosts. Default: that of this host."};
     struct program_options program = {.name = "tessera-streamd",
                                       .group = "streamd",
                                       .usage = usage,

@@ -129,6 +129,7 @@ struct totals {
     T(joins.strangers, "strangers refused")                                                        \
     T(joins.removed, "host records removed")                                                       \
     T(joins.voters_replaced, "voters replaced")                                                    \
+    T(joins.rebuilt, "hosts rebuilt")                                                              \
     T(joins.reused_numbers, "node numbers reused")                                                 \
     T(joins.command_crashes, "crashes during a command")                                           \
     T(unequal.stopped, "dispensable hosts stopped")                                                \

@@ -38,6 +38,7 @@ static const struct {
     const char *summary;
 } commands[] = {
     {"up", tool_up, START, "Create a cluster, or restart one from its data directory."},
+    {"run", tool_run, START, "Run one host of a declared cluster in the foreground."},
     {"sql", tool_sql, START, "Run the MySQL command-line client on the cluster."},
     {"down", tool_down, START, "Stop all daemons."},
     {"plan", tool_plan, START, "Show which daemons `up` would start, and why."},

@@ -12,6 +12,7 @@ enum { EXIT_DEGRADED = 5, EXIT_UNAVAILABLE = 6 };
 enum { EXIT_DIFFERENT = 10 }; /* `tessera compare` has found a difference. */
 
 int tool_up(int argument_count, char **arguments);
+int tool_run(int argument_count, char **arguments);
 int tool_invite(int argument_count, char **arguments);
 int tool_join(int argument_count, char **arguments);
 int tool_plan(int argument_count, char **arguments);

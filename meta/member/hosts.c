@@ -20,6 +20,10 @@
  *       Daemons admit only recorded keys, so the forgotten host stays locked out.
  *   (HOSTS-8) A running host without a controller gets a free controller number (N3b). It also gets
  *       a new serial, because a member of etcd removes only older ones (ETCD-ADMISSION-4).
+ *   (HOSTS-9) The record of a host that is down can get a new key or a new address (N8a). It keeps
+ *       its node numbers, and gets a new serial, so that etcd replaces its member.
+ *   (HOSTS-10) A new key locks the old directory out, which may only be unmounted. It is therefore
+ *       refused while a shard depends on that directory.
  */
 #include "meta/member/hosts.h"
 #include "base/codec/digest.h"
@@ -139,20 +143,23 @@ void hosts_decide_invite(struct controller *controller, struct decision *decisio
     }
 }
 
-/* Finds the join token that a host has presented, or returns NULL. The token arrives masked with a
- * key derived from its hash, so each stored hash is tried. The match stays in `session`. */
-static const struct join_token *token_unmask(const struct placement *placement, struct slice masked,
-                                             struct join_session *session) {
+/* Returns whether a host has presented the token with this hash. The token arrives masked with a
+ * key derived from its hash, so each known hash has to be tried. The hash stays in `session`. */
+static bool token_matches(const uint8_t known[JOIN_TOKEN_HASH_BYTES], struct slice masked,
+                          struct join_session *session) {
     uint8_t token[JOIN_TOKEN_BYTES], hash[JOIN_TOKEN_HASH_BYTES];
     const struct slice candidate = slice_of(token, sizeof token);
-    for (uint32_t i = 0; i < placement->token_count; i++) {
-        memcpy(session->token_hash, placement->tokens[i].hash, sizeof hash);
-        memcpy(token, masked.data, sizeof token);
-        join_token_mask(session, token);
-        digest_sha256(&candidate, 1, hash);
-        if (digest_equal(slice_of(hash, sizeof hash), slice_of(session->token_hash, sizeof hash)))
-            return &placement->tokens[i];
-    }
+    memcpy(session->token_hash, known, sizeof hash);
+    memcpy(token, masked.data, sizeof token);
+    join_token_mask(session, token);
+    digest_sha256(&candidate, 1, hash);
+    return digest_equal(slice_of(hash, sizeof hash), slice_of(known, sizeof hash));
+}
+
+static const struct join_token *token_unmask(const struct placement *placement, struct slice masked,
+                                             struct join_session *session) {
+    for (uint32_t i = 0; i < placement->token_count; i++)
+        if (token_matches(placement->tokens[i].hash, masked, session)) return &placement->tokens[i];
     return NULL;
 }
 
@@ -161,7 +168,8 @@ static bool token_check(const struct placement *placement, struct pending_reques
     const struct join_token *found = token_unmask(placement, masked, session);
     if (found != NULL && pending_request->message->admin.number < found->expires_at_s) return true;
     admin_refuse(pending_request, STATUS_DENIED,
-                 "%s. Run `tessera invite` on a host of the cluster for a new one.",
+                 "%s. Run `tessera invite` on a host of the cluster for a new one. With `tessera "
+                 "run`, give all hosts the same secret.",
                  found != NULL ? "the token has expired"
                                : "the cluster does not know this token, or has revoked it");
     return false;
@@ -194,11 +202,12 @@ static bool host_is_distinct(struct decision *decision, struct pending_request *
     for (uint32_t i = 0; i < proposed->host_count; i++) {
         const struct host_record *other = &proposed->hosts[i];
         bool shares_ports = hosts_share_ports(host, other);
+        if (other->number == host->number) continue;
         if (other->is_removed || (!shares_ports && !slice_equal(other->name, host->name))) continue;
         const char *name = text_of(decision, other->name);
         admin_refuse(pending_request, STATUS_INVALID,
-                     "the host %s already has this %s. If this machine replaces it, run `tessera "
-                     "leave %s` on a host of the cluster first. Otherwise choose another %s.",
+                     "the host %s already has this %s. If this machine replaces it, give --name %s "
+                     "and that host's --cluster-port and --witness. Otherwise choose another %s.",
                      name, shares_ports ? "address and these ports" : "name", name,
                      shares_ports ? "--address or --cluster-port" : "--name");
         return false;
@@ -371,6 +380,77 @@ static void join_grant(const struct controller *controller, const struct placeme
     pending_request->payload = join_grant_encode(&grant, &pending_request->pending_request_arena);
 }
 
+/* ---- a host that returns with an empty directory, or at another address (HOSTS-9) ---- */
+
+/* Returns the present host whose place a request asks for with a new key or address, or NULL. */
+static const struct host_record *predecessor_find(const struct placement *placement,
+                                                  const struct host_record *wanted) {
+    const struct host_record *old =
+        host_of_key(placement->hosts, placement->host_count, wanted->key_fingerprint);
+    if (old != NULL && (!slice_equal(old->name, wanted->name) || host_is_same(old, wanted)))
+        return NULL;
+    if (old == NULL) old = host_named(placement->hosts, placement->host_count, wanted->name);
+    if (old == NULL || old->is_removed) return NULL;
+    if (wanted->number != 0 && wanted->nodes.storage_first != old->nodes.storage_first) return NULL;
+    return old->port == wanted->port && old->is_witness == wanted->is_witness ? old : NULL;
+}
+
+/* Returns whether the host has an in-sync replica of the shard, and no other host a running one. */
+static bool shard_depends_on(const struct placement *placement,
+                             const struct configuration_shard *shard,
+                             const struct host_record *host) {
+    bool has_replica = false;
+    for (uint32_t i = 0; i < shard->replica_count; i++) {
+        const struct configuration_replica *replica = &shard->replicas[i];
+        if (host_nodes_have(&host->nodes, replica->node))
+            has_replica = true;
+        else if (replica_is_live(placement, replica->node, replica->incarnation))
+            return false;
+    }
+    return has_replica;
+}
+
+/* Returns why the record cannot change now, as the end of a sentence about its host, or NULL. */
+static const char *predecessor_obstacle(const struct placement *placement,
+                                        const struct host_record *old,
+                                        const struct host_record *wanted) {
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (!host_nodes_use(&old->nodes, node->node)) continue;
+        if (node->is_live && !PLANTED(REPLACE_RUNNING))
+            return "is running. If this machine replaces it, stop it first. Otherwise choose "
+                   "another --name";
+        if (node->departure != DEPARTURE_NONE && !node->leaves_alone)
+            return "is leaving. Wait until it has left, or run `tessera leave --cancel`";
+    }
+    if (memcmp(old->key_fingerprint, wanted->key_fingerprint, HOST_FINGERPRINT_BYTES) == 0)
+        return NULL;
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        if (shard_depends_on(placement, &placement->shards[i], old) && !PLANTED(REPLACE_LAST_COPY))
+            return "its directory has rows that no running host has. Bring back that directory or "
+                   "another replica. If they are lost, run `tessera recover`"; /* HOSTS-10 */
+    return NULL;
+}
+
+/* Stores *wanted_io in the place of `old`. Returns false after refusing the request. */
+static bool predecessor_replace(struct decision *decision, struct pending_request *pending_request,
+                                const struct host_record *old, struct host_record *wanted_io) {
+    const char *obstacle = predecessor_obstacle(&decision->proposed, old, wanted_io);
+    if (obstacle != NULL) {
+        admin_refuse(pending_request, STATUS_INVALID, "the host %s already has this name, and %s.",
+                     text_of(decision, old->name), obstacle);
+        return false;
+    }
+    wanted_io->number = old->number;
+    wanted_io->serial = serial_last(&decision->proposed) + 1;
+    wanted_io->name = old->name;
+    wanted_io->nodes = old->nodes;
+    if (wanted_io->zone.size == 0) wanted_io->zone = old->zone;
+    if (!host_is_distinct(decision, pending_request, wanted_io)) return false;
+    decision_put_host(decision, wanted_io);
+    return true;
+}
+
 void hosts_decide_join(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request) {
     const struct placement *proposed = &decision->proposed;
@@ -380,11 +460,29 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
         return;
     }
     struct join_session session = {.binding = pending_request->message->admin.origin};
-    if (!token_check(proposed, pending_request, request.masked_token, &session)) return;
+    const bool is_declared =
+        controller->options.has_standing_token &&
+        token_matches(controller->options.standing_token_hash, request.masked_token, &session);
+    if (!is_declared && !token_check(proposed, pending_request, request.masked_token, &session))
+        return;
+    /* The first host's node numbers would be given away before it has its record. */
+    if (proposed->host_count == 0) {
+        admin_refuse(pending_request, STATUS_BUSY, "the first host is still starting.");
+        return;
+    }
     if (!etcd_check(&controller->options.join_access, pending_request, &request)) return;
     const struct host_record *known =
         host_of_key(proposed->hosts, proposed->host_count, request.host.key_fingerprint);
     if (!zones_check_label(pending_request, request.host.zone)) return;
+    /* A host's default name is its address, but it keeps its first name when it moves. */
+    if (known != NULL && slice_equal(request.host.name, known->address))
+        request.host.name = known->name;
+    const struct host_record *old = predecessor_find(proposed, &request.host);
+    if (old != NULL) {
+        if (predecessor_replace(decision, pending_request, old, &request.host))
+            join_grant(controller, proposed, pending_request, &request.host, &session);
+        return;
+    }
     /* A repeated join gets the existing record, so an interrupted `tessera join` can be run
      * again. */
     if (known != NULL && !PLANTED(FORGET_KEYS)) {
@@ -395,6 +493,12 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
             decision_put_host(decision, &host);
         }
         join_grant(controller, proposed, pending_request, &host, &session);
+        return;
+    }
+    /* A request with a number comes from a directory that already has nodes. */
+    if (known == NULL && request.host.number != 0) {
+        admin_refuse(pending_request, STATUS_DENIED,
+                     "this directory belongs to no present host. Empty it to join as a new one.");
         return;
     }
     if (!host_number(proposed, pending_request, &request.host)) return;

@@ -304,3 +304,12 @@ enum status peer_keys_save_first(const char *directory, struct slice records) {
     free(hosts);
     return status;
 }
+
+bool peer_keys_are_saved(const char *directory, struct slice records) {
+    struct admitted *saved = NULL;
+    if (admitted_read(directory, &saved) != STATUS_OK || saved == NULL) return false;
+    const bool is_same = slice_equal(
+        records, slice_part(saved->bytes, COUNT_OFFSET + sizeof(uint16_t), saved->bytes.size));
+    admitted_free(saved);
+    return is_same;
+}

@@ -56,6 +56,8 @@ bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration 
  * configuration counts as newer. Returns CORRUPT if they are malformed, or a status of
  * file_write. */
 MUST_USE enum status peer_keys_save_first(const char *directory, struct slice records);
+/* Returns whether the folder has saved exactly these records. */
+bool peer_keys_are_saved(const char *directory, struct slice records);
 
 /* Starts the work on files that is due. Returns when to call it again, or UINT64_MAX for never.
  * Call it also after peer_keys_learn has returned true. */

@@ -30,7 +30,7 @@
 enum {
     SOCKET_PATH_MAX = 96,
     DEPLOYMENT_SETTING_COUNT = 15,
-    HOST_SETTING_COUNT = 9,
+    HOST_SETTING_COUNT = 10,
     SCALING_SETTING_COUNT = 3,
     PORTS_TEXT_MAX = DEPLOYMENT_SQL_MAX * 6 + 1
 };
@@ -416,6 +416,7 @@ static void host_settings(struct deployment_host *host,
     const struct setting rows[HOST_SETTING_COUNT] = {
         word_setting("address", host->address, sizeof host->address),
         word_setting("name", host->name, sizeof host->name),
+        word_setting("listen", host->listen, sizeof host->listen),
         number_setting("cluster-port", &host->port, 1, UINT16_MAX),
         {.name = "joined", .kind = SETTING_FLAG, .value = &host->is_joined},
         number_setting("first-meta", &host->first_meta, NODE_META_FIRST, HOST_CONTROLLERS_MAX),

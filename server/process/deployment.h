@@ -35,6 +35,7 @@ struct client_options {
 struct deployment_host {
     char address[HOST_NAME_BYTES_MAX + 1]; /* Empty if other hosts cannot reach the cluster. */
     char name[HOST_NAME_BYTES_MAX + 1];
+    char listen[SOCKET_HOST_BYTES_MAX]; /* The option --listen, or empty to listen on `address`. */
     /* The option --zone. It is not stored in cluster.conf, because the placement has the label. */
     char zone[HOST_NAME_BYTES_MAX + 1];
     uint64_t port;
@@ -46,6 +47,11 @@ struct deployment_host {
     /* The controllers at the time of the join, as host_controllers lists them. */
     char controllers[HOST_CONTROLLERS_BYTES];
 };
+
+/* Returns the address on which the host's daemons listen for those of other hosts. */
+static inline const char *deployment_host_listen(const struct deployment_host *host) {
+    return host->listen[0] != '\0' ? host->listen : host->address;
+}
 
 /* The remaining work of an unfinished `tessera scale`. */
 struct deployment_scaling {

@@ -182,8 +182,14 @@ static void arguments_of_controllers(const struct deployment *deployment, uint8_
 static void arguments_of_network(const struct deployment *deployment,
                                  const struct deployment_node *node, struct arguments *arguments) {
     char endpoint[HOST_ENDPOINT_BYTES];
-    const struct host_record host = deployment_host_record(deployment);
+    struct host_record host = deployment_host_record(deployment);
+    if (node->role == ROLE_STREAM) { /* STREAMD-2 */
+        if (deployment->host.listen[0] != '\0')
+            argument_add(arguments, "--network-interface=%s", deployment->host.listen);
+        return;
+    }
     if (host.address.size == 0 || !host_nodes_have(&host.nodes, node->node)) return;
+    host.address = slice_of_text(deployment_host_listen(&deployment->host));
     host_node_endpoint(&host, node->node, endpoint);
     argument_add(arguments, "--network-listen=%s", endpoint);
 }
@@ -215,8 +221,7 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     if (node->role == ROLE_SQL) arguments_of_sql(deployment, node, arguments);
     if (node->role == ROLE_STORAGE || node->role == ROLE_SQL)
         arguments_of_layout(deployment, node, arguments);
-    if (node->role != ROLE_STREAM)
-        arguments_of_network(deployment, node, arguments); /* STREAMD-2 */
+    arguments_of_network(deployment, node, arguments);
     /* A controller with --meta never forms a cluster. */
     if (node->role != ROLE_META || deployment->host.is_joined)
         arguments_of_controllers(deployment, node->role, arguments);
@@ -234,8 +239,8 @@ static _Noreturn void child_run(const struct arguments *arguments, const char *l
     int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
     const int outputs[] = {
         [PROCESS_LOGS] = log, [PROCESS_INHERITS_STDOUT] = 1, [PROCESS_SILENT] = nothing};
-    /* Under systemd, every process keeps the journal as its stdout, and copies its log there. */
-    int output = service_is_journal(1) ? 1 : outputs[inherited->output];
+    /* Under systemd or `tessera run`, every process keeps its stdout, and copies its log there. */
+    int output = service_takes_logs(1) ? 1 : outputs[inherited->output];
     (void)unsetenv(SERVICE_NOTIFY_VARIABLE);
     if (log < 0 || nothing < 0 || dup2(nothing, 0) < 0 || dup2(output, 1) < 0 || dup2(log, 2) < 0)
         die_errno("cannot open %s", log_path);

@@ -11,6 +11,10 @@
  * daemon applies and removes it when it starts. The file has the same form as the secret. */
 #define SECRET_ROOT_PASSWORD_FILE "new-root-password"
 
+/* `tessera run` writes the hash of its standing token to this file among the host's certificates.
+ * The controller reads it at its start. */
+#define SECRET_STANDING_TOKEN_FILE "standing-token"
+
 /* Writes a new random secret unless the file exists. Returns the statuses of file_write. */
 MUST_USE enum status secret_make(const char *path);
 /* Works like secret_make for a cluster's secret. `master_key` is the value of --master-key, or

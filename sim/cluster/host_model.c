@@ -250,3 +250,13 @@ void host_model_start(struct host_model *model, struct model_host *host) {
         if (model->owners[process] == host) process_begin(model, process);
     host_model_update(model);
 }
+
+void host_model_wipe(struct host_model *model, struct model_host *host) {
+    host->record.key_fingerprint[1]++;
+    for (uint16_t node = NODE_META_FIRST; node < node_end(model); node++) {
+        if (host_model_owner(model, node) != host) continue;
+        sim_cluster_assign_host(model->sim_cluster, node, &host->record);
+        if (node >= NODE_STORAGE_FIRST)
+            sim_inject_disk_fault(model->sim, process_of(model, node), SIM_DISK_IS_NEW);
+    }
+}

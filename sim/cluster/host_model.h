@@ -63,6 +63,8 @@ void host_model_update(struct host_model *model);
 /* These switch a host off without a loss of writes, and on again. */
 void host_model_stop(struct host_model *model, struct model_host *host);
 void host_model_start(struct host_model *model, struct model_host *host);
+/* Gives a host that is off empty disks and a new key, whose second byte is one higher. */
+void host_model_wipe(struct host_model *model, struct model_host *host);
 /* Returns the host that runs a controller or a storage node, or NULL. */
 struct model_host *host_model_owner(const struct host_model *model, uint16_t node);
 

@@ -177,7 +177,7 @@ void sim_cluster_assign_host(struct sim_cluster *sim_cluster, uint16_t node_numb
     snprintf(node->host, sizeof node->host, "%.*s", (int)host->name.size,
              (const char *)host->name.data);
     memcpy(node->host_key, host->key_fingerprint, sizeof node->host_key);
-    node->has_joined = host->number > 1;
+    node->has_joined = host->number > 1 || host->key_fingerprint[1] != 0; /* host_model_wipe */
 }
 
 struct sim_cluster *sim_cluster_open(const struct sim_cluster_options *options) {

@@ -169,6 +169,7 @@ static void intrude(struct hosts *hosts, const struct model_host *host) {
     if (has_old_token || !is_removed) {
         record.name = record.address = SLICE_LITERAL("stranger");
         record.key_fingerprint[0] = STRANGER_KEY;
+        record.number = 0;
         record.is_witness = false;
     }
     hosts->counts.strangers++;
@@ -385,6 +386,52 @@ static void voter_replace(struct hosts *hosts) {
     (void)settle(hosts);
 }
 
+/* Returns whether the host has all in-sync replicas of some shard. */
+static bool host_has_last_copy(const struct hosts *hosts, const struct model_host *host) {
+    const struct members_checker *seen = sim_cluster_members(cluster_of(hosts));
+    for (uint32_t i = 0; i < seen->shard_count; i++) {
+        uint32_t own_count = 0;
+        for (uint32_t k = 0; k < seen->shards[i].replica_count; k++)
+            own_count += host_nodes_have(&host->record.nodes, seen->shards[i].replicas[k].node);
+        if (own_count > 0 && own_count == seen->shards[i].replica_count) return true;
+    }
+    return false;
+}
+
+/* Asks for the place of a host with a new key until it is granted, or `wait_us` have passed. */
+static bool successor_join(struct hosts *hosts, const struct model_host *host, uint64_t wait_us) {
+    const uint64_t end_us = sim_now(hosts->model.sim) + wait_us;
+    struct host_record record = host->record;
+    record.key_fingerprint[1]++;
+    while (!token_get(hosts) || join_send(hosts, &record, hosts->token, NOW_S) != STATUS_OK) {
+        if (sim_now(hosts->model.sim) >= end_us) return false;
+        run_for(hosts, POLL_US);
+    }
+    return true;
+}
+
+/* Lets a host that votes return with an empty directory (SIM-HOSTS-7). */
+static void voter_rebuild(struct hosts *hosts) {
+    struct host_model *model = &hosts->model;
+    uint16_t node = (uint16_t)random_range(&hosts->random, 1, HOST_CONTROLLERS_MAX);
+    struct model_host *host = host_model_owner(model, node);
+    hosts->token = 0; /* A removal may have revoked it. */
+    if (successor_join(hosts, host, 0))
+        history_violation(history_of(hosts), FOUND_ADMISSION, "%s is replaced while it runs",
+                          host->name);
+    host_model_stop(model, host);
+    run_for(hosts, REPLY_US); /* The leader may still be storing a change of an in-sync set. */
+    const bool is_needed = host_has_last_copy(hosts, host);
+    const bool is_replaced = successor_join(hosts, host, is_needed ? EXIT_US : ANSWER_US);
+    if (is_replaced == host_has_last_copy(hosts, host))
+        history_violation(history_of(hosts), FOUND_ADMISSION, "%s %s", host->name,
+                          is_replaced ? "is replaced although it has the last copy of a shard"
+                                      : "cannot return with an empty directory");
+    if (is_replaced) host_model_wipe(model, host);
+    hosts->counts.rebuilt += is_replaced;
+    host_model_start(model, host);
+}
+
 /* Uses up the low storage numbers with a host that never starts. Returns false if that fails. */
 static bool numbers_exhaust(struct hosts *hosts) {
     struct host_model *model = &hosts->model;
@@ -433,7 +480,10 @@ void hosts_finish(struct hosts *hosts) {
     for (uint32_t i = 0; i < model->host_count; i++) hosts_join(hosts, &model->hosts[i]);
     for (uint32_t i = 0; i < model->host_count; i++)
         if (model->hosts[i].is_leaving) leave_complete(hosts, &model->hosts[i]);
-    if (voters_fill(hosts)) voter_replace(hosts);
+    if (voters_fill(hosts)) {
+        voter_rebuild(hosts);
+        if (settle(hosts)) voter_replace(hosts);
+    }
     number_reuse(hosts);
     hosts->counts.removed = stage_count(hosts, HOST_REMOVED);
 }

@@ -13,6 +13,8 @@
  *   (SIM-HOSTS-5) No controller number stays free while a running host has none (N3b).
  *   (SIM-HOSTS-6) When no unused storage node number is left, a new host runs with that of a
  *       removed one (HOSTS-3, HOSTS-6).
+ *   (SIM-HOSTS-7) A host that returns with a new key and empty disks is rebuilt in place, unless
+ *       the old one still runs or has the last copy of a shard (N8a).
  */
 #ifndef SIM_OPERATOR_HOSTS_H
 #define SIM_OPERATOR_HOSTS_H
@@ -21,7 +23,7 @@
 
 struct hosts_counts {
     uint64_t joined, repeated_joins, strangers, removed, voters_replaced, command_crashes;
-    uint64_t reused_numbers;
+    uint64_t reused_numbers, rebuilt;
 };
 
 struct hosts {

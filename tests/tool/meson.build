@@ -6,6 +6,7 @@ foreach name : [
     'console/logins',
     'host/etcd_admission',
     'host/etcd_files',
+    'host/founding',
     'host/etcd_turnover',
     'status/redact',
 ]

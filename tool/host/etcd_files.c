@@ -67,7 +67,8 @@ static bool line_blames_data(const char *line) {
                                                "already locked",
                                                "tls: ",
                                                ".pem"};
-    bool is_crash = false;
+    /* An old copy may be that of a member that the host has replaced since (N8a). */
+    bool is_crash = strstr(line, "the member has been permanently removed") != NULL;
     for (size_t i = 0; i < ARRAY_COUNT(crashes); i++)
         is_crash |= strncmp(line, crashes[i], strlen(crashes[i])) == 0;
     for (size_t i = 0; i < ARRAY_COUNT(other_causes) && is_crash; i++)

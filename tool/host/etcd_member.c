@@ -230,7 +230,10 @@ static const char **arguments_of_urls(struct member *member, const char **next) 
     char url[ETCD_URL_BYTES_MAX];
     struct arena *arena = &member->round_arena;
     const struct etcd_member *own = &member->members.members[member->node.node - 1];
-    const struct etcd_member numeric = member_resolve(*own);
+    struct etcd_member listening = *own;
+    snprintf(listening.address, sizeof listening.address, "%s",
+             deployment_host_listen(&member->deployment->host));
+    const struct etcd_member numeric = member_resolve(listening);
     etcd_member_url(own, HOST_PORT_ETCD_CLIENT, url);
     *next++ = arena_printf(arena, "--advertise-client-urls=%s", url);
     etcd_member_url(own, HOST_PORT_ETCD_PEER, url);

@@ -1,4 +1,4 @@
-/* foreground.c: the life of `tessera up` without --background, once the daemons are started.
+/* foreground.c: the life of `tessera run`, and of `tessera up` without --background.
  *
  *   (FOREGROUND-1) The process locks DIR/foreground, and stays until it gets SIGINT or SIGTERM. It
  *       then stops the cluster. `tessera down` sends that signal.
@@ -21,6 +21,7 @@
 
 #include "io/ownership.h"
 #include "io/service.h"
+#include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/tool.h"
 
@@ -67,37 +68,56 @@ static void foreground_serve_requests(const char *directory) {
          i++) {
         deployment.is_safe_mode = i >= count;
         request_path(&deployment, &nodes[i % count], path);
-        if (unlink(path) == 0)
-            (void)process_start_supervisor(&deployment, &nodes[i % count], &inherited);
+        if (unlink(path) != 0) continue;
+        const int pid = process_start_supervisor(&deployment, &nodes[i % count], &inherited);
+        /* SIGTERM may come next, and the stop must find this supervisor. */
+        start_await_supervisor(
+            &deployment, &(struct start){.node = nodes[i % count], .supervisor_pid = MAX(pid, 0)});
     }
 }
 
-static bool foreground_is_ready(const struct deployment *deployment) {
+static bool foreground_is_ready(const char *directory) {
     char controllers[HOST_CONTROLLERS_BYTES];
+    struct deployment deployment;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
-    if (deployment_controllers(deployment, controllers)) return true; /* FOREGROUND-3 */
-    for (uint32_t i = deployment_nodes(deployment, nodes); i-- > 0;)
-        if (nodes[i].role == ROLE_SQL && deployment_node_serves(deployment, &nodes[i])) return true;
+    if (deployment_read(directory, &deployment) != STATUS_OK) return false;
+    if (deployment_controllers(&deployment, controllers)) return true; /* FOREGROUND-3 */
+    for (uint32_t i = deployment_nodes(&deployment, nodes); i-- > 0;)
+        if (nodes[i].role == ROLE_SQL && deployment_node_serves(&deployment, &nodes[i]))
+            return true;
     return false;
 }
 
-int foreground_run(const struct deployment *deployment) {
+/* Reaps all children that have exited, which as PID 1 includes orphans. Returns false if the
+ * starter has failed. */
+static bool foreground_reap(int *starter_pid_io) {
+    for (int pid, status; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (pid != *starter_pid_io) continue;
+        *starter_pid_io = 0;
+        if (status != 0) return false;
+    }
+    return true;
+}
+
+int foreground_run(const struct deployment *deployment, int starter_pid) {
     const struct timespec look_interval = {.tv_sec = 1};
-    bool is_ready = false;
+    bool is_ready = false, has_failed = false;
     sigset_t set;
     foreground_signals(&set);
-    for (;;) {
+    while (!has_failed) {
         /* No SQL daemon may serve yet if the start was late. */
-        if (!is_ready && (is_ready = foreground_is_ready(deployment))) service_notify("READY=1");
+        if (!is_ready && (is_ready = foreground_is_ready(deployment->directory)))
+            service_notify("READY=1");
         int number = sigtimedwait(&set, NULL, is_ready ? NULL : &look_interval);
         if (number == SIGINT || number == SIGTERM) break;
         if (number == SIGUSR1) foreground_serve_requests(deployment->directory);
-        while (waitpid(-1, NULL, WNOHANG) > 0) continue;
+        has_failed = !foreground_reap(&starter_pid);
     }
     service_notify("STOPPING=1");
+    if (starter_pid != 0) (void)process_end(starter_pid, SIGKILL, END_TIMEOUT_MS);
     struct deployment stored; /* `tessera scale` may have added daemons. */
     bool is_read = deployment_read(deployment->directory, &stored) == STATUS_OK;
-    return tool_end_all(is_read ? &stored : deployment) ? 0 : 1;
+    return tool_end_all(is_read ? &stored : deployment) && !has_failed ? 0 : 1;
 }
 
 /* ---- for other commands ---- */

@@ -10,8 +10,9 @@
 /* Makes this process the cluster's foreground process. Returns false after printing a message. */
 bool foreground_claim(const struct deployment *deployment);
 /* Serves the requests of other commands until SIGINT or SIGTERM, and then stops the cluster. Call
- * it after foreground_claim. Returns the exit status. */
-int foreground_run(const struct deployment *deployment);
+ * it after foreground_claim. `starter_pid` is a child that is still starting the host, or 0. The
+ * cluster also stops if that child fails. Returns the exit status. */
+int foreground_run(const struct deployment *deployment, int starter_pid);
 
 /* ---- for other commands ---- */
 

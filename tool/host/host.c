@@ -22,6 +22,14 @@ void host_options(struct deployment_host *given, struct setting rows_out[HOST_OP
          .greatest = sizeof given->address - 1,
          .what = "HOST",
          .help = "The IP address or DNS name at which the cluster's other hosts reach this one."},
+        {.name = "listen",
+         .kind = SETTING_WORD,
+         .value = given->listen,
+         .least = 1,
+         .greatest = sizeof given->listen - 1,
+         .what = "HOST",
+         .help = "The address on which to listen for other hosts, such as 0.0.0.0 behind NAT. "
+                 "Default: --address."},
         {.name = "name",
          .kind = SETTING_WORD,
          .value = given->name,
@@ -56,14 +64,20 @@ bool host_zone_check(const char *zone) {
     return false;
 }
 
-bool host_options_check(const struct deployment_host *given) {
-    const char *address = given->address, *colon = strchr(address, ':');
+bool host_address_check(const char *option, const char *address) {
+    const char *colon = strchr(address, ':');
     bool has_port = colon != NULL && strchr(colon + 1, ':') == NULL;
-    if (address[0] != '\0' && (has_port || !host_name_is_valid(slice_of_text(address))))
-        log_error("--address must be an IP address or a DNS name without brackets or a port, not "
-                  "%s. The port is set with --cluster-port.",
-                  address);
-    else if (given->name[0] != '\0' && !host_name_is_valid(slice_of_text(given->name)))
+    if (!has_port && host_name_is_valid(slice_of_text(address))) return true;
+    log_error("%s must be an IP address or a DNS name without brackets or a port, not %s. The port "
+              "is set with --cluster-port.",
+              option, address);
+    return false;
+}
+
+bool host_options_check(const struct deployment_host *given) {
+    if (given->address[0] != '\0' && !host_address_check("--address", given->address)) return false;
+    if (given->listen[0] != '\0' && !host_address_check("--listen", given->listen)) return false;
+    if (given->name[0] != '\0' && !host_name_is_valid(slice_of_text(given->name)))
         log_error("--name may have only letters, digits and the characters . : _ -");
     else
         return given->zone[0] == '\0' || host_zone_check(given->zone);
@@ -77,6 +91,7 @@ struct deployment_host host_options_apply(const struct deployment_host *given,
     if (given->address[0] != '\0') strcpy(host.address, given->address);
     if (!is_named) memcpy(host.name, host.address, sizeof host.name);
     if (given->name[0] != '\0') strcpy(host.name, given->name);
+    if (given->listen[0] != '\0') strcpy(host.listen, given->listen);
     if (given->port != 0) host.port = given->port;
     if (host.port == 0 && host.address[0] != '\0') host.port = HOST_PORT_DEFAULT;
     return host;
@@ -132,15 +147,17 @@ bool host_check_ports(const struct deployment_host *host, uint32_t count) {
     }
     for (uint32_t i = 0; i < count; i++) {
         int fd;
-        host_endpoint(slice_of_text(host->address), (uint32_t)host->port + i, endpoint);
+        host_endpoint(slice_of_text(deployment_host_listen(host)), (uint32_t)host->port + i,
+                      endpoint);
         enum status status = socket_listen(endpoint, SOCKET_OWNER, &fd);
         if (status != STATUS_OK) {
             log_error("cannot listen on %s: %s %s", endpoint, socket_listen_status_text(status),
-                      status == STATUS_INVALID ? "--address must be one of this machine's own."
-                                               : "--cluster-port selects other ports.");
+                      status == STATUS_INVALID
+                          ? "--address must be one of this machine's own, unless --listen is."
+                          : "--cluster-port selects other ports.");
             return false;
         }
-        bool is_reachable = listener_check(host->address, fd);
+        bool is_reachable = host->listen[0] != '\0' || listener_check(host->address, fd);
         close(fd);
         if (!is_reachable) return false;
     }
@@ -212,6 +229,11 @@ bool host_announce(const struct deployment *deployment) {
 }
 
 /* ---- tokens ---- */
+
+const struct fingerprint *token_authority(const struct invite_token *token) {
+    return fingerprint_equal(&token->authority, &(struct fingerprint){0}) ? NULL
+                                                                          : &token->authority;
+}
 
 void token_format(const struct invite_token *token, char text_out[TOKEN_TEXT_BYTES]) {
     hex_encode(slice_of(token, sizeof *token), HEX_LOWER, text_out);

@@ -8,9 +8,11 @@
 
 /* ---- the options --address, --name and --cluster-port ---- */
 
-enum { HOST_OPTION_COUNT = 4 };
+enum { HOST_OPTION_COUNT = 5 };
 /* Writes the definitions of the options. `given` must be zeroed, and keeps 0 for an absent one. */
 void host_options(struct deployment_host *given, struct setting rows_out[HOST_OPTION_COUNT]);
+/* Returns false after printing a message about `option` if the text is no address of a host. */
+bool host_address_check(const char *option, const char *address);
 /* Checks the options. Returns false after printing a message. */
 bool host_options_check(const struct deployment_host *given);
 /* Returns `kept` with the given options, and with the defaults of those that neither has. */
@@ -51,6 +53,8 @@ struct invite_token {
     struct fingerprint authority;     /* The cluster's CA, which tells it from other clusters. */
 };
 enum { TOKEN_TEXT_BYTES = 2 * sizeof(struct invite_token) + 1 };
+/* Returns the token's CA, or NULL for a standing token (N8), which is older than the CA. */
+const struct fingerprint *token_authority(const struct invite_token *token);
 void token_format(const struct invite_token *token, char text_out[TOKEN_TEXT_BYTES]);
 bool token_parse(const char *text, struct invite_token *token_out);
 

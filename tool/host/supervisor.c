@@ -107,7 +107,7 @@ static void supervisor_tell(const struct supervisor *supervisor, enum log_level 
                             const char *text) {
     file_lock_set_status(supervisor->lock_fd, text);
     log_print(level, "%s %s", supervisor->node.name, text);
-    if (service_is_journal(STDOUT_FILENO)) return; /* The journal already has the log's line. */
+    if (service_takes_logs(STDOUT_FILENO)) return; /* That stream already has the log's line. */
     printf("%s %s\n", supervisor->node.name, text);
     fflush(stdout);
 }

@@ -12,7 +12,8 @@
  *   (TOOL-UP-4) The command holds DIR/up.lock until the nodes serve, so only one `up` runs at a
  *       time.
  *   (TOOL-UP-5) A host's address, name and ports change only while its daemons are down, and only
- *       until a second host has joined, because the other hosts connect to them.
+ *       until a second host has joined, because the other hosts connect to them. From then on,
+ *       only the cluster can change the address (TOOL-JOIN-5).
  *
  * This file checks the options against the machine and the directory. up_options.c defines them,
  * up_ports.c binds the ports, and up_run.c writes the files and starts the nodes.
@@ -29,7 +30,7 @@
 #include "io/topology.h"
 #include "tool/host/foreground.h"
 #include "tool/host/host.h"
-#include "tool/host/up_private.h"
+#include "tool/host/up_state.h"
 
 static enum layout_binding up_binding(const struct up *up) {
     if (!up->gave_bind) return LAYOUT_BIND_WHOLE;
@@ -141,6 +142,7 @@ static int up_choose_host(struct up *up) {
         (void)host_open_to_clients(&host, &up->clients);
     if (up->given_host.zone[0] != '\0' && host.address[0] == '\0')
         return up_refuse("--zone needs --address");
+    strcpy(deployment->host.listen, up->only_prepares ? up->given_host.listen : host.listen);
     if (!host_options_differ(&host, &deployment->host)) return 0;
     if (host.address[0] == '\0') return up_refuse("--name and --cluster-port need --address");
     if (deployment->is_embedded || deployment->hosts > 1)
@@ -148,8 +150,8 @@ static int up_choose_host(struct up *up) {
                          "--address. `tessera scale` turns an embedded server into a cluster.");
     if (!up->is_new && deployment_controllers(deployment, controllers))
         return up_refuse("--address, --name and --cluster-port cannot change, because other hosts "
-                         "depend on them. Omit these options. To move this host, remove it with "
-                         "`tessera leave`, and join again with an empty data directory.");
+                         "depend on them. Omit these options. To move this host, run `tessera "
+                         "join` with its new --address.");
     if (up_has_running_daemon(up))
         return up_refuse(
             "the cluster is running, and its address can change only while it is down. "
@@ -299,6 +301,7 @@ int up_existing(const struct up_call *call) {
     if (up == NULL) die_no_memory("the command");
     up->given_directory = call->given_directory;
     up->directory = tool_data_directory(call->given_directory);
+    if (call->listen != NULL) strcpy(up->given_host.listen, call->listen);
     up->master_key = call->master_key;
     up->port = call->port;
     up->gave_port = call->gave_port;

@@ -42,6 +42,7 @@ bool up_key_has_fingerprint(const struct deployment *deployment, const char *tex
 /* The values of some options of `tessera up`. */
 struct up_call {
     char *given_directory, *master_key;
+    const char *listen; /* It may be NULL. */
     uint64_t port, timeout_s;
     bool gave_port;
     struct up_clients clients;

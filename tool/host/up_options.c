@@ -3,7 +3,7 @@
 
 #include "server/process/daemon.h"
 #include "tool/host/host.h"
-#include "tool/host/up_private.h"
+#include "tool/host/up_state.h"
 #include "tool/link/root_password.h"
 
 static const char usage[] =
@@ -126,10 +126,8 @@ static void up_deployment_settings(struct up *up,
     memcpy(rows_out, rows, sizeof rows);
 }
 
-int tool_up(int argument_count, char **arguments) {
-    struct setting settings[UP_SETTING_COUNT];
-    struct up *up = calloc(1, sizeof *up);
-    if (up == NULL) die_no_memory("the command");
+uint32_t up_settings(struct up *up, struct setting settings[UP_SETTINGS_MAX]) {
+    static_assert((int)UP_SETTING_COUNT <= UP_SETTINGS_MAX, "the callers' arrays hold all options");
     up->deployment = (struct deployment){.meta = 1, .hosts = 1};
     up->port = UP_PORT_DEFAULT;
     up_own_settings(up, settings);
@@ -140,12 +138,19 @@ int tool_up(int argument_count, char **arguments) {
     up_count_settings(up, next + CLIENT_SETTING_COUNT);
     up_deployment_settings(up, next + CLIENT_SETTING_COUNT + COUNT_SETTING_COUNT);
     etcd_options_settings(&up->deployment.etcd, settings + UP_SETTING_COUNT - ETCD_SETTING_COUNT);
+    return UP_SETTING_COUNT;
+}
+
+int tool_up(int argument_count, char **arguments) {
+    struct setting settings[UP_SETTINGS_MAX];
+    struct up *up = calloc(1, sizeof *up);
+    if (up == NULL) die_no_memory("the command");
     struct program_options program = {.name = "tessera up",
                                       .group = "up",
                                       .starts_daemons = true,
                                       .usage = usage,
                                       .settings = settings,
-                                      .setting_count = UP_SETTING_COUNT};
+                                      .setting_count = up_settings(up, settings)};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     int result = outcome == SETTING_SHOWN ? 0 : 1;
     up->clients.is_complete = program.file_text != NULL;

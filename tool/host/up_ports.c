@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tool/host/up_private.h"
+#include "tool/host/up_state.h"
 
 int up_port_bind(const struct deployment *deployment, uint64_t *port_io) {
     char address[SOCKET_ADDRESS_BYTES_MAX];

@@ -10,7 +10,7 @@
 #include "tool/host/foreground.h"
 #include "tool/host/host.h"
 #include "tool/host/supervisor.h"
-#include "tool/host/up_private.h"
+#include "tool/host/up_state.h"
 #include "tool/link/root_password.h"
 
 /* Creates the certificates of a host with a new address, or with none left. */
@@ -161,7 +161,7 @@ static int up_report_late(struct up *up, const struct start *failed) {
     int outcome = up_refuse(text);
     if (!up->is_in_background && !foreground_claim(&up->deployment)) return outcome;
     file_unlock(up->lock_fd);
-    return up->is_in_background ? outcome : foreground_run(&up->deployment);
+    return up->is_in_background ? outcome : foreground_run(&up->deployment, 0);
 }
 
 /* The daemons keep serving if the zone cannot be set or the binlog cannot be turned on. The binlog
@@ -178,7 +178,7 @@ static int up_finish(struct up *up) {
     console_node_await(deployment, &up->console);
     up_clients_print(deployment, up->given_directory, up->is_brief ? UP_NOTES_ONLY : UP_ADDRESSES);
     file_unlock(up->lock_fd);
-    if (!up->is_in_background) return foreground_run(&up->deployment);
+    if (!up->is_in_background) return foreground_run(&up->deployment, 0);
     return has_zone && has_binlog && has_archiver ? 0 : 1;
 }
 
@@ -193,8 +193,9 @@ int up_run(struct up *up) {
         log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));
         return up_fail(up, "nothing was started");
     }
-    if (!up_provide_certificates(up) || !up_start_all(up))
-        return up_fail(up, "nothing was started");
+    if (!up_provide_certificates(up)) return up_fail(up, "nothing was started");
+    if (up->only_prepares) return 0;
+    if (!up_start_all(up)) return up_fail(up, "nothing was started");
     switch (starts_await(&up->deployment, up->starts, up->start_count, &failed)) {
     case START_SERVES: return up_finish(up);
     case START_ENDED: return up_report_end(up, failed);

@@ -104,9 +104,9 @@ static enum status link_connect(struct daemon_link *link, const char *address) {
 }
 
 /* Performs the TLS handshake. Its last bytes leave with the first message. */
-static enum status link_secure(struct daemon_link *link, struct tls_context *context) {
+static enum status link_secure(struct daemon_link *link, struct tls *tls) {
     enum status status = STATUS_OK;
-    link->stream.tls = tls_connect(context);
+    link->stream.tls = tls;
     while (status == STATUS_OK && !tls_is_established(link->stream.tls)) {
         status = link_flush(link);
         if (status == STATUS_OK) status = link_receive_more(link);
@@ -118,7 +118,7 @@ static enum status link_secure_as_host(struct daemon_link *link,
                                        const struct status_target *target) {
     struct peer_keys *keys = NULL;
     if (peer_keys_open(target->certificates, NULL, &keys) != STATUS_OK) return STATUS_DENIED;
-    enum status status = link_secure(link, peer_keys_context(keys));
+    enum status status = link_secure(link, tls_connect(peer_keys_context(keys)));
     if (status == STATUS_OK) {
         const struct tls_peer peer = tls_peer_of(link->stream.tls);
         if (peer_keys_judge(keys, &peer, target->node) != LINK_FAILURE_NONE) status = STATUS_DENIED;
@@ -176,11 +176,19 @@ enum status daemon_link_open_as_guest(const char *address, const struct fingerpr
     struct daemon_link *link = link_make(timeout_us);
     struct tls_context *context = tls_context_open_for_guest();
     enum status status = link_connect(link, address);
-    if (status == STATUS_OK) status = link_secure(link, context);
-    if (status == STATUS_OK && !tls_peer_is_signed_by(link->stream.tls, authority))
+    if (status == STATUS_OK) status = link_secure(link, tls_connect(context));
+    if (status == STATUS_OK && authority != NULL &&
+        !tls_peer_is_signed_by(link->stream.tls, authority))
         status = STATUS_DENIED;
     tls_context_close(context);
     return link_finish(link, status, link_out);
+}
+
+enum status daemon_link_accept_guest(int fd, struct tls_context *context, uint64_t timeout_us,
+                                     struct daemon_link **link_out) {
+    struct daemon_link *link = link_make(timeout_us);
+    link->fd = fd;
+    return link_finish(link, link_secure(link, tls_open(context)), link_out);
 }
 
 void daemon_link_binding(const struct daemon_link *link, uint8_t binding_out[TLS_BINDING_BYTES]) {

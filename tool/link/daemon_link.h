@@ -27,10 +27,13 @@ MUST_USE enum status daemon_link_open(const struct status_target *target, uint64
                                       struct daemon_link **link_out);
 /* Connects to a controller without a secret or a certificate. The link may then send one ADMIN_JOIN
  * command. Returns DENIED unless the CA with the fingerprint `authority` has signed the
- * controller's certificate. */
+ * controller's certificate, or `authority` is NULL. */
 MUST_USE enum status daemon_link_open_as_guest(const char *address,
                                                const struct fingerprint *authority,
                                                uint64_t timeout_us, struct daemon_link **link_out);
+/* Takes over an accepted TCP connection as the other end of such a link. */
+MUST_USE enum status daemon_link_accept_guest(int fd, struct tls_context *context,
+                                              uint64_t timeout_us, struct daemon_link **link_out);
 /* Gets the channel binding of a link over TCP. */
 void daemon_link_binding(const struct daemon_link *link, uint8_t binding_out[TLS_BINDING_BYTES]);
 void daemon_link_close(struct daemon_link *link);

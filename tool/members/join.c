@@ -9,7 +9,11 @@
  *       its files again.
  *   (TOOL-JOIN-4) The command checks its options, ports and master key before it asks, because a
  *       host that is admitted but never starts has to be removed by hand.
+ *   (TOOL-JOIN-5) A host with a new address keeps its name, key and rows (HOSTS-9). It drops
+ *       its member of etcd, but only after the others have stored the change without that member.
  */
+#include "tool/members/join.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -17,7 +21,9 @@
 #include "io/ownership.h"
 #include "io/topology.h"
 #include "server/driver/peer_keys.h"
+#include "server/process/daemon.h"
 #include "server/process/secret.h"
+#include "tool/host/etcd_files.h"
 #include "tool/host/etcd_member.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
@@ -32,7 +38,8 @@ static const char usage[] =
     "Adds this machine to the cluster that the first HOST belongs to. `tessera invite` prints the\n"
     "command with a token. It starts this host's daemons, and returns when they serve. Afterwards\n"
     "`tessera up` and `tessera down` start and stop them. If the command is interrupted, run it\n"
-    "again.";
+    "again. A host that is down can also return in this way, with an empty directory or at\n"
+    "another address.";
 
 #define ETCD_WAIT_US 20000000
 #define LOOK_US      200000
@@ -41,20 +48,6 @@ enum { OWN_SETTING_COUNT = 10 };
 enum {
     JOIN_SETTING_COUNT =
         OWN_SETTING_COUNT + HOST_OPTION_COUNT + CLIENT_SETTING_COUNT + ETCD_SETTING_COUNT
-};
-
-struct join_call {
-    struct up_call up;
-    struct deployment deployment;
-    struct deployment_host given;
-    const char *contact; /* The argument HOST[:PORT]. */
-    char *token_text;
-    struct invite_token token;
-    const char *key_fingerprint; /* It follows the token of an encrypted cluster, or is NULL. */
-    uint64_t storage, sql, memory_bytes;
-    bool is_witness, is_not_started;
-    struct heap heap;
-    struct arena arena;
 };
 
 static void join_settings(struct join_call *join, struct setting rows_out[JOIN_SETTING_COUNT]) {
@@ -89,7 +82,8 @@ static bool join_parse_token(struct join_call *join) {
     const char *dash = strchr(join->token_text, '-');
     const struct slice token = slice_of(join->token_text, strcspn(join->token_text, "-"));
     join->key_fingerprint = dash == NULL ? NULL : dash + 1;
-    return token_parse(arena_text(&join->arena, token), &join->token);
+    return token_parse(arena_text(&join->arena, token), &join->token) &&
+           token_authority(&join->token) != NULL;
 }
 
 static bool join_check(struct join_call *join) {
@@ -135,6 +129,7 @@ static const char *join_endpoint(struct join_call *join) {
 static bool join_check_directory(const struct join_call *join) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct certificate_facts authority;
+    if (token_authority(&join->token) == NULL) return true; /* `tessera run` has checked it. */
     deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
     bool has_authority =
         certificate_inspect(path, CERTIFICATE_AUTHORITY_FILE, &authority) == STATUS_OK;
@@ -173,11 +168,13 @@ static void join_adopt_grant(struct join_call *join, const struct join_grant *gr
     host->first_meta = nodes->controller;
     host->first_storage = nodes->storage_first;
     host->first_sql = nodes->sql_first;
-    snprintf(host->controllers, sizeof host->controllers, "%s",
-             arena_text(&join->arena, grant->controllers));
     deployment->meta = nodes->controller != 0;
-    deployment->storage = nodes->storage_count;
-    deployment->sql = MIN(nodes->sql_count, DEPLOYMENT_SQL_MAX);
+    /* A host that takes the place of another one gets its name and its daemons (HOSTS-9). */
+    snprintf(host->name, sizeof host->name, "%s", arena_text(&join->arena, grant->host.name));
+    if (nodes->added_count + nodes->storage_unused + nodes->sql_unused > 0)
+        host_runs_format(nodes, host->runs);
+    deployment->storage = host_nodes_count(nodes, ROLE_STORAGE);
+    deployment->sql = MIN(host_nodes_count(nodes, ROLE_SQL), (uint32_t)DEPLOYMENT_SQL_MAX);
     deployment->replicas = deployment->shards = grant->replicas;
     deployment->durability = grant->durability;
     /* cluster.conf must name ports. With --port 0, the start replaces them by free ones. */
@@ -196,8 +193,11 @@ static bool join_adopt_etcd(struct join_call *join, const struct join_access *ac
     return etcd_options_update(etcd, join->up.etcd);
 }
 
-static bool join_store(const struct join_call *join, const struct join_grant *grant) {
+static bool join_store(struct join_call *join, const struct join_grant *grant) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_host *host = &join->deployment.host;
+    snprintf(host->controllers, sizeof host->controllers, "%s",
+             arena_text(&join->arena, grant->controllers));
     deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, path);
     enum status status = certificate_authority_import(path, grant->access.authority);
     if (status == STATUS_OK) status = peer_keys_save_first(path, grant->hosts);
@@ -215,24 +215,29 @@ static bool join_store(const struct join_call *join, const struct join_grant *gr
     return status == STATUS_OK;
 }
 
-/* Gets this host admitted, and writes its files. The caller holds the directory's lock. */
-static bool join_enter(struct join_call *join) {
-    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+static enum join_outcome join_ask(struct join_call *join, struct join_grant *grant_out) {
     struct fingerprint key;
-    struct join_grant grant;
-    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, folder);
-    bool is_key_new = !file_exists(folder);
-    if (!join_check_directory(join) || !host_make_key(&join->deployment, &key)) return false;
     struct host_record host = deployment_host_record(&join->deployment);
-    if (!host_get_public_key(&join->deployment, &host)) return false;
-    host.is_witness = join->is_witness;
+    if (!host_make_key(&join->deployment, &key) || !host_get_public_key(&join->deployment, &host))
+        return JOIN_REFUSED;
+    /* A directory with a cluster.conf can only return to its old place, and never be a new host. */
+    host.number = join->deployment.format_level != 0;
     host.zone = slice_of_text(join->given.zone);
     memcpy(host.key_fingerprint, key.bytes, sizeof host.key_fingerprint);
     const struct join_request request = {.host = host,
                                          .has_etcd_options = etcd_options_are_given(&join->up.etcd),
                                          .etcd_prefix = slice_of_text(join->up.etcd.prefix)};
-    enum join_outcome outcome =
-        join_client_ask(join_endpoint(join), &join->token, &request, &join->arena, &grant);
+    return join_client_ask(join_endpoint(join), &join->token, &request, &join->arena, grant_out);
+}
+
+/* Gets this host admitted, and writes its files. The caller holds the directory's lock. */
+static bool join_enter(struct join_call *join) {
+    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+    struct join_grant grant;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, folder);
+    bool is_key_new = !file_exists(folder);
+    if (!join_check_directory(join)) return false;
+    enum join_outcome outcome = join_ask(join, &grant);
     if (outcome == JOIN_REFUSED && is_key_new) up_remove_tree(folder); /* TOOL-JOIN-3 */
     if (outcome != JOIN_ADMITTED) return false;
     join_adopt_grant(join, &grant);
@@ -286,9 +291,13 @@ static int join_start(struct join_call *join) {
         printf("no daemon was started. Start this host's service, or run `tessera up`.\n");
         return 0;
     }
+    join->up.listen = join->given.listen;
     int exit_status = up_existing(&join->up);
     if (exit_status != 0) return exit_status;
     starts_release_signals();
+    const char *name = join->deployment.host.name, *zone = join->given.zone;
+    if (join->is_repeated && zone[0] != '\0' && !host_label_zone(&join->deployment, name, zone))
+        return 1;
     if (join_completes_etcd(&join->deployment) && etcd_member_is_installed(&join->arena))
         join_await_etcd(join);
     tool_print_hosts_warning(&join->deployment);
@@ -311,7 +320,7 @@ static bool join_check_ports(const struct join_call *join) {
     return true;
 }
 
-static int join_first(struct join_call *join, const char *directory) {
+static bool join_first(struct join_call *join, const char *directory) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment *deployment = &join->deployment;
     int lock_fd = -1;
@@ -321,32 +330,76 @@ static int join_first(struct join_call *join, const char *directory) {
     (void)host_open_to_clients(&deployment->host, &join->up.clients);
     deployment->clients = join->up.clients.options;
     if (!join_check_ports(join) || !up_key_choose(deployment, directory, join->up.master_key))
-        return 1;
+        return false;
     if (!join->is_witness && join->key_fingerprint != NULL &&
         !up_key_has_fingerprint(deployment, join->key_fingerprint))
-        return 1;
+        return false;
     bool is_directory_new = !file_exists(directory);
-    if (!up_make_directory(deployment, directory)) return 1;
+    if (!up_make_directory(deployment, directory)) return false;
     if (!ownership_check_entries(deployment->directory) || !up_lock_directory(deployment, &lock_fd))
-        return 1;
+        return false;
     bool has_entered = join_enter(join);
     deployment_path(deployment, NULL, UP_LOCK, path);
     if (!has_entered && is_directory_new) (void)unlink(path);
     if (!has_entered && is_directory_new) (void)rmdir(deployment->directory);
     file_unlock(lock_fd);
-    return has_entered ? join_start(join) : 1;
+    return has_entered;
+}
+
+/* Durably removes the entry `name` from the directory of each node that has one. */
+static void join_remove_files(const struct deployment *deployment, const char *name) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    for (uint32_t i = deployment_nodes_with_etcd(deployment, nodes); i-- > 0;) {
+        deployment_path(deployment, &nodes[i], name, path);
+        if (!file_exists(path)) continue;
+        up_remove_tree(path);
+        deployment_path(deployment, &nodes[i], "", path);
+        directory_sync(path);
+    }
+}
+
+/* Gives a host that is down another address. */
+static bool join_move(struct join_call *join, const struct deployment_host *wanted) {
+    struct deployment *deployment = &join->deployment;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    struct join_grant grant;
+    int lock_fd = -1;
+    for (uint32_t i = deployment_nodes_with_etcd(deployment, nodes); i-- > 0;) {
+        if (deployment_node_pid(deployment, &nodes[i]) == 0) continue;
+        log_error("this host's address can change only while it is down. Run `tessera down`.");
+        return false;
+    }
+    const struct host_record record = deployment_host_record(deployment);
+    strcpy(deployment->host.address, wanted->address);
+    strcpy(deployment->host.listen, join->given.listen);
+    if (!host_check_ports(&deployment->host, host_port_count(&record.nodes)) ||
+        !up_lock_directory(deployment, &lock_fd))
+        return false;
+    const bool is_admitted = join_ask(join, &grant) == JOIN_ADMITTED;
+    if (is_admitted) {
+        join_remove_files(deployment, CONTROLLERS_FILE);
+        join_remove_files(deployment, ETCD_DATA_FOLDER "/member"); /* TOOL-JOIN-5 */
+    }
+    const bool has_moved = is_admitted && join_store(join, &grant);
+    file_unlock(lock_fd);
+    if (has_moved) printf("the host %s has moved to %s\n", deployment->host.name, wanted->address);
+    return has_moved;
 }
 
 /* Continues in a directory that has a cluster.conf. */
-static int join_again(struct join_call *join) {
+static bool join_again(struct join_call *join) {
     const struct deployment *kept = &join->deployment;
     const struct deployment_host wanted = host_options_apply(&join->given, &kept->host);
-    if (!join_check_directory(join)) return 1;
+    if (!join_check_directory(join)) return false;
     if (deployment_is_removed(kept)) {
         log_error("this host has left the cluster. To add the machine again, empty %s first.",
                   kept->directory);
-        return 1;
+        return false;
     }
+    if (strcmp(wanted.address, kept->host.address) != 0 && wanted.port == kept->host.port &&
+        (join->given.name[0] == '\0' || strcmp(join->given.name, kept->host.name) == 0))
+        return join_move(join, &wanted);
     if (host_options_differ(&wanted, &kept->host) || join->is_witness != (kept->storage == 0) ||
         (join->storage != 0 && join->storage != kept->storage) ||
         (join->sql != 0 && join->sql != kept->sql) ||
@@ -354,24 +407,39 @@ static int join_again(struct join_call *join) {
         log_error("%s is already the host %s of this cluster, with other options, which its "
                   "cluster.conf lists. Start it with `tessera up`, or choose another --data.",
                   kept->directory, kept->host.name);
-        return 1;
+        return false;
     }
     printf("this machine is already the host %s of the cluster\n", kept->host.name);
-    int exit_status = join_start(join);
-    if (exit_status != 0 || join->given.zone[0] == '\0') return exit_status;
-    return host_label_zone(kept, kept->host.name, join->given.zone) ? 0 : 1;
+    join->is_repeated = true;
+    return true;
 }
 
-static int join_run(struct join_call *join) {
+bool join_prepare(struct join_call *join) {
     const char *directory = tool_data_directory(join->up.given_directory);
-    if (!ownership_adopt(directory)) return 1;
+    if (!ownership_adopt(directory)) return false;
     switch ((int)deployment_read(directory, &join->deployment)) {
-    case STATUS_OK: return deployment_check_level(&join->deployment) ? join_again(join) : 1;
+    case STATUS_OK: return deployment_check_level(&join->deployment) && join_again(join);
     case STATUS_NOT_FOUND: return join_first(join, directory);
-    case STATUS_DENIED: return 1;
+    case STATUS_DENIED: return false;
     }
     log_error("the directory has a damaged cluster.conf. Correct it, or choose another --data.");
-    return 1;
+    return false;
+}
+
+bool join_renew(struct join_call *join) {
+    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment *deployment = &join->deployment;
+    struct join_grant grant;
+    if (deployment_read(tool_data_directory(join->up.given_directory), deployment) != STATUS_OK ||
+        join_ask(join, &grant) != JOIN_ADMITTED)
+        return false;
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER, folder);
+    if (peer_keys_are_saved(folder, grant.hosts)) return false;
+    log_warning("the cluster's hosts have changed without this one, so its daemons are restarted");
+    if (!tool_end_all(deployment)) return true;
+    join_remove_files(deployment, CONTROLLERS_FILE);
+    (void)join_store(join, &grant);
+    return true;
 }
 
 int tool_join(int argument_count, char **arguments) {
@@ -391,7 +459,7 @@ int tool_join(int argument_count, char **arguments) {
                                       .word_count_max = 1};
     enum setting_outcome outcome = setting_read(&program, argument_count, arguments);
     int result = outcome == SETTING_SHOWN ? 0 : 1;
-    if (outcome == SETTING_RUN && join_check(join)) result = join_run(join);
+    if (outcome == SETTING_RUN && join_check(join) && join_prepare(join)) result = join_start(join);
     setting_close(&program);
     arena_close(&join->arena);
     heap_close(&join->heap);

@@ -53,7 +53,7 @@ static enum status client_try(struct client *client, const char *endpoint) {
     struct daemon_link *link = NULL;
     struct message reply;
     enum status status =
-        daemon_link_open_as_guest(endpoint, &client->token->authority, ATTEMPT_US, &link);
+        daemon_link_open_as_guest(endpoint, token_authority(client->token), ATTEMPT_US, &link);
     if (status != STATUS_OK) return status;
     client->was_sent = true;
     status = client_send(client, link);

@@ -153,6 +153,37 @@ Test(hosts, a_repeated_join_gets_the_same_record) {
     cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.9", 2)), "knows this directory"));
 }
 
+Test(hosts, a_host_that_is_down_keeps_its_nodes_with_a_new_address_or_key) {
+    const struct host_record first = admitted(host_at("10.0.0.2", 2)).host;
+    struct host_record moved = host_at("10.0.0.1", 2);
+    moved.name = first.name;
+    cr_assert(is_refused(join(TOKEN, NOW_S, moved), "address and these ports"));
+    moved.address = SLICE_LITERAL("10.0.0.9");
+    cr_assert_eq(admitted(moved).host.serial, first.serial + 1);
+    for (uint32_t attempt = 0; attempt < 2; attempt++) {
+        const struct host_record empty = admitted(host_at("10.0.0.9", 7)).host;
+        cr_assert(slice_equal(empty.name, first.name));
+        cr_assert_eq(empty.serial, first.serial + 2);
+        cr_assert_arr_eq(&empty.nodes, &first.nodes, sizeof first.nodes);
+    }
+    cr_assert_eq(world.configuration->host_count, 2);
+    cr_assert_eq(world.configuration->hosts[1].key_fingerprint[0], 7);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.1", 8)), "is running"));
+    struct host_record forgotten = host_at("10.0.0.5", 5);
+    forgotten.number = 1;
+    cr_assert(is_refused(join(TOKEN, NOW_S, forgotten), "no present host"));
+}
+
+Test(hosts, the_standing_token_neither_expires_nor_is_revoked) {
+    const struct slice standing = SLICE_LITERAL("a standing token");
+    world.options.has_standing_token = true;
+    digest_sha256(&standing, 1, world.options.standing_token_hash);
+    meta_world_restart(&world);
+    cr_assert_eq(command(ADMIN_INVITE, 0, SLICE_EMPTY)->status, STATUS_OK);
+    cr_assert(is_refused(join(TOKEN, NOW_S, host_at("10.0.0.2", 2)), "does not know this token"));
+    cr_assert_eq(join(standing, UINT32_MAX, host_at("10.0.0.2", 2))->status, STATUS_OK);
+}
+
 Test(hosts, a_wrong_expired_or_revoked_token_admits_no_host) {
     const struct host_record host = host_at("10.0.0.2", 2);
     cr_assert(is_refused(join(SLICE_LITERAL("fedcba9876543210"), NOW_S, host), "does not know"));

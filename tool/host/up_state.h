@@ -1,6 +1,6 @@
-/* tool/host/up_private.h: the state of `tessera up`, which the files of that command share. */
-#ifndef TOOL_HOST_UP_PRIVATE_H
-#define TOOL_HOST_UP_PRIVATE_H
+/* tool/host/up_state.h: the state of `tessera up`, which `tessera run` uses too. */
+#ifndef TOOL_HOST_UP_STATE_H
+#define TOOL_HOST_UP_STATE_H
 
 #include "io/log.h"
 #include "tool/host/start.h"
@@ -19,6 +19,7 @@ struct up {
     struct deployment_host given_host, host_before;
     bool is_in_background, is_brief, is_new, is_directory_new, generates_root_password,
         wants_binlog;
+    bool only_prepares; /* Write the files, and leave it to the caller to start the nodes. */
     bool gave_port, gave_storage, gave_replicas, gave_shards, gave_sql, gave_embedded,
         gave_durability, gave_memory, gave_hosts, gave_bind, gave_batch_rows;
     int port_fds[DEPLOYMENT_SQL_MAX], shared_port_fd;
@@ -39,6 +40,12 @@ static inline int up_refuse(const char *text) {
 /* ---- up.c ---- */
 
 int up_in_directory(struct up *up);
+
+/* ---- up_options.c ---- */
+
+enum { UP_SETTINGS_MAX = 64 };
+/* Sets the defaults, writes the definitions of the options, and returns their number. */
+uint32_t up_settings(struct up *up, struct setting rows_out[UP_SETTINGS_MAX]);
 
 /* ---- up_ports.c ---- */
 
