@@ -16,8 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/file.h"
-
 enum { PATH_BYTES_MAX = 1024, LINE_BYTES_MAX = 600 };
 #define PERIOD_US 100000 /* The kernel's default period for a CPU quota. */
 
@@ -32,19 +30,20 @@ static const char *const mounts[HIERARCHY_COUNT] = {
 };
 
 /* Reads up to two numbers from a cgroup file. An output stays unchanged if the file is missing or
- * has no limit ("max" or "-1"). */
+ * has no limit ("max" or "-1"). The kernel reports a size of 0 for these files, so file_read would
+ * return nothing. */
 static void numbers_read(const char *directory, const char *name, uint64_t *first,
                          uint64_t *second) {
-    char path[PATH_BYTES_MAX];
-    struct slice text;
+    char path[PATH_BYTES_MAX], line[LINE_BYTES_MAX];
     if (snprintf(path, sizeof path, "%s/%s", directory, name) >= (int)sizeof path) return;
-    if (file_read(path, 4096, &text) != STATUS_OK) return;
-    const char *at = (const char *)text.data;
-    char *end = (char *)(uintptr_t)at;
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return;
+    char *end, *at = fgets(line, sizeof line, file);
+    fclose(file);
+    if (at == NULL) return;
     uint64_t number = strtoull(at, &end, 10);
     if (end != at && at[0] != '-') *first = number;
     if (second != NULL && (at = strchr(at, ' ')) != NULL) *second = strtoull(at, NULL, 10);
-    free((void *)(uintptr_t)text.data);
 }
 
 static void bounds_tighten(struct cgroup_bounds *bounds, const struct cgroup_bounds *here) {

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/limits.h"
 #include "io/cgroup.h"
@@ -38,6 +39,15 @@ static void expect_bounds(uint64_t memory_bytes, uint32_t processors_milli) {
 }
 
 Test(cgroup, a_machine_without_cgroups_has_no_limits) { expect_bounds(UINT64_MAX, UINT32_MAX); }
+
+Test(cgroup, a_limit_is_read_from_a_kernel_file_whose_size_is_zero) {
+    char path[256];
+    there_is("/proc/self", "cgroup", "0::/\n");
+    there_is("/sys/fs/cgroup", "cpu.max", "max 100000\n");
+    snprintf(path, sizeof path, "%s/sys/fs/cgroup/memory.max", root);
+    cr_assert_eq(symlink("/proc/self/stat", path), 0); /* It begins with the process id. */
+    expect_bounds((uint64_t)getpid(), UINT32_MAX);
+}
 
 Test(cgroup, max_means_unlimited) {
     there_is("/proc/self", "cgroup", "0::/a\n");
