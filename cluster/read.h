@@ -167,6 +167,11 @@ bool table_has_entries(const struct table *table, uint32_t index);
  * asks only the shards that have the rows (K3). Otherwise it asks all shards. */
 bool cluster_uses_index_table(const struct cluster *cluster, const struct table *table,
                               uint32_t index);
+/* Returns whether the table has an index table from before the loss of a node group (R15). Its
+ * entries then differ from the rows, so nothing may rely on them until the table is rebuilt. */
+bool cluster_has_lost_entries(const struct cluster *cluster, const struct table *table);
+/* Returns DAMAGED for such a table, which cluster_read_failure explains, and otherwise OK. */
+MUST_USE enum status cluster_check_entries(struct cluster *cluster, const struct table *table);
 /* Compares the index table of a UNIQUE or GLOBAL index with the table's rows, at the snapshot of a
  * transaction that has not written. Other indexes count as undamaged. Returns OLD_SNAPSHOT if the
  * snapshot is older than the table's definition. */

@@ -16,12 +16,13 @@
 
 /* The exit statuses of a failed process. The status 1 means a wrong option or a failed command. */
 enum exit_status {
-    EXIT_FAILED = 2,   /* The process cannot get a resource that it needs. */
-    EXIT_STOPPED = 3,  /* One of its state machines has stopped it with EFFECT_STOP. */
-    EXIT_UNSYNCED = 4, /* A sync has failed, so recent writes may not be on the disk. */
-    EXIT_REFUSED = 7,  /* It must not run with these files, so an operator has to act first. */
-    EXIT_REMOVED = 8,  /* Its host has left the cluster. */
-    EXIT_RESTART = 9,  /* A rolling restart has asked it to exit and to be started again. */
+    EXIT_FAILED = 2,     /* The process cannot get a resource that it needs. */
+    EXIT_STOPPED = 3,    /* One of its state machines has stopped it with EFFECT_STOP. */
+    EXIT_UNSYNCED = 4,   /* A sync has failed, so recent writes may not be on the disk. */
+    EXIT_REFUSED = 7,    /* It must not run with these files, so an operator has to act first. */
+    EXIT_REMOVED = 8,    /* Its host has left the cluster. */
+    EXIT_RESTART = 9,    /* A rolling restart has asked it to exit and to be started again. */
+    EXIT_HOST_DOWN = 10, /* `tessera down --cluster` has asked it to stop with its whole host. */
 };
 
 /* Sets the name in all further lines, which is the program's name by default. It copies the string.

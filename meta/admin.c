@@ -4,14 +4,17 @@
 #include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/request.h"
+#include "meta/dictionary/dictionary_store.h"
 #include "meta/member/hosts.h"
 #include "meta/member/upgrade.h"
 #include "meta/member/zones.h"
 #include "meta/placement/binlog.h"
 #include "meta/placement/bucket_map.h"
+#include "meta/placement/lost_group.h"
 #include "meta/placement/rebalance.h"
 #include "meta/placement/repair.h"
 #include "meta/placement/replica_move.h"
+#include "meta/placement/seal.h"
 #include "row/json/json_build.h"
 #include "wire/admin_command.h"
 
@@ -55,6 +58,16 @@ static void restart_decide(struct controller *controller, struct pending_request
     }
 }
 
+static void give_up_decide(struct controller *controller, struct decision *decision,
+                           struct pending_request *pending_request) {
+    if (!lost_group_check(controller, &decision->proposed, pending_request)) return;
+    if (dictionary_store_is_loaded(controller))
+        lost_group_decide(controller, decision, pending_request);
+    else
+        admin_refuse(pending_request, STATUS_UNAVAILABLE,
+                     "shard 1, which holds the definitions of the tables, does not serve");
+}
+
 void admin_decide(struct controller *controller, struct decision *decision,
                   struct pending_request *pending_request) {
     pending_request->status = STATUS_OK;
@@ -66,6 +79,8 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_FORCE: replica_moves_decide_force(controller, decision, pending_request); return;
     case ADMIN_PREPARE_RESTART:
     case ADMIN_RESTART: restart_decide(controller, pending_request); return;
+    case ADMIN_SEAL: seal_decide(controller, decision, pending_request); return;
+    case ADMIN_GIVE_UP: give_up_decide(controller, decision, pending_request); return;
     case ADMIN_RAISE_LEVEL: upgrade_decide_raise(controller, decision, pending_request); return;
     case ADMIN_LEASE_RESTARTS: upgrade_decide_lease(controller, decision, pending_request); return;
     case ADMIN_RELEASE_RESTARTS: upgrade_decide_release(decision, pending_request); return;
@@ -92,9 +107,10 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_PREFER_ZONE: zones_decide_preference(decision, pending_request); return;
     case ADMIN_BINLOG_ON: binlog_decide_on(controller, decision, pending_request); return;
     case ADMIN_BINLOG_OFF: binlog_decide_off(decision); return;
+    case ADMIN_STOP_HOST:
     case ADMIN_FIND_BLOCKERS:
     case ADMIN_KILL_BLOCKERS:
-    case ADMIN_LIMIT_MEMORY: break; /* Storage and SQL daemons handle these commands. */
+    case ADMIN_LIMIT_MEMORY: break; /* These commands go to single daemons. */
     }
     admin_refuse(pending_request, STATUS_UNSUPPORTED,
                  "the controller does not know this command. Use the tool of its release.");

@@ -39,6 +39,7 @@
 #include "meta/placement/recover.h"
 #include "meta/placement/repair.h"
 #include "meta/placement/replica_move.h"
+#include "meta/placement/seal.h"
 #include "meta/placement/tolerance.h"
 #include "row/json/json_build.h"
 
@@ -530,6 +531,7 @@ static void on_beat(struct controller *controller, const struct message *message
         replica_moves_on_beat(controller, message);
         repair_on_beat(controller, message);
         bucket_map_on_beat(controller, message);
+        seal_on_beat(controller, message);
         return;
     }
     struct message *beat = controller_message(controller, MESSAGE_BEAT, message->header.from_node);
@@ -709,6 +711,7 @@ void controller_describe(const struct controller *controller, struct json_builde
     json_add_number(json, "format_level", placement->format_level);
     json_add(json, "nodes", &nodes.value);
     json_add_bool(json, "config_store_is_full", controller->decider->full_since_us != 0);
+    json_add_bool(json, "assigns_buckets", placement->is_repair_due);
     json_add(json, "shards", &shards.value);
     json_add_text(json, "dictionary_state",
                   machine_state_name(&controller->dictionary_store->machine));

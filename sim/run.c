@@ -23,10 +23,12 @@
 
 #include <stdio.h>
 
+#include "sim/fault/cluster_stop.h"
 #include "sim/fault/daemon_pause.h"
 #include "sim/fault/disk_trouble.h"
 #include "sim/fault/file_damage.h"
 #include "sim/fault/link_cut.h"
+#include "sim/fault/lost_group.h"
 #include "sim/fault/outage.h"
 #include "sim/fault/power.h"
 #include "sim/fault/slow_disk.h"
@@ -622,6 +624,7 @@ static void run_scripted_faults(struct run *run, struct outage_counts *outages) 
     if (run->has[FEATURE_RESTARTS]) restart_run(run->sim_cluster, &run->restarts);
     mix_up_run(run->sim_cluster, seed, &run->mix_ups);
     if (run->has[FEATURE_DISASTER]) disaster_run(run->sim_cluster, seed, &run->disasters);
+    if (run->has[FEATURE_CLUSTER_STOP]) cluster_stop_run(run->sim_cluster);
 }
 
 static bool has_failed(struct run *run) {
@@ -684,6 +687,7 @@ static void run_checks(struct run *run) {
     if (run->has[FEATURE_LAST_BLACKOUT]) lose_power_after_change(run);
     if (run->has[FEATURE_RECENT_COPY])
         mix_up_run_last(run->sim_cluster, options->seed, &run->mix_ups);
+    if (run->has[FEATURE_LOST_GROUP]) lost_group_run(run->sim_cluster);
 }
 
 void run_seed(const struct run_options *options, struct seed_result *result_out) {

@@ -30,6 +30,7 @@ static void draw_topology(struct sim_cluster_options *options) {
     /* Lock order matters only across shards, and lookups use index tables only with many. */
     if (has[FEATURE_LOCK_ORDER]) shards = MAX(shards, 3u);
     if (has[FEATURE_LOOKUPS]) shards = 6 / groups;
+    if (has[FEATURE_LOST_GROUP]) shards = 5;
     options->shards_per_group = (uint16_t)shards;
     options->sql_node_count = has[FEATURE_TWO_DAEMONS] ? 2 : 1;
     options->durability = has[FEATURE_SYNC] ? DURABILITY_SYNC : DURABILITY_REPLICATED;

@@ -47,6 +47,14 @@ enum admin_command {
      * `name`, it applies only to that leaving host, and with a `number` only to that leaving node.
      * A new leader does not remember it. */
     ADMIN_FORCE = 26,
+    /* Seals the logs of all storage nodes before the cluster stops (E16). The status is UNAVAILABLE
+     * if a replica is not in sync and `number` is 0, TIMEOUT while the nodes sync, and then OK. */
+    ADMIN_SEAL = 27,
+    /* To any daemon. It exits with EXIT_HOST_DOWN, and its supervisor stops the whole host. */
+    ADMIN_STOP_HOST = 28,
+    /* Gives up the lost node group of the storage daemon `name` (R15), if `number` is the id of the
+     * plan for that. With 0, the reply's payload is that id as a u64, and then the plan's text. */
+    ADMIN_GIVE_UP = 29,
     /* Makes the shard `number` the wanted owner of the set of buckets in the payload. That lasts
      * until the cluster next changes its shape, or rebalancing is paused or resumed. */
     ADMIN_MOVE_BUCKETS = 30,

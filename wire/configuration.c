@@ -3,7 +3,8 @@
  *   | format u8 | revision u64 | durability u8 | replicas u8 |
  *   | node count u16 | shard count u16 | map count u16 | ended count u32 |
  *   | nodes | shards | maps | ended | host count u8 | hosts | whether the placement is shared u8 |
- *   | format level u8 | highest shard id u16 | cluster id u64 | binlog (wire/binlog_state.c) |
+ *   | format level u8 | highest shard id u16 | cluster id u64 | lowest intact table id u32 |
+ *   | binlog (wire/binlog_state.c) |
  *     map: | version u32 | run count u16 | (bucket count u16, shard u16) .. |
  *
  * A bucket map is run-length encoded, because neighbouring buckets usually belong to the same
@@ -58,7 +59,7 @@ size_t configuration_encoded_size(const struct cluster_configuration *c) {
     for (uint32_t i = 0; i < c->shard_count; i++) size += shard_size(&c->shards[i]);
     for (uint32_t i = 0; i < c->map_count; i++) size += 6 + (size_t)4 * map_run_count(&c->maps[i]);
     for (uint32_t i = 0; i < c->host_count; i++) size += host_encoded_size(&c->hosts[i]);
-    return size + 1 + 1 + 1 + 2 + 8 + BINLOG_STATE_BYTES;
+    return size + 1 + 1 + 1 + 2 + 8 + 4 + BINLOG_STATE_BYTES;
 }
 
 static void node_write(struct writer *writer, const struct configuration_node *node) {
@@ -118,6 +119,7 @@ void configuration_write(struct writer *writer, const struct cluster_configurati
     writer_u8(writer, c->format_level);
     writer_u16(writer, c->shard_id_max);
     writer_u64(writer, c->cluster_id);
+    writer_u32(writer, c->intact_table_id_min);
     binlog_state_write(writer, &c->binlog);
 }
 
@@ -239,6 +241,7 @@ enum status configuration_read(struct slice bytes, struct arena *arena,
     c->format_level = reader_u8(&reader);
     c->shard_id_max = reader_u16(&reader);
     c->cluster_id = reader_u64(&reader);
+    c->intact_table_id_min = reader_u32(&reader);
     binlog_state_read(&reader, &c->binlog);
     if (c->shard_count > 0)
         c->shard_id_max = MAX(c->shard_id_max, c->shards[c->shard_count - 1].shard);

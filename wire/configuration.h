@@ -99,6 +99,9 @@ struct cluster_configuration {
      * dead, in ascending order. */
     uint32_t *ended;
     uint32_t host_count;
+    /* The tables of MAP_DEFAULT with a lower id have lost buckets with a node group (R15). It is 0
+     * if no group was ever given up. */
+    uint32_t intact_table_id_min;
     const struct host_record *hosts; /* hosts[i] has the number i + 1. */
     /* The id is a random number, from which binlog_server_id and binlog_server_uuid derive the
      * cluster's identity as a MySQL server. */

@@ -53,8 +53,12 @@ enum request_order {
 
 /* RESTART: controller -> any node. The process stops as after SIGTERM, and its supervisor starts it
  * again. There is no reply. With only_prepares, the node gives up its work without a time limit and
- * without exiting. That wish lapses after RESTART_PREPARE_US unless the message is repeated. */
-#define RESTART_FIELDS(F)  F(u8, only_prepares)
+ * without exiting. That wish lapses after RESTART_PREPARE_US unless the message is repeated.
+ *
+ * With `seals`, a storage node stops serving and syncs its logs, because the whole cluster stops
+ * (E16). It restarts by itself if it still runs RESTART_SEALED_US later. */
+#define RESTART_FIELDS(F)  F(u8, only_prepares) F(u8, seals)
+#define RESTART_SEALED_US  60000000
 #define RESTART_PREPARE_US 3000000
 
 MESSAGE_STRUCT(hand_over, HAND_OVER_FIELDS)

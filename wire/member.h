@@ -147,6 +147,7 @@ enum node_action {
  * to the controller also list in led_shards the shards that it serves as the primary. Each entry is
  * u16 shard, u32 term, u32 version, and u8 whether all confirmed records are synced (E1).
  * sync_us is the duration of the log's last sync, or 0 if none has ended since the last BEAT (R14).
+ * is_sealed tells the controller that the node takes no more records, and has synced all (E16).
  *
  * The remaining fields agree on the cluster time (X21). An offset turns the monotonic clock of the
  * node into microseconds since 1970, and is 0 if it is unknown.
@@ -161,6 +162,7 @@ enum node_action {
 #define BEAT_FIELDS(F)                                                                             \
     F(u64, sequence)                                                                               \
     F(u8, answer)                                                                                  \
+    F(u8, is_sealed)                                                                               \
     F(bytes, log_floors)                                                                           \
     F(u64, capacity_bytes)                                                                         \
     F(u64, data_bytes)                                                                             \

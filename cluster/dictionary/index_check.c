@@ -3,7 +3,10 @@
  * Both are read at one snapshot. Each side is reduced to a count and a sum of hashes, so the check
  * needs neither an order nor memory that grows with the table.
  */
+#include <stdio.h>
+
 #include "base/hash.h"
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/scan/scan.h"
 #include "row/format/stub.h"
@@ -116,4 +119,27 @@ enum status txn_check_index_table(struct txn *txn, const struct table *table, ui
     }
     *is_damaged_out = rows.count != entries.count || rows.hashes != entries.hashes;
     return STATUS_OK;
+}
+
+/* ---- index tables that have lost buckets (R15) ---- */
+
+bool cluster_has_lost_entries(const struct cluster *cluster, const struct table *table) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    if (configuration == NULL || configuration->intact_table_id_min == 0) return false;
+    if (table->map_number != MAP_DEFAULT || table_is_temporary(table)) return false;
+    for (struct physical_table physical = {0}; table_next_physical(table->definition, &physical);)
+        if (physical.index != 0 && physical.id != 0 &&
+            physical.id < configuration->intact_table_id_min)
+            return !PLANTED(TRUST_LOST_ENTRIES);
+    return false;
+}
+
+enum status cluster_check_entries(struct cluster *cluster, const struct table *table) {
+    if (!cluster_has_lost_entries(cluster, table)) return STATUS_OK;
+    const struct slice database = table->definition->database, name = table->definition->name;
+    snprintf(cluster->read_failure, sizeof cluster->read_failure,
+             "Table '%.*s.%.*s' has lost index entries with a node group; run REPAIR TABLE on it",
+             (int)database.size, (const char *)database.data, (int)name.size,
+             (const char *)name.data);
+    return STATUS_DAMAGED;
 }

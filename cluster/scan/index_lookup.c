@@ -76,7 +76,8 @@ bool cluster_uses_index_table(const struct cluster *cluster, const struct table 
                               uint32_t index) {
     return cluster_shard_count(cluster, table) >= SHARDS_MIN &&
            schema_table_of(table)->index_tables[index].row_partition != NULL &&
-           table->definition->indexes[index].state == INDEX_PUBLIC;
+           table->definition->indexes[index].state == INDEX_PUBLIC &&
+           !cluster_has_lost_entries(cluster, table);
 }
 
 /* ---- keys ---- */

@@ -24,6 +24,9 @@ static struct slice entry_point(const struct absent_key *key, struct arena *aren
 
 enum status absent_lock(struct txn *txn, const struct absent_key *key, struct arena *arena,
                         bool *is_there_out) {
+    *is_there_out = false;
+    /* An entry may have lost its row. No lock is needed, because the table takes no new keys. */
+    if (cluster_has_lost_entries(txn->cluster, key->table)) return STATUS_OK;
     struct entry_table entry;
     entry_table_open(&entry, key->table, key->index);
     const struct scan_spec spec = {.table = &entry.schema_table.table,

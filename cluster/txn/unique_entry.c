@@ -5,6 +5,7 @@
  * therefore asks one shard for each key, and reads no row.
  */
 #include "cluster/cluster_private.h"
+#include "cluster/txn/txn.h"
 #include "row/format/stub.h"
 #include "row/table/partition.h"
 
@@ -82,6 +83,8 @@ static enum status partition_read(struct txn *txn, const struct entry_spec *spec
 }
 
 enum status txn_lock_entries(struct txn *txn, const struct entry_spec *spec, struct arena *arena) {
+    const enum status checked = cluster_check_entries(txn->cluster, spec->table);
+    if (checked != STATUS_OK) return checked;
     const struct partition_rule *rule = spec->table->partitions;
     int32_t *partitions = arena_array(arena, int32_t, spec->count);
     for (uint32_t i = 0; i < spec->count; i++) {

@@ -903,6 +903,7 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     if (txn->cluster->route.configuration == NULL) return STATUS_UNAVAILABLE;
     if (spec->count == 0) return STATUS_OK;
     enum status status = txn_check_writable(txn, spec->table);
+    if (status == STATUS_OK) status = cluster_check_entries(txn->cluster, spec->table);
     txn_note_expressions(txn, spec->table);
     const uint32_t statement_first = txn_coming_batch(txn);
     if (status == STATUS_OK && spec->restater != NULL) {
@@ -942,6 +943,7 @@ enum status write_divide(struct txn *txn, const struct write_spec *spec, struct 
                                 .write_end = spec->count,
                                 .locked_at = UINT32_MAX};
     enum status status = batch_build(&batch, taker->map);
+    if (status == STATUS_OK) status = cluster_check_entries(txn->cluster, spec->table);
     if (status == STATUS_OK) status = groups_give(&batch, taker);
     for (uint32_t i = 0; i < batch.long_count; i++) {
         struct stub_part part = {0};

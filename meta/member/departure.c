@@ -45,7 +45,14 @@ enum node_action departure_action(struct controller *controller, const struct me
     if (state == DIRECTORY_UNKNOWN) return NODE_ACTION_WAIT;
     /* The node has no rows to erase. It waits, and its next registration clears left_group. */
     if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return NODE_ACTION_WAIT;
-    uint16_t shard = departure_unserved_shard(&controller->state.placement, node->left_group);
+    /* These may be the only rows of a group that was given up (LOST-GROUP-4). */
+    const struct placement *placement = &controller->state.placement;
+    if (placement->intact_table_id_min != 0 && member->directory.store_count > 0 &&
+        placement_shard(placement, member->directory.stores[0].shard) == NULL) {
+        *reason_out = "this daemon's node group no longer exists. It sets its files aside.";
+        return NODE_ACTION_REBUILD;
+    }
+    uint16_t shard = departure_unserved_shard(placement, node->left_group);
     if (PLANTED(ERASE_UNSERVED)) shard = 0;
     *reason_out = shard == 0 ? ERASE_REASON
                              : arena_printf(controller->out->arena,

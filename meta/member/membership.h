@@ -38,6 +38,7 @@ struct member_storage {
         bool is_synced;
     } * led; /* The shards of which the node is the primary. NULL, or SHARDS_MAX entries. */
     uint32_t led_count;
+    uint32_t sealed_incarnation; /* The process that has reported its logs as sealed, or 0. */
     uint64_t queried_us; /* When these shards were last asked which hash buckets they own. */
     /* When the node began to copy a replica, or 0, and its disk use then, to estimate
      * progress. */

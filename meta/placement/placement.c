@@ -11,8 +11,8 @@
  *   (PLACEMENT-2) When all in-sync replicas have stopped (R5), the controller waits for them to
  *       return, and the one with the highest (term, position) becomes the only in-sync replica. The
  *       others catch up as learners. In `sync` mode the wait ends RESTART_WAIT_US after the first
- *       candidate has returned. A replica whose directory is empty, stale or damaged is no
- *       candidate (N4a).
+ *       candidate has returned, and so it does for a sealed candidate (SEAL-2). A replica whose
+ *       directory is empty, stale or damaged is no candidate (N4a).
  *   (PLACEMENT-3) A shard gets its first primary when all nodes of its group are live and
  *       admitted. They all start in sync.
  *   (PLACEMENT-4) The primary proposes changes to the in-sync set, and the controller checks the
@@ -42,6 +42,7 @@
 #include "meta/member/membership.h"
 #include "meta/placement/placement.h"
 #include "meta/placement/replica_move.h"
+#include "meta/placement/seal.h"
 
 #define BALANCE_US          3000000
 #define ZONE_HAND_OVERS_MAX 16
@@ -219,14 +220,22 @@ static const struct log_end *member_store_find(const struct member *member, uint
     return NULL;
 }
 
-/* Returns whether a shard still waits for its missing in-sync replicas. The first candidate has
- * returned at `since_us`. */
-static bool restart_must_wait(struct controller *controller, const struct placement *proposed,
-                              const struct configuration_shard *shard, uint64_t since_us) {
-    if (PLANTED(RESTART_FIRST) && shard->durability == DURABILITY_SYNC) return false;
+/* Returns whether an in-sync replica that has stopped has every acknowledged commit on its disk. */
+static bool replica_is_complete(const struct placement *proposed,
+                                const struct configuration_replica *replica) {
+    const struct meta_node *node = placement_node(proposed, replica->node);
     /* Use the cluster's durability mode and not the shard's. A shard switches to `sync` just before
      * it drops its last backup, so that backup may be in sync with an unsynced log (R7). */
-    if (proposed->durability == DURABILITY_REPLICATED) return true;
+    return proposed->durability == DURABILITY_SYNC ||
+           (node->is_sealed && node->sealing_incarnation == replica->incarnation);
+}
+
+/* Returns whether a shard still waits for its missing in-sync replicas. The first complete one has
+ * returned at `since_us`, which is UINT64_MAX if none has. */
+static bool restart_must_wait(struct controller *controller,
+                              const struct configuration_shard *shard, uint64_t since_us) {
+    if (PLANTED(RESTART_FIRST) && shard->durability == DURABILITY_SYNC) return false;
+    if (since_us == UINT64_MAX) return true;
     /* One replica has every commit, unless it runs on an undetected old copy, so wait a bit
      * (N4b). */
     uint64_t until_us = since_us + RESTART_WAIT_US;
@@ -259,14 +268,14 @@ static void shard_restart(struct controller *controller, struct decision *decisi
             (shard->is_loading || controller_knows_empty(controller, shard->shard)))
             store = &nothing;
         if (store == NULL) continue; /* The node has returned without its data. */
-        since_us = MIN(since_us, member->directory.reported_us);
+        if (replica_is_complete(proposed, &shard->replicas[i]))
+            since_us = MIN(since_us, member->directory.reported_us);
         if (best != NULL && !member_store_is_higher(store, best_store)) continue;
         best = node;
         best_store = store;
     }
     if (best == NULL) return;
-    if (back < shard->replica_count && restart_must_wait(controller, proposed, shard, since_us))
-        return;
+    if (back < shard->replica_count && restart_must_wait(controller, shard, since_us)) return;
     /* Wait until the node has written its new registration number to disk. */
     if (!meta_node_is_admitted(best)) return;
     shard->replicas[0] = (struct configuration_replica){best->node, best->incarnation};
@@ -283,6 +292,7 @@ static void shard_decide(struct controller *controller, struct decision *decisio
         shard_form(decision, shard);
         return;
     }
+    if (seal_freezes(&decision->proposed, shard)) return;
     if (replica_is_live(&decision->proposed, shard->primary, shard->primary_incarnation)) {
         if (reachability_is_settled(controller))
             shard_follow_reachability(controller, decision, shard);
@@ -517,6 +527,7 @@ enum status placement_propose(struct controller *controller, struct decision *de
     if (!is_primary && propose->proposal_kind != PROPOSAL_TAKE_OVER) return STATUS_WRONG_PRIMARY;
     if (shard->term != message->header.term || shard->version != message->header.config_version)
         return STATUS_OLD_TERM; /* The proposal is based on an outdated configuration (R2). */
+    if (seal_freezes(&decision->proposed, shard)) return STATUS_BUSY;
     switch ((enum proposal_kind)propose->proposal_kind) {
     case PROPOSAL_ADD_IN_SYNC: return propose_add_in_sync(decision, shard, propose);
     case PROPOSAL_REMOVE_IN_SYNC:

@@ -159,12 +159,26 @@ static void nodes_rebuild(struct decision *decision, const struct recover_invent
         decision_end_incarnation(decision, unseen);
 }
 
+/* Keeps a shard without any log, which gets no primary, until the operator gives it up (R15). */
+static void shard_keep_lost(struct decision *decision, struct configuration_shard shard,
+                            uint32_t term) {
+    shard.term = term;
+    shard.primary = 0;
+    shard.primary_incarnation = 0;
+    proposed_add_shard(decision, &shard);
+    decision_put_shard(decision, &shard);
+}
+
 static void shards_rebuild(struct decision *decision, const struct recover_inventory *inventory,
                            uint32_t term) {
     for (uint32_t i = 0; i < inventory->newest->shard_count; i++) {
         const struct configuration_shard *known = &inventory->newest->shards[i];
         struct meta_node *node = proposed_node(decision, inventory->chosen[i]);
-        if (node == NULL) continue; /* The shard has no log and no buckets. */
+        if (node == NULL) {
+            if (!recover_shard_is_empty(inventory->newest, known))
+                shard_keep_lost(decision, *known, term);
+            continue;
+        }
         /* The newest log may be on a node that has left the group and not erased its files (E1). */
         node->group = known->group;
         decision_put_node(decision, node);
@@ -237,6 +251,7 @@ static void buckets_rebuild(struct decision *decision, const struct recover_inve
     }
     proposed->wanted = wanted;
     proposed->shard_id_max = MAX(proposed->shard_id_max, newest->shard_id_max);
+    proposed->intact_table_id_min = MAX(proposed->intact_table_id_min, newest->intact_table_id_min);
     proposed->is_repair_due = true;
     decision_put_wanted(decision);
     decision_put_rebalance(decision);

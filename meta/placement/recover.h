@@ -51,5 +51,8 @@ void recover_describe(const struct controller *controller, struct json_builder *
 /* Plans a recovery from the storage nodes' reports so far. Both results are in `arena`. */
 void recover_plan_make(struct controller *controller, struct arena *arena,
                        struct recover_inventory *inventory_out, struct recover_plan *plan_out);
+/* Returns whether the shard has not got its first bucket yet, or has given its last one away. */
+bool recover_shard_is_empty(const struct cluster_configuration *newest,
+                            const struct configuration_shard *shard);
 
 #endif

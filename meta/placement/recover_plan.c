@@ -260,9 +260,8 @@ static void shard_judge(struct recover_planner *planner, const struct configurat
         buffer_printf(losses, "There are some if it went on serving without the other replicas.\n");
 }
 
-/* Returns whether the shard has not got its first bucket yet, or has given its last one away. */
-static bool shard_is_empty(const struct cluster_configuration *newest,
-                           const struct configuration_shard *shard) {
+bool recover_shard_is_empty(const struct cluster_configuration *newest,
+                            const struct configuration_shard *shard) {
     const struct bucket_set owned =
         bucket_set_of_shard(newest->maps[MAP_DEFAULT].shard_of_bucket, shard->shard);
     return shard->shard != SHARD_SYSTEM && bucket_set_is_empty(&owned);
@@ -282,25 +281,40 @@ static void shard_plan_removal(struct recover_planner *planner,
         shard->shard);
 }
 
-/* Chooses a replica for each shard. Returns false after naming a shard that has none. */
+/* Tells the operator what can be done about a shard that has buckets, but no replica. */
+static void shard_plan_lost(struct recover_planner *planner,
+                            const struct configuration_shard *shard) {
+    buffer_printf(&planner->text,
+                  "No replica of shard %u is left. Put back a directory of one of its storage "
+                  "daemons, even an old copy, or restore a backup.\n",
+                  shard->shard);
+    if (shard->group == planner->inventory->newest->shards[0].group) return;
+    buffer_printf(&planner->text, "  To go on without its rows, run `tessera recover --give-up ");
+    name_append(planner, shard->replicas[0].node, &planner->text);
+    buffer_printf(&planner->text, "` next.\n");
+    buffer_printf(&planner->losses, "  shard %u: all of them. It will not serve.\n", shard->shard);
+}
+
+/* Chooses a replica for each shard. Returns false if shards have none, and the plan would not help
+ * the others. */
 static bool shards_plan(struct recover_planner *planner) {
     const struct cluster_configuration *newest = planner->inventory->newest;
     planner->inventory->chosen = arena_array(planner->arena, uint16_t, newest->shard_count);
+    bool is_any_lost = false;
     for (uint32_t i = 0; i < newest->shard_count; i++) {
         const struct configuration_shard *shard = &newest->shards[i];
         struct log_end log;
         uint16_t chosen = planner->inventory->chosen[i] =
             replica_choose(planner, shard->shard, &log);
-        if (chosen == 0 && shard_is_empty(newest, shard)) {
+        if (chosen == 0 && recover_shard_is_empty(newest, shard)) {
             shard_plan_removal(planner, shard);
             continue;
         }
         if (chosen == 0) {
-            buffer_printf(&planner->text,
-                          "No replica of shard %u is left. Put back a directory of one of its "
-                          "storage daemons, even an old copy, or restore a backup.\n",
-                          shard->shard);
-            return false;
+            shard_plan_lost(planner, shard);
+            if (shard->group == newest->shards[0].group) return false;
+            is_any_lost = true;
+            continue;
         }
         buffer_printf(&planner->text, "Shard %u continues from ", shard->shard);
         name_append(planner, chosen, &planner->text);
@@ -308,7 +322,7 @@ static bool shards_plan(struct recover_planner *planner) {
                       (unsigned long long)log.position, log.term);
         shard_judge(planner, shard, &log);
     }
-    return true;
+    return !is_any_lost || planner->is_needed;
 }
 
 static enum recover_state plan_conclude(struct recover_planner *planner) {

@@ -110,6 +110,8 @@ void decision_put_node(struct decision *decision, const struct meta_node *node) 
     put_u8(&value, node->is_displaced);
     put_u8(&value, (uint8_t)node->speed);
     put_u8(&value, node->is_given_up);
+    pack_u32(&value, node->sealing_incarnation);
+    put_u8(&value, node->is_sealed);
     decision_put(decision, key_numbered(decision, "node/%05" PRIu64, node->node),
                  buffer_slice(&value));
     decision->is_placement_changed = true;
@@ -177,6 +179,7 @@ void decision_put_rebalance(struct decision *decision) {
     put_u8(&value, proposed->is_paused);
     put_u8(&value, proposed->is_plan_due);
     put_u8(&value, proposed->is_repair_due);
+    pack_u32(&value, proposed->intact_table_id_min);
     decision_put(decision, SLICE_LITERAL("shape"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }

@@ -233,6 +233,8 @@ static enum status apply_node(struct meta_state *state, uint64_t number, struct 
     if (speed > SPEED_SIDELINED) return STATUS_CORRUPT;
     node->speed = (enum node_speed)speed;
     node->is_given_up = reader_u8(reader) != 0;
+    node->sealing_incarnation = reader_u32(reader);
+    node->is_sealed = reader_u8(reader) != 0;
     return read_end(reader);
 }
 
@@ -324,6 +326,7 @@ static enum status apply_rebalance(struct meta_state *state, struct reader *read
     placement->is_paused = reader_u8(reader) != 0;
     placement->is_plan_due = reader_u8(reader) != 0;
     placement->is_repair_due = reader_u8(reader) != 0;
+    placement->intact_table_id_min = reader_u32(reader);
     return read_end(reader);
 }
 
@@ -655,6 +658,7 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
         .host_count = placement->host_count,
         .hosts = placement->hosts,
         .cluster_id = placement->dictionary_id,
+        .intact_table_id_min = placement->intact_table_id_min,
         .binlog = placement->binlog,
     };
     for (uint32_t i = 0; i < placement->node_count; i++) {

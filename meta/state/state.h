@@ -11,13 +11,15 @@
  *                         host, u32 recorded incarnation, u64 its nonce, u64 highest revision that
  *                         the node can have seen, u8 departure, u16 group that the node has left,
  *                         u8 whether it leaves alone, u8 whether it is displaced, u8 speed,
- *                         u8 whether it is given up
+ *                         u8 whether it is given up, u32 incarnation that must seal its logs,
+ *                         u8 whether it has
  *     shard/00001         u16 group, u32 term, u32 version, u16 primary, u32 its incarnation,
  *                         u8 durability, u8 count, in-sync (u16 node, u32 incarnation) ..,
  *                         u32 ownership version, u8 stage
  *     map/00000           u32 version, u16 runs, (u16 buckets, u16 shard) ..
  *     wanted              the bucket map that the moves work towards, in the same form
- *     shape               u16 highest shard id, u8 is paused, u8 plan is due, u8 repair is due
+ *     shape               u16 highest shard id, u8 is paused, u8 plan is due, u8 repair is due,
+ *                         u32 lowest intact table id
  *     ended               u32 ended incarnation of a SQL daemon ..
  *     host/00001          the record of a host (wire/host.c)
  *     tokens              (32 bytes of SHA-256, u64 expiry in seconds since 1970) ..
@@ -104,6 +106,10 @@ struct meta_node {
     bool is_displaced; /* It is being replaced in its group, to free it for another group. */
     enum node_speed speed;
     bool is_given_up; /* It has been dead or slow for so long that its replicas move (E15). */
+    /* The last incarnation that was told to seal its logs, or 0, and whether it has done so
+     * (E16). */
+    uint32_t sealing_incarnation;
+    bool is_sealed;
 };
 
 /* Returns whether a storage node has written its current registration number (incarnation) to disk.
@@ -147,11 +153,12 @@ struct placement {
     /* After `tessera recover`, new timestamps and table ids must exceed these, to avoid reuse. */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;
-    uint16_t leader;          /* The controller that was last elected, or 0. */
-    uint32_t epoch;           /* That leader's election term, which rises with each election. */
-    bool is_shared;           /* The placement has migrated from meta.sqlite to etcd. */
-    uint8_t format_level;     /* The newest version of the data formats that nodes may write. */
-    uint16_t weights_version; /* The version of the collation tables that built all keys. */
+    uint32_t intact_table_id_min; /* See struct cluster_configuration. */
+    uint16_t leader;              /* The controller that was last elected, or 0. */
+    uint32_t epoch;               /* That leader's election term, which rises with each election. */
+    bool is_shared;               /* The placement has migrated from meta.sqlite to etcd. */
+    uint8_t format_level;         /* The newest version of the data formats that nodes may write. */
+    uint16_t weights_version;     /* The version of the collation tables that built all keys. */
     /* The id and description of the command that holds the lease for a rolling restart, or 0. */
     uint64_t restarter;
     struct slice restarter_name;
@@ -303,7 +310,8 @@ void decision_put_binlog(struct decision *decision);
 void decision_put_map(struct decision *decision, uint32_t number);
 /* Writes the target bucket map of rebalancing, which is proposed.wanted. */
 void decision_put_wanted(struct decision *decision);
-/* Writes the proposed shard_id_max, is_paused, is_plan_due and is_repair_due. */
+/* Writes the proposed shard_id_max, is_paused, is_plan_due, is_repair_due and
+ * intact_table_id_min. */
 void decision_put_rebalance(struct decision *decision);
 /* Replaces the host's record in the proposed placement, or appends it if the host is new. */
 void decision_put_host(struct decision *decision, const struct host_record *host);

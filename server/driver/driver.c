@@ -23,7 +23,7 @@
  *   (DRIVER-5) Machines in one process see each other as peers that connected at the start.
  *   (DRIVER-6) The driver reads every CONFIGURATION message that passes through it, to learn the
  *       addresses of peers and of etcd, the liveness pages to watch, and for status requests.
- *       CHECK_LEADER and RESTART are the only other messages that it reads.
+ *       CHECK_LEADER, RESTART and ADMIN are the only other messages that it reads.
  *   (DRIVER-7) If fibers run more than once in a turn, a long statement has probably yielded. The
  *       driver then sends the messages for peers at once, so that they can work in parallel.
  */
@@ -107,6 +107,7 @@ static bool driver_takes_restart(struct driver *driver, const struct message *me
                       node_is_sql(message->header.to_node);
     if (message->header.kind != MESSAGE_RESTART && !is_removal) return false;
     if (message->header.from_node >= NODE_STORAGE_FIRST) return true;
+    if (!is_removal && message->restart.seals) return false; /* DRAIN-5 */
     if (!is_removal && message->restart.only_prepares) {
         /* A storage node prepares by itself (DRAIN-4), and a controller has no need to. */
         if (!node_is_sql(message->header.to_node)) return false;
@@ -271,12 +272,27 @@ static void driven_step(struct driven *driven, struct event *event) {
     if (slow_steps_end(&driven->driver->slow_steps)) driven_record_slow_step(driven, event);
 }
 
+/* Returns whether the message is a command for the process, which concerns no state machine. */
+static bool driver_takes_command(struct driver *driver, const struct message *message) {
+    if (message->header.kind != MESSAGE_ADMIN || driver->options.obey == NULL) return false;
+    const enum status status = driver->options.obey(driver->options.process, &message->admin);
+    if (status == STATUS_UNSUPPORTED) return false;
+    peers_send(driver->peers, &(struct message){.header = {.kind = MESSAGE_ADMIN_REPLY,
+                                                           .wire_version = WIRE_VERSION,
+                                                           .from_node = message->header.to_node,
+                                                           .to_node = message->header.from_node},
+                                                .admin_reply = {.nonce = message->admin.nonce,
+                                                                .status = (uint8_t)status}});
+    return true;
+}
+
 static void driver_deliver(void *context, const struct message *message, uint64_t now_us) {
     struct driver *driver = context;
     struct driven *driven = driver_find(driver, message->header.to_node);
     /* No state machine here has the receiver's node number, so drop the message. The sender has an
      * outdated configuration, and will get a newer one. */
     if (driven == NULL || driver_takes_restart(driver, message)) return;
+    if (driver_takes_command(driver, message)) return;
     driver->now_us = now_us;
     driver_learn(driver, message);
     struct event event = {.kind = EVENT_MESSAGE, .message = message};
@@ -604,6 +620,9 @@ static void describe_node(const struct driver *driver, const struct configuratio
     json_add_number(&json, "node", node->node);
     json_add_number(&json, "role", node->role);
     json_add_slice(&json, "name", node->name);
+    const struct host_record *host =
+        host_of_node(driver->configuration->hosts, driver->configuration->host_count, node->node);
+    json_add_slice(&json, "host", host == NULL || host->is_removed ? SLICE_EMPTY : host->name);
     json_add_slice(&json, "address",
                    configuration_node_address(driver->configuration, driver->options.node,
                                               node->node, endpoint));

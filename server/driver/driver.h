@@ -36,6 +36,9 @@ struct driver_options {
     bool watches_liveness;
     /* Adds facts about the process, such as its uptime, to a status reply. It may be NULL. */
     void (*describe_process)(void *process, struct json_builder *json);
+    /* Carries out a command of the tool, and returns the status for the reply. It returns
+     * UNSUPPORTED for the commands of the state machines. It may be NULL. */
+    enum status (*obey)(void *process, const struct admin *command);
     void *process;
 };
 

@@ -46,6 +46,7 @@
 #include "server/process/directory_level.h"
 #include "server/process/program.h"
 #include "server/process/secret.h"
+#include "wire/admin_command.h"
 
 enum { SPARE_DESCRIPTORS = 1024, KEY_SETTING_COUNT = 3 };
 
@@ -354,6 +355,14 @@ static void daemon_describe(void *process, struct json_builder *json) {
         json_add_text(json, "client_address", daemon->client_address);
 }
 
+static enum status daemon_obey(void *process, const struct admin *command) {
+    struct daemon *daemon = process;
+    if (command->command != ADMIN_STOP_HOST) return STATUS_UNSUPPORTED;
+    log_info("exiting, because the whole cluster stops");
+    daemon->stops_host = true;
+    return STATUS_OK;
+}
+
 void daemon_open(struct daemon *daemon, const struct daemon_options *options, uint8_t role) {
     *daemon = (struct daemon){.options = *options,
                               .started_us = clock_monotonic_us(),
@@ -392,6 +401,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
                                  .liveness_page = daemon_hold_liveness_page(daemon, role),
                                  .watches_liveness = role == ROLE_META,
                                  .describe_process = daemon_describe,
+                                 .obey = daemon_obey,
                                  .process = daemon});
     secret_free(secret);
     daemon_listen(daemon);
@@ -489,6 +499,7 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
         if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);
+        if (daemon->stops_host) return EXIT_HOST_DOWN;
     }
     log_info(loop_is_asked_to_stop(daemon->loop) ? "exiting, as requested by a signal"
              : driver_is_removed(daemon->driver) ? "this daemon's host has left the cluster"

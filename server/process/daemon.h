@@ -93,7 +93,8 @@ struct daemon {
     uint64_t level_revision;
     int lock_fd;
     bool is_ready;
-    bool may_stop; /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
+    bool stops_host; /* ADMIN_STOP_HOST has arrived. */
+    bool may_stop;   /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
 };
 
 #define DAEMON_SETTING_COUNT 13

@@ -61,6 +61,7 @@ void members_checker_observe(struct members_checker *checker, uint16_t node,
             if (reply->status == STATUS_WRONG_PRIMARY || reply->status == STATUS_BUSY) continue;
             checker->reply_nonce = reply->nonce;
             checker->reply_status = (enum status)reply->status;
+            checker->reply_number = reply->payload.size < 8 ? 0 : load_le64(reply->payload.data);
         }
         uint32_t store = (uint32_t)node - NODE_STORAGE_FIRST;
         if (effect->kind != EFFECT_STOP || store >= MEMBERS_STORES_MAX) continue;

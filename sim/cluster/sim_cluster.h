@@ -103,6 +103,7 @@ const struct bulk_history *sim_cluster_bulk_history(const struct sim_cluster *si
 const struct xa_history *sim_cluster_xa_history(const struct sim_cluster *sim_cluster);
 const struct variant_history *sim_cluster_variant_history(const struct sim_cluster *sim_cluster);
 struct binlog_history *sim_cluster_binlog_history(struct sim_cluster *sim_cluster);
+struct survivor_history *sim_cluster_survivor_history(struct sim_cluster *sim_cluster);
 struct nearest_history *sim_cluster_nearest_history(struct sim_cluster *sim_cluster);
 const struct lock_history *sim_cluster_lock_history(const struct sim_cluster *sim_cluster);
 const struct order_history *sim_cluster_order_history(const struct sim_cluster *sim_cluster);

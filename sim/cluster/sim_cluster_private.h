@@ -6,6 +6,7 @@
 #include "sim/cluster/sim_cluster.h"
 #include "sim/workload/key_client.h"
 #include "sim/workload/redis_workload.h"
+#include "sim/workload/survivor_client.h"
 #include "sim/workload/workload.h"
 
 struct sim_cluster_node {
@@ -39,6 +40,7 @@ struct sim_cluster {
     struct rebuild_history rebuild_history;
     struct backup_history backup_history;
     struct key_history key_history;
+    struct survivor_history survivor_history;
     struct redis_history redis_history;
     struct nearest_history nearest_history;
     struct bucket_history bucket_history;

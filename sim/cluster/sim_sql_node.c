@@ -56,6 +56,7 @@ struct sql_node_machine {
     struct applier_client applier_client;
     struct shop_client shop_clients[SHOP_ROLE_COUNT];
     struct variant_client variant_client;
+    struct survivor_client survivor_client;
     /* Points to the SQL clients of all workloads above. */
     struct sql_client *sql_clients[SQL_CLIENTS_MAX];
     uint32_t sql_client_count;
@@ -259,6 +260,19 @@ static void sql_node_open_variant_client(struct sql_node_machine *sql_node,
     sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
 }
 
+static void sql_node_open_survivor_client(struct sql_node_machine *sql_node,
+                                          const struct workload_options *common) {
+    struct survivor_client *client = &sql_node->survivor_client;
+    if (sql_node->node->index != 0) return;
+    client->history = &sql_node->node->sim_cluster->survivor_history;
+    survivor_client_open(client, sql_client_options(sql_node, common, 0));
+    sql_node->sql_clients[sql_node->sql_client_count++] = &client->sql_client;
+}
+
+struct survivor_history *sim_cluster_survivor_history(struct sim_cluster *sim_cluster) {
+    return &sim_cluster->survivor_history;
+}
+
 /* Returns the daemon's wall clock less the simulator's time. */
 static uint64_t sql_node_epoch_us(const struct sim_cluster_node *node, uint64_t now_us) {
     const bool is_wrong = node->sim_cluster->options.has[FEATURE_EXPIRY] && node->index == 1;
@@ -360,6 +374,7 @@ static void sql_node_open_sql(struct sql_node_machine *sql_node,
     if (options->has[FEATURE_APPLIER]) sql_node_open_applier_client(sql_node, common);
     if (options->stream_count > 0) sql_node_open_shop_clients(sql_node, common);
     if (options->has[FEATURE_VARIANTS]) sql_node_open_variant_client(sql_node, common);
+    if (options->has[FEATURE_LOST_GROUP]) sql_node_open_survivor_client(sql_node, common);
 }
 
 static void *sql_node_open(void *context, struct chunk_source *source, uint64_t now_us,

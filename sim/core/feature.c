@@ -25,6 +25,8 @@ const struct sim_world sim_worlds[] = {
     {"controllers", "controllers"},
     {"disks", "disk-trouble"},
     {"restarts", "restarts"},
+    {"cluster-stop", "cluster-stop"},
+    {"lost-group", "lost-group"},
     {"upgrades", "upgrades"},
     {"members", "members"},
     {"hosts", "hosts -unequal"},
@@ -164,7 +166,8 @@ bool features_draw(uint64_t seed, const char *pins, bool has_out[FEATURE_COUNT])
 }
 
 uint32_t features_count_sql(const bool has[FEATURE_COUNT]) {
-    uint32_t count = (uint32_t)has[FEATURE_BINLOG] + has[FEATURE_UPGRADES];
+    uint32_t count =
+        (uint32_t)has[FEATURE_BINLOG] + has[FEATURE_UPGRADES] + has[FEATURE_LOST_GROUP];
     for (uint32_t i = 0; i < FEATURE_COUNT; i++)
         count += has[i] && features[i].kind == KIND_WORKLOAD;
     return count;

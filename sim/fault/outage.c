@@ -144,6 +144,24 @@ void outage_start_all(struct sim_cluster *sim_cluster) {
             sim_start(sim_cluster_sim(sim_cluster), process);
 }
 
+bool outage_command(struct sim_cluster *sim_cluster, struct admin command, uint64_t us) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const struct members_checker *seen = sim_cluster_members(sim_cluster);
+    struct message message = {.header = {.kind = MESSAGE_ADMIN,
+                                         .wire_version = WIRE_VERSION,
+                                         .from_node = NODE_TOOL_FIRST},
+                              .admin = command};
+    message.admin.nonce = sim_now(sim);
+    for (const uint64_t end_us = sim_now(sim) + us; sim_now(sim) < end_us;) {
+        message.header.to_node = sim_cluster_leader(sim_cluster);
+        sim_inject(sim, &message);
+        outage_wait(sim_cluster, POLL_US);
+        if (seen->reply_nonce == message.admin.nonce && seen->reply_status == STATUS_OK)
+            return true;
+    }
+    return false;
+}
+
 static void host_end(struct sim_cluster *sim_cluster, uint32_t host) {
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     for (uint32_t process = 1; process < sim_cluster_process_count(sim_cluster); process++) {

@@ -34,5 +34,7 @@ bool outage_await_stop(struct sim_cluster *sim_cluster, uint32_t process, uint64
 /* Kills these processes at one instant, so that no replica leaves an in-sync set. */
 void outage_kill_controller_and_stores(struct sim_cluster *sim_cluster);
 void outage_start_all(struct sim_cluster *sim_cluster);
+/* Repeats a command of the tool until it succeeds. Returns false if that takes more than `us`. */
+bool outage_command(struct sim_cluster *sim_cluster, struct admin command, uint64_t us);
 
 #endif

@@ -20,6 +20,7 @@
  */
 #include "cluster/counters.h"
 #include "cluster/dictionary.h"
+#include "cluster/read.h"
 #include "row/table/partition.h"
 #include "sql/common/primary_key.h"
 #include "sql/ddl/alter.h"
@@ -170,16 +171,25 @@ static enum status note_lowered_counter(struct ddl_alter *alter) {
     return STATUS_OK;
 }
 
+/* FORCE makes used row versions available again, and replaces index tables that have lost entries
+ * (R15). It gains nothing on other tables, because the shards free space continuously. */
+static bool force_rebuilds(const struct ddl_alter *alter) {
+    if (!alter->is_forced) return false;
+    struct session *session = alter->table.session;
+    const struct table *table = catalog_find(session, alter->old->database, alter->old->name);
+    return table_row_version(alter->old) > 0 ||
+           (table != NULL && cluster_has_lost_entries(session_cluster(session), table));
+}
+
 static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_clauses *clauses,
                            const struct table_definition *pending) {
-    /* FORCE gains nothing on other tables, because the shards free space continuously. */
-    bool resets_versions = alter->is_forced && table_row_version(alter->old) > 0;
     bool moves_rows = (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
                       partition_hash_changes(alter->old, pending) ||
                       pending->shard_run_bits != alter->old->shard_run_bits ||
                       table_is_replicated(pending) != table_is_replicated(alter->old);
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||
-                    resets_versions || moves_rows || ddl_virtuals_need_rebuild(alter, pending);
+                    force_rebuilds(alter) || moves_rows ||
+                    ddl_virtuals_need_rebuild(alter, pending);
     return alter_compare(alter, pending) | (rewrites ? ALTER_REWRITES_ROWS : 0) |
            (clauses->algorithm_kind == ALTER_COPY ? ALTER_DEMANDS_COPY : 0);
 }

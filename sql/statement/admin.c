@@ -205,6 +205,10 @@ static enum status check_index_tables(struct session *session, const struct tabl
                                       const char **damage_out) {
     struct arena *arena = session->frame->arena;
     const struct table *table = catalog_find(session, names->database, names->name);
+    if (table != NULL && cluster_has_lost_entries(session_cluster(session), table)) {
+        *damage_out = "index entries were lost with a node group; run REPAIR TABLE";
+        return STATUS_OK;
+    }
     for (uint32_t i = 1; table != NULL && i < table->definition->index_count; i++) {
         bool is_damaged;
         enum status status =
@@ -305,25 +309,31 @@ enum status alter_table_run(struct session *session, const struct ast_statement 
                           : ddl_alter_table_run(session, statement);
 }
 
-/* Runs ALTER TABLE .. FORCE if the table has used row versions, which a rebuild makes available
- * again. Other tables have nothing to gain, because the shards reclaim space continuously. */
-static enum status optimize_table(struct session *session, const struct ast_name *name) {
+/* Runs ALTER TABLE .. FORCE for REPAIR or OPTIMIZE if the table has lost index entries (R15).
+ * OPTIMIZE also does so if it has used row versions, which a rebuild makes available again. Other
+ * tables have nothing to gain, because the shards reclaim space continuously. */
+static enum status rebuild_table(struct session *session, enum ast_kind kind,
+                                 const struct ast_name *name) {
     struct slice database;
     enum status status = catalog_database(session, name->schema, &database);
     if (status != STATUS_OK) return status;
     const struct table *table = catalog_find(session, database, name->object);
-    if (table == NULL || table_row_version(table->definition) == 0) return STATUS_OK;
+    if (table == NULL) return STATUS_OK;
+    if (!cluster_has_lost_entries(session_cluster(session), table) &&
+        (kind == AST_REPAIR_TABLE || table_row_version(table->definition) == 0))
+        return STATUS_OK;
     struct ast_alter force = {.kind = AST_ALTER_FORCE};
     struct ast_alter_table alter = {.table = *name, .actions = {.items = &force, .count = 1}};
     const struct ast_statement statement = {.kind = AST_ALTER_TABLE, .alter_table = &alter};
-    status = table_lock_pass_ddl(session, &statement);
+    status = read_only_check(session);
+    if (status == STATUS_OK) status = table_lock_pass_ddl(session, &statement);
     if (status == STATUS_OK) status = ddl_alter_table_run(session, &statement);
     session->frame->answer->info = SLICE_EMPTY;
     return status;
 }
 
-/* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. REPAIR only checks the table. In InnoDB, it moves
- * rows that are in the wrong partition, but Tessera never stores a row in the wrong partition. */
+/* Runs ANALYZE, CHECK, OPTIMIZE or REPAIR TABLE. In InnoDB, REPAIR moves rows that are in the
+ * wrong partition, but Tessera never stores a row in the wrong partition. */
 enum status maintain_run(struct session *session, const struct ast_statement *statement) {
     const struct ast_maintain *maintain = statement->maintain;
     const struct maintenance what = {.op = statement->kind == AST_ANALYZE_TABLE    ? "analyze"
@@ -338,8 +348,8 @@ enum status maintain_run(struct session *session, const struct ast_statement *st
     enum status status =
         statement->kind == AST_OPTIMIZE_TABLE ? read_only_check(session) : STATUS_OK;
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)
-        if (statement->kind == AST_OPTIMIZE_TABLE)
-            status = optimize_table(session, &maintain->tables.items[i]);
+        if (statement->kind == AST_OPTIMIZE_TABLE || statement->kind == AST_REPAIR_TABLE)
+            status = rebuild_table(session, statement->kind, &maintain->tables.items[i]);
     if (status != STATUS_OK) return status;
     maintain_columns(session);
     for (uint32_t i = 0; i < maintain->tables.count && status == STATUS_OK; i++)

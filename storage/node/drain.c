@@ -2,6 +2,7 @@
  * are in drain.h. */
 #include "storage/node/drain.h"
 
+#include "base/planted.h"
 #include "storage/node/store_private.h"
 #include "storage/shard/hand_over.h"
 
@@ -76,9 +77,22 @@ static bool store_expects_controller(const struct store *store) {
 }
 
 void drain_on_restart(struct store *store, const struct message *message) {
-    if (!message->restart.only_prepares || !node_is_controller(message->header.from_node)) return;
+    if (!node_is_controller(message->header.from_node)) return;
+    if (message->restart.seals && store->drain.sealed_us == 0 &&
+        message->header.to_incarnation == store->common.incarnation)
+        store->drain.sealed_us = store->common.now_us;
+    if (!message->restart.only_prepares) return;
     store->common.prepares_until_us = store->common.now_us + RESTART_PREPARE_US;
     store->drain.next_us = store->common.now_us;
+}
+
+bool drain_is_sealed(const struct store *store) {
+    if (store->drain.sealed_us == 0) return false;
+    for (uint32_t i = 0; i < store->shard_count && !PLANTED(SEAL_UNSYNCED); i++) {
+        const struct shard *shard = store->shards[i];
+        if (shard->log.synced < shard->log.appended) return false;
+    }
+    return true;
 }
 
 bool store_is_prepared(const struct store *store) {
@@ -99,6 +113,7 @@ void store_drain(struct store *store, uint64_t now_us, uint64_t until_us, struct
 
 bool store_is_drained(const struct store *store) {
     if (!store->common.is_draining) return false;
+    if (store->drain.sealed_us != 0) return true;
     if (store->common.configuration == NULL || store->common.now_us >= store->drain.until_us)
         return true;
     for (uint32_t i = 0; i < store->shard_count; i++) {
@@ -113,12 +128,18 @@ bool store_is_drained(const struct store *store) {
 }
 
 uint64_t drain_deadline(const struct store *store) {
+    if (store->drain.sealed_us != 0) return store->drain.sealed_us + RESTART_SEALED_US;
     bool is_active = store->common.is_draining || store_prepares_to_stop(&store->common);
     return is_active ? store->drain.next_us : UINT64_MAX;
 }
 
 void drain_on_deadline(struct store *store, struct effects *out) {
     if (store->common.now_us < drain_deadline(store)) return;
+    if (store->drain.sealed_us != 0) {
+        store_stop(&store->common, STOP_RESTART,
+                   "`tessera down --cluster` has not finished, so this daemon starts again");
+        return;
+    }
     store->drain.next_us = store->common.now_us + LOOK_US;
     if (store->common.configuration == NULL || !store->drain.has_controller) return;
     schedule_enter_all(store);

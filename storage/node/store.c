@@ -607,7 +607,8 @@ static void store_on_message(struct store *store, const struct message *message,
         return;
     }
     struct shard *shard = store_shard(store, message->header.shard);
-    if (shard == NULL || message->header.from_node == 0) {
+    const bool is_sealed = store->drain.sealed_us != 0; /* DRAIN-5 */
+    if (shard == NULL || message->header.from_node == 0 || is_sealed) {
         store_refuse(message, out);
         return;
     }

@@ -32,6 +32,9 @@ struct orphan {
     struct orphan_shard *shards;
     uint32_t shard_count; /* 0 until the list of participants is known */
     uint32_t unprepared_count;
+    /* A participant is lost. `shards` then lists all shards of the cluster, and is_prepared means
+     * that one has answered without knowing of a commit (ORPHAN-RESOLVER-5). */
+    bool polls_survivors;
     uint64_t timestamp;
 };
 
@@ -210,9 +213,10 @@ void orphan_resolver_decide(struct shard *shard, struct shard_txn *txn, uint64_t
     participant_complete(shard, txn, timestamp, out);
 }
 
-/* Returns whether a participant has left the cluster, which implies abort (ORPHAN-RESOLVER-4). */
+/* Returns whether a participant has left the cluster (ORPHAN-RESOLVER-4). */
 static bool orphan_has_retired_shard(const struct shard *shard, const struct shard_txn *txn) {
     const struct cluster_configuration *configuration = shard->store->configuration;
+    if (txn->orphan != NULL && txn->orphan->polls_survivors) return true;
     if (configuration_shard_is_retired(configuration, txn->first_shard)) return true;
     for (uint32_t i = 0; txn->orphan != NULL && i < txn->orphan->shard_count; i++)
         if (configuration_shard_is_retired(configuration, txn->orphan->shards[i].shard))
@@ -220,11 +224,46 @@ static bool orphan_has_retired_shard(const struct shard *shard, const struct sha
     return false;
 }
 
+/* Returns whether another shard may have committed the transaction although a participant is gone.
+ * That needs the loss of a node group, which has also ended the transaction's SQL daemon (R15). */
+static bool orphan_may_have_lost_shard(const struct shard *shard, const struct shard_txn *txn) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    return configuration->intact_table_id_min != 0 && !branch_is_decided_here(shard, txn) &&
+           configuration_has_ended(configuration, txn->id.incarnation) && !PLANTED(ABORT_UNASKED);
+}
+
+/* Asks all shards whether they have committed the transaction, and aborts it once all have denied
+ * that. The list of its participants may be lost (ORPHAN-RESOLVER-5). */
+static void orphan_poll_survivors(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    const struct cluster_configuration *configuration = shard->store->configuration;
+    struct orphan *orphan = orphan_of(shard, txn);
+    participant_finish_by(shard, txn, orphan_ask_again_at(shard, txn));
+    if (orphan == NULL) return;
+    if (!orphan->polls_survivors) {
+        orphan->polls_survivors = true;
+        orphan->shard_count = orphan->unprepared_count = configuration->shard_count;
+        orphan->shards =
+            arena_array(&txn->transaction_arena, struct orphan_shard, orphan->shard_count);
+        for (uint32_t i = 0; i < orphan->shard_count; i++)
+            orphan->shards[i].shard = configuration->shards[i].shard;
+    }
+    for (uint32_t i = 0; i < orphan->shard_count; i++) {
+        const uint16_t other = orphan->shards[i].shard;
+        if (other == shard->id || configuration_shard_is_retired(configuration, other))
+            orphan_note_prepared(orphan, other, 0);
+        if (!orphan->shards[i].is_prepared) orphan_inquire(shard, txn, other, out);
+    }
+    if (orphan->unprepared_count == 0) participant_complete(shard, txn, 0, out);
+}
+
 void orphan_resolver_finish(struct shard *shard, struct shard_txn *txn, struct effects *out) {
     CHECK(txn->machine.state == TXN_PREPARED && txn->slot != WRITER_NONE);
     CHECK(shard->role.state >= SHARD_FENCING);
     if (orphan_has_retired_shard(shard, txn)) {
-        participant_complete(shard, txn, 0, out);
+        if (orphan_may_have_lost_shard(shard, txn))
+            orphan_poll_survivors(shard, txn, out);
+        else
+            participant_complete(shard, txn, 0, out);
         return;
     }
     if (branch_is_elsewhere(shard, txn)) {
@@ -274,6 +313,13 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
     struct writer_id id = {inquired->incarnation, inquired->txn_number};
     struct shard_txn *txn = participant_find(shard, id);
     if (txn == NULL || txn->machine.state != TXN_PREPARED) return;
+    if (txn->orphan != NULL && txn->orphan->polls_survivors) {
+        if (inquired->state == OUTCOME_COMMITTED && inquired->timestamp >= txn->timestamp)
+            participant_complete(shard, txn, inquired->timestamp, out);
+        else
+            orphan_note_prepared(txn->orphan, inquired->answering_shard, 0);
+        return;
+    }
     if (branch_is_elsewhere(shard, txn)) {
         on_first_answered(shard, txn, inquired, out);
         return;

@@ -23,6 +23,8 @@
  *   (ORPHAN-RESOLVER-4) A participant that has left the cluster counts as aborted. It would have
  *       stayed if it were prepared, or if it had committed a transaction that is undecided here
  *       (E10).
+ *   (ORPHAN-RESOLVER-5) That does not hold for a participant that was given up (R15). The
+ *       transaction then commits exactly if one of the remaining shards has committed it.
  */
 #ifndef STORAGE_TXN_ORPHAN_RESOLVER_H
 #define STORAGE_TXN_ORPHAN_RESOLVER_H

@@ -22,6 +22,8 @@ foreach seeds : [
     ['partitions', 201, 210, ['extended']],
     ['routing', 301, 304, []],
     ['restarts', 401, 402, []],
+    ['cluster-stop', 421, 421, []],
+    ['lost-group', 441, 441, []],
     ['planned', 501, 506, []],
     ['controllers', 601, 608, ['extended']],
     ['members', 701, 704, []],

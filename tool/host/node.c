@@ -10,6 +10,7 @@
 #include "io/ownership.h"
 #include "row/json/json_build.h"
 #include "server/process/suggestion.h"
+#include "tool/host/cluster_stop.h"
 #include "tool/host/foreground.h"
 #include "tool/host/supervisor.h"
 #include "tool/host/up.h"
@@ -167,9 +168,7 @@ static bool has_other_hosts(const struct deployment *deployment) {
  * treat each stopped daemon as failed, until only one replica of each shard was left in sync. The
  * cluster could then not restart without that replica's disk, although the others have every commit
  * (R5). If other hosts go on serving, the daemons drain instead, which needs the controller. */
-bool tool_end_all(const struct deployment *deployment) {
-    enum supervisor_end way =
-        has_other_hosts(deployment) ? SUPERVISOR_DRAIN_NODE : SUPERVISOR_END_NODE;
+static bool end_roles(const struct deployment *deployment, enum supervisor_end way) {
     bool all_ended = end_role(deployment, DEPLOYMENT_ROLE_ARCHIVER, way);
     all_ended &= end_role(deployment, ROLE_SQL, way);
     if (way == SUPERVISOR_DRAIN_NODE) all_ended &= end_role(deployment, ROLE_STORAGE, way);
@@ -180,6 +179,17 @@ bool tool_end_all(const struct deployment *deployment) {
     all_ended &= end_role(deployment, DEPLOYMENT_ROLE_ETCD, way);
     all_ended &= end_role(deployment, DEPLOYMENT_ROLE_CONSOLE, way);
     return all_ended;
+}
+
+bool tool_end_all(const struct deployment *deployment) {
+    return end_roles(deployment,
+                     has_other_hosts(deployment) ? SUPERVISOR_DRAIN_NODE : SUPERVISOR_END_NODE);
+}
+
+bool cluster_stop_own_host(const struct deployment *deployment) {
+    if (!end_roles(deployment, SUPERVISOR_END_NODE)) return false;
+    foreground_end(deployment);
+    return true;
 }
 
 /* If the master key is lost, the running daemons are the last way to the data. Returns false after
@@ -199,16 +209,30 @@ static bool down_check_key(const struct deployment *deployment) {
 }
 
 int tool_down(int argument_count, char **arguments) {
-    bool is_forced = false;
+    bool is_for_cluster = false;
+    struct cluster_stop_options options = {.wait_s = 600};
     struct node_call call = {
         .name = "tessera down",
-        .usage = "tessera down [--force] [--data DIR]\n\nStops all daemons of a "
-                 "cluster. The data remains, and `tessera up` starts from it.",
+        .usage =
+            "tessera down [--data DIR] [--force] [--cluster [--timeout SECONDS]]\n\n"
+            "Stops all daemons of this host. The data remains, and `tessera up` starts from it.",
         .takes = CALL_WITHOUT_NODE,
-        .own = {tool_flag_setting("force", &is_forced, "Stop even if the master key is missing.")},
-        .takes_any_level = true};
+        .takes_any_level = true,
+        .own = {tool_flag_setting("cluster", &is_for_cluster,
+                                  "Stop all hosts, with all replicas in sync."),
+                tool_flag_setting("force", &options.is_forced,
+                                  "Stop even if the master key is missing, or if --cluster finds "
+                                  "replicas that are not in sync."),
+                {.name = "timeout",
+                 .kind = SETTING_NUMBER,
+                 .value = &options.wait_s,
+                 .least = 1,
+                 .greatest = UINT32_MAX,
+                 .what = "SECONDS",
+                 .help = "With --cluster, the longest wait for such replicas. Default: 600."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
-    if (!is_forced && !down_check_key(&call.deployment)) return 1;
+    if (!options.is_forced && !down_check_key(&call.deployment)) return 1;
+    if (is_for_cluster) return cluster_stop(&call.deployment, &options) ? 0 : 1;
     if (!tool_end_all(&call.deployment)) {
         log_error("some daemons did not stop. `tessera status` shows which.");
         return 1;
@@ -216,7 +240,8 @@ int tool_down(int argument_count, char **arguments) {
     foreground_end(&call.deployment);
     char controllers[HOST_CONTROLLERS_BYTES];
     if (deployment_controllers(&call.deployment, controllers))
-        printf("the host %s is down. The cluster's other hosts were not stopped.\n",
+        printf("the host %s is down. The cluster's other hosts were not stopped. To stop them "
+               "all, use --cluster instead.\n",
                call.deployment.host.name);
     else
         printf("the cluster in %s is down\n", call.deployment.directory);

@@ -17,6 +17,8 @@
  *   (SUPERVISOR-6) If `tessera` has been replaced, a supervisor executes the installed program
  *       before it starts its daemon again (E7). etcd is not restarted by an upgrade, so the
  *       supervisor of the controller tells the one of etcd with SIGUSR2 to do the same at once.
+ *   (SUPERVISOR-7) If its daemon exits with EXIT_HOST_DOWN, a supervisor stops the whole host
+ *       (E16).
  */
 #include "tool/host/supervisor.h"
 
@@ -35,6 +37,7 @@
 #include "io/service.h"
 #include "server/process/program.h"
 #include "server/process/setting.h"
+#include "tool/host/cluster_stop.h"
 #include "tool/host/etcd_member.h"
 #include "tool/host/promotion.h"
 #include "tool/host/stream_nodes.h"
@@ -122,7 +125,12 @@ static void supervisor_count_end(struct supervisor *supervisor, uint64_t began_u
             : (uint32_t)backoff_next(supervisor->pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
 }
 
-enum supervisor_next { SUPERVISOR_GOES_ON, SUPERVISOR_IS_TOLD_TO_END, SUPERVISOR_GIVES_UP };
+enum supervisor_next {
+    SUPERVISOR_GOES_ON,
+    SUPERVISOR_IS_TOLD_TO_END,
+    SUPERVISOR_GIVES_UP,
+    SUPERVISOR_ENDS_HOST,
+};
 
 static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int pid,
                                               uint64_t began_us) {
@@ -131,6 +139,7 @@ static enum supervisor_next supervisor_on_end(struct supervisor *supervisor, int
     if (exit_status == EXIT_RESTART ||
         etcd_member_take_restart(&supervisor->deployment, &supervisor->node))
         return SUPERVISOR_GOES_ON;
+    if (exit_status == EXIT_HOST_DOWN) return SUPERVISOR_ENDS_HOST;
     if (exit_status == EXIT_REFUSED) {
         supervisor_tell(supervisor, LOG_LEVEL_FATAL,
                         "cannot run with its directory and is not restarted. Its log says why, and "
@@ -209,7 +218,11 @@ static int supervisor_run(struct supervisor *supervisor, struct inherited_ports 
      * for `tessera status`. */
     if (next == SUPERVISOR_GIVES_UP) return 1;
     file_lock_set_status(supervisor->lock_fd, "");
-    return 0;
+    if (next != SUPERVISOR_ENDS_HOST) return 0;
+    file_unlock(supervisor->lock_fd); /* Otherwise this process would be among those to stop. */
+    struct deployment stored;         /* `tessera scale` may have added daemons. */
+    bool is_read = deployment_read(supervisor->deployment.directory, &stored) == STATUS_OK;
+    return cluster_stop_own_host(is_read ? &stored : &supervisor->deployment) ? 0 : 1;
 }
 
 static int supervisor_signals(void) {

@@ -21,6 +21,7 @@
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/link/status_request.h"
+#include "tool/members/give_up.h"
 #include "tool/tool.h"
 
 #define LOOK_NS  20000000
@@ -267,10 +268,11 @@ static bool recover_lock(const struct deployment *deployment) {
 
 int tool_recover(int argument_count, char **arguments) {
     struct recover_flags flags = {0};
+    char *lost_daemon = NULL;
     struct node_call call = {
         .name = "tessera recover",
         .usage =
-            "tessera recover [--data DIR] [--dry-run] [--accept-loss] [--etcd]\n\n"
+            "tessera recover [--data DIR] [--dry-run] [--accept-loss] [--etcd | --give-up NODE]\n\n"
             "Repairs a cluster that cannot start, because the placement in meta.sqlite or etcd\n"
             "is lost or old, or because a replica that it needs is lost. This host must be down.\n"
             "The command prints its plan, and asks first if acknowledged commits may be lost.",
@@ -282,10 +284,20 @@ int tool_recover(int argument_count, char **arguments) {
             tool_flag_setting(
                 "etcd", &flags.is_for_etcd,
                 "Only let this host's member of etcd continue alone, because the other "
-                "two are lost. The cluster may be running.")}};
+                "two are lost. The cluster may be running."),
+            {.name = "give-up",
+             .kind = SETTING_TEXT,
+             .value = &lost_daemon,
+             .what = "NODE",
+             .help = "Go on without the rows of this storage daemon's node group, of which all "
+                     "replicas are lost. The cluster may be running."}}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
     if (!deployment_check_for_start(&call.deployment)) return 1;
     if (flags.is_for_etcd) return recover_etcd(&call.deployment, flags);
+    if (lost_daemon != NULL)
+        return give_up_run(&call.deployment, &(struct give_up_options){
+                                                 lost_daemon, flags.is_dry_run,
+                                                 flags.accepts_loss ? NULL : recover_is_accepted});
     if (!recover_check_host(&call.deployment)) return 1;
     struct tool_recover *recover = calloc(1, sizeof *recover);
     if (recover == NULL) die_no_memory("the command");

@@ -1,0 +1,84 @@
+/* lost_group.c: loses the second node group in the middle of a commit, and gives it up.
+ *
+ * sim/workload/survivor_client.h checks the remaining rows. The lost nodes then return with their
+ * old files, and the client checks the rows again.
+ */
+#include "sim/fault/lost_group.h"
+
+#include <stdio.h>
+
+#include "sim/fault/outage.h"
+#include "sim/workload/survivor_client.h"
+#include "wire/admin_command.h"
+
+#define COMMIT_US  100000
+#define DELAY_US   1500000
+#define RETURN_US  500000
+#define TIMEOUT_US 20000000
+
+/* Lets the client complete `count` turns of this stage. Returns false if it is stuck. */
+static bool client_run(struct sim_cluster *sim_cluster, enum survivor_stage stage, uint32_t count) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    struct survivor_history *history = sim_cluster_survivor_history(sim_cluster);
+    const uint64_t end_us = sim_now(sim) + TIMEOUT_US;
+    history->is_wanted = true;
+    history->stage = stage;
+    history->turn_count = 0;
+    while (history->turn_count < count && sim_step(sim, end_us)) {}
+    if (history->turn_count < count)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
+                          "the client of the lost group is stuck in stage %d", (int)stage);
+    return history->turn_count >= count;
+}
+
+static bool group_give_up(struct sim_cluster *sim_cluster, uint64_t stores, uint64_t us) {
+    char name[16];
+    snprintf(name, sizeof name, "store%d", __builtin_ctzll(stores) + 1);
+    struct admin command = {.command = ADMIN_GIVE_UP, .name = slice_of_text(name)};
+    if (!outage_command(sim_cluster, command, us)) return false;
+    command.number = sim_cluster_members(sim_cluster)->reply_number;
+    return outage_command(sim_cluster, command, us);
+}
+
+/* Only one of the remaining shards learns the outcome of the last commit in time. */
+static void group_lose(struct sim_cluster *sim_cluster, uint64_t stores, struct random *random) {
+    const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    sim_delay_outcomes(sim, (uint16_t)random_range(random, 1, options->shards_per_group),
+                       sim_now(sim) + DELAY_US);
+    outage_wait(sim_cluster, random_below(random, COMMIT_US));
+    for (uint32_t i = 0; i < options->store_count; i++) {
+        if ((stores & BIT(i)) == 0) continue;
+        sim_crash(sim, sim_cluster_process_of_store(sim_cluster, i));
+        sim_cluster_allow_stop(sim_cluster, sim_cluster_process_of_store(sim_cluster, i));
+    }
+    if (random_chance(random, 0.5)) return;
+    sim_kill(sim, sim_cluster_process_of_sql_node(sim_cluster, 0));
+    sim_start(sim, sim_cluster_process_of_sql_node(sim_cluster, 0));
+}
+
+void lost_group_run(struct sim_cluster *sim_cluster) {
+    struct history *history = sim_cluster_history(sim_cluster);
+    struct random random = seed_stream(sim_cluster_options(sim_cluster)->seed, "lost group");
+    sim_cluster_quiet(sim_cluster);
+    if (!outage_await_in_sync(sim_cluster) || !client_run(sim_cluster, SURVIVOR_WRITES, 3)) return;
+    const uint64_t stores = sim_cluster_group(sim_cluster, 1);
+    if (group_give_up(sim_cluster, stores, 1))
+        history_violation(history, FOUND_COPIES, "a running node group was given up");
+    group_lose(sim_cluster, stores, &random);
+    if (!group_give_up(sim_cluster, stores, TIMEOUT_US)) {
+        history_violation(history, FOUND_PROGRESS, "the lost node group was not given up");
+        return;
+    }
+    if (!client_run(sim_cluster, SURVIVOR_CHECKS, 1) ||
+        !client_run(sim_cluster, SURVIVOR_REPAIRS, 1))
+        return;
+    sim_cluster_survivor_history(sim_cluster)->is_wanted = false;
+    for (uint32_t i = 0; i < 2; i++) { /* A node exits once, to set its files aside. */
+        outage_start_all(sim_cluster);
+        outage_wait(sim_cluster, RETURN_US);
+    }
+    if (sim_cluster_members(sim_cluster)->erased_count > 0)
+        history_violation(history, FOUND_COPIES, "a node has erased the rows of the lost group");
+    (void)client_run(sim_cluster, SURVIVOR_CHECKS, 1);
+}

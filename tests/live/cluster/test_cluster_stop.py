@@ -1,0 +1,95 @@
+"""Tests `tessera down --cluster`, after which the cluster starts without any one host (E16)."""
+import contextlib
+import fcntl
+import os
+import subprocess
+import time
+
+import pytest
+
+import ledger
+from cluster.test_etcd_members import has_whole_etcd
+from cluster.test_join import Machine
+from directories import Directories
+from etcd import needs_etcd
+from live import TOOL, wait_until
+
+
+def commit_again(clients):
+    start = time.monotonic()
+    return wait_until(lambda: all(client.last_ok > start for client in clients), 120)
+
+
+def hosts_with_rows(machine):
+    return sorted(node["host"] for node in machine.report()["nodes"] if node["shards"])
+
+
+def is_down(machine):
+    return all("is not running" in machine.tool("pid", node, check=False) for node in machine.nodes())
+
+
+def load(port, number=1):
+    client = ledger.Client(port, number, ledger.LOST | {1053, 1105, 3032}, pause=0.02)
+    client.start()
+    return client
+
+
+def test_one_sealed_replica_starts_its_shards_in_replicated_mode(check):
+    with Directories("--durability", "replicated") as cluster:
+        ledger.create(cluster.port)
+        clients = [load(cluster.port)]
+        cluster.tool("stop", "store2")
+        assert "is not in sync" in cluster.fails("down", "--cluster", "--timeout", "1")
+        assert commit_again(clients)
+        cluster.tool("start", "store2")
+        assert "the cluster is down" in cluster.tool("down", "--cluster")
+        assert is_down(cluster)
+        with cluster.starting("meta1"), cluster.starting("store2"), cluster.starting("sql1"):
+            assert commit_again(clients)
+        ledger.verify(cluster.port, clients, check)
+        assert "the cluster is down" in cluster.tool("down", "--cluster", "--force")
+
+
+@pytest.mark.slow
+def test_the_cluster_serves_again_after_an_interrupted_stop(check):
+    with Directories() as cluster:
+        ledger.create(cluster.port)
+        clients = [load(cluster.port)]
+        assert wait_until(cluster.are_all_in_sync)
+        # A full pipe blocks the command at its first line, which follows the seal.
+        ends = os.pipe()
+        os.write(ends[1], bytes(fcntl.fcntl(ends[1], fcntl.F_GETPIPE_SZ)))
+        with subprocess.Popen([TOOL, "down", "--cluster", "--data", cluster.data], stdout=ends[1]) as stop:
+            check("a sealed daemon restarts", wait_until(lambda: "has not finished" in cluster.log("store1"), 120))
+            stop.kill()
+        for end in ends:
+            os.close(end)
+        assert commit_again(clients)
+        ledger.verify(cluster.port, clients, check)
+
+
+@needs_etcd
+@pytest.mark.slow
+@pytest.mark.parametrize("durability", ["sync", "replicated"])
+def test_the_cluster_starts_without_any_one_host(durability, check):
+    with contextlib.ExitStack() as stack:
+        machines = first, second, third = [stack.enter_context(Machine(name)) for name in "abc"]
+        first.options += ("--durability", durability)
+        first.found()
+        for machine in (second, third):
+            machine.join(first.invite())
+        has_whole_etcd(first)
+        assert wait_until(lambda: hosts_with_rows(first) in (["a", "b"], ["a", "c"]), 120)
+        ledger.create(first.port)
+        clients = {machine: load(machine.port, number) for number, machine in enumerate(machines, 1)}
+        foregrounds = []
+        for missing in machines:
+            assert commit_again(clients.values())
+            assert "does not answer" not in missing.tool("down", "--cluster")
+            assert [process.wait(60) for process in foregrounds] == [0] * len(foregrounds)
+            assert wait_until(lambda: all(map(is_down, machines)))
+            others = [machine for machine in machines if machine is not missing]
+            foregrounds = [subprocess.Popen([TOOL, "up", "--data", machine.data]) for machine in others]
+            assert commit_again([clients[machine] for machine in others])
+            missing.up()
+        ledger.verify(first.port, list(clients.values()), check)
