@@ -7,6 +7,8 @@
  *   (CERTIFICATE-3) A host signs its certificate for clients with its own key, and sends the CA's
  *       certificate for that key along. A client can thus trust either the CA, or only the keys of
  *       the present hosts (io/pinned_keys.h). A removed host can forge nothing for the latter.
+ *   (CERTIFICATE-4) A new CA changes three files. So it is first written to NEXT_AUTHORITY_FILE
+ *       with its key, and that file is the CA until all three have changed.
  */
 #include "io/certificate.h"
 
@@ -16,10 +18,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "io/file.h"
 #include "io/key_pair.h"
 
+#define NEXT_AUTHORITY_FILE "ca-next.pem"
 /* The files for clients have the same names as in MySQL. */
 #define SERVER_FILE     "server-cert.pem"
 #define SERVER_KEY_FILE "server-key.pem"
@@ -92,6 +96,9 @@ enum status certificate_inspect(const char *directory, const char *name,
 /* ---- the certificate authority ---- */
 
 static enum status authority_load(struct key_pair *authority, const char *directory) {
+    if (key_pair_load(authority, directory, NEXT_AUTHORITY_FILE, NEXT_AUTHORITY_FILE) == STATUS_OK)
+        return STATUS_OK; /* CERTIFICATE-4 */
+    key_pair_free(authority);
     return key_pair_load(authority, directory, CERTIFICATE_AUTHORITY_FILE,
                          CERTIFICATE_AUTHORITY_KEY_FILE);
 }
@@ -127,39 +134,53 @@ enum status certificate_authority_make(const char *directory, const char *client
     return status;
 }
 
+static enum status authority_print(const struct key_pair *authority, struct slice *text_out) {
+    BIO *bio = BIO_new(BIO_s_mem());
+    char *text = malloc(CERTIFICATE_AUTHORITY_BYTES_MAX);
+    if (bio == NULL || text == NULL) die_no_memory("a certificate");
+    key_pair_print(authority, KEY_PAIR_CERTIFICATE, bio);
+    key_pair_print(authority, KEY_PAIR_KEY, bio);
+    const int size = BIO_read(bio, text, CERTIFICATE_AUTHORITY_BYTES_MAX);
+    const bool fits = BIO_pending(bio) == 0; /* A generated CA is far smaller. */
+    BIO_free(bio);
+    if (fits)
+        *text_out = slice_of(text, (size_t)size);
+    else
+        free(text);
+    return fits ? STATUS_OK : STATUS_CORRUPT;
+}
+
 enum status certificate_authority_export(const char *directory, struct slice *text_out) {
     struct key_pair authority = {0};
     enum status status = authority_load(&authority, directory);
-    if (status == STATUS_OK) {
-        BIO *bio = BIO_new(BIO_s_mem());
-        char *text = malloc(CERTIFICATE_AUTHORITY_BYTES_MAX);
-        if (bio == NULL || text == NULL) die_no_memory("a certificate");
-        key_pair_print(&authority, KEY_PAIR_CERTIFICATE, bio);
-        key_pair_print(&authority, KEY_PAIR_KEY, bio);
-        int size = BIO_read(bio, text, CERTIFICATE_AUTHORITY_BYTES_MAX);
-        if (BIO_pending(bio) == 0) {
-            *text_out = slice_of(text, (size_t)size);
-        } else {
-            status = STATUS_CORRUPT; /* A generated CA is far smaller. */
-            free(text);
-        }
-        BIO_free(bio);
-    }
+    if (status == STATUS_OK) status = authority_print(&authority, text_out);
     key_pair_free(&authority);
     return status;
+}
+
+enum status certificate_authority_generate(struct slice *text_out) {
+    struct key_pair authority = {0};
+    enum status status = authority_generate(&authority);
+    if (status == STATUS_OK) status = authority_print(&authority, text_out);
+    key_pair_free(&authority);
+    return status;
+}
+
+static enum status authority_parse(struct key_pair *authority, struct slice text) {
+    bool is_valid = text.size <= CERTIFICATE_AUTHORITY_BYTES_MAX &&
+                    key_pair_parse(authority, KEY_PAIR_CERTIFICATE, text) == STATUS_OK &&
+                    key_pair_parse(authority, KEY_PAIR_KEY, text) == STATUS_OK &&
+                    X509_check_private_key(authority->certificate, authority->key) == 1 &&
+                    X509_check_ca(authority->certificate) == 1;
+    ERR_clear_error();
+    return is_valid ? STATUS_OK : STATUS_INVALID;
 }
 
 enum status certificate_authority_import(const char *directory, struct slice text) {
     struct key_pair authority = {0};
     int lock_fd = -1;
-    bool is_valid = text.size <= CERTIFICATE_AUTHORITY_BYTES_MAX &&
-                    key_pair_parse(&authority, KEY_PAIR_CERTIFICATE, text) == STATUS_OK &&
-                    key_pair_parse(&authority, KEY_PAIR_KEY, text) == STATUS_OK &&
-                    X509_check_private_key(authority.certificate, authority.key) == 1 &&
-                    X509_check_ca(authority.certificate) == 1;
-    ERR_clear_error();
-    enum status status =
-        is_valid ? folder_lock(directory, CERTIFICATE_LOCK_FILE, &lock_fd) : STATUS_INVALID;
+    enum status status = authority_parse(&authority, text);
+    if (status == STATUS_OK) status = folder_lock(directory, CERTIFICATE_LOCK_FILE, &lock_fd);
     if (status == STATUS_OK) {
         status = authority_write(&authority, directory);
         file_unlock(lock_fd);
@@ -223,23 +244,29 @@ static GENERAL_NAMES *addresses_of_loopback(void) {
     return addresses;
 }
 
-static enum status host_certify(struct key_pair *host, const struct certificate_request *request,
-                                const struct key_pair *authority) {
+/* `subject` has the host's name, its addresses and the lifetime. */
+static enum status host_certify_as(struct key_pair *host, struct key_pair_subject subject,
+                                   const struct key_pair *authority) {
     const struct fingerprint cluster = key_pair_fingerprint(authority->key);
     char organization[48];
     snprintf(organization, sizeof organization, "Tessera cluster %02x%02x%02x%02x",
              cluster.bytes[0], cluster.bytes[1], cluster.bytes[2], cluster.bytes[3]);
+    subject.organization = organization;
+    subject.purposes = "serverAuth,clientAuth";
+    return key_pair_certify(host, &subject, authority);
+}
+
+static enum status host_certify(struct key_pair *host, const struct certificate_request *request,
+                                const struct key_pair *authority) {
     const struct key_pair_subject subject = {
         .name = request->host,
-        .organization = organization,
         .addresses = addresses_of_loopback(),
-        .purposes = "serverAuth,clientAuth",
         .lifetime_s = request->lifetime_s != 0 ? request->lifetime_s : HOST_LIFETIME_S};
     bool is_valid = request->host[0] != '\0';
     for (size_t i = 0; i < CERTIFICATE_ADDRESSES_MAX && request->addresses[i] != NULL; i++)
         is_valid = is_valid && addresses_add(subject.addresses, request->addresses[i]);
     (void)addresses_add(subject.addresses, request->host); /* It need not be a DNS name. */
-    enum status status = is_valid ? key_pair_certify(host, &subject, authority) : STATUS_INVALID;
+    enum status status = is_valid ? host_certify_as(host, subject, authority) : STATUS_INVALID;
     GENERAL_NAMES_free(subject.addresses);
     return status;
 }
@@ -260,6 +287,57 @@ enum status certificate_host_sign(const char *directory,
     key_pair_free(&host);
     file_unlock(lock_fd);
     return status;
+}
+
+/* ---- replacing the CA (CERTIFICATE-4) ---- */
+
+static enum status host_sign_again(const char *directory, const struct key_pair *authority) {
+    char name[ub_common_name + 1] = "";
+    struct key_pair host = {0};
+    enum status status =
+        key_pair_load(&host, directory, CERTIFICATE_HOST_FILE, CERTIFICATE_HOST_KEY_FILE);
+    if (status == STATUS_OK) {
+        X509_NAME_get_text_by_NID(X509_get_subject_name(host.certificate), NID_commonName, name,
+                                  sizeof name);
+        const struct key_pair_subject subject = {
+            .name = name,
+            .addresses = X509_get_ext_d2i(host.certificate, NID_subject_alt_name, NULL, NULL),
+            .lifetime_s = HOST_LIFETIME_S};
+        X509_free(host.certificate);
+        host.certificate = NULL;
+        status = host_certify_as(&host, subject, authority);
+        GENERAL_NAMES_free(subject.addresses);
+    }
+    if (status == STATUS_OK)
+        status = key_pair_write(&host, KEY_PAIR_CERTIFICATE, directory, CERTIFICATE_HOST_FILE);
+    key_pair_free(&host);
+    return status;
+}
+
+/* Makes `text` the CA. An empty text only completes an earlier change. */
+static enum status authority_change(const char *directory, struct slice text) {
+    char path[PATH_MAX];
+    struct key_pair authority = {0};
+    int lock_fd = -1;
+    snprintf(path, sizeof path, "%s/" NEXT_AUTHORITY_FILE, directory);
+    if (text.size == 0 && !file_exists(path)) return STATUS_OK;
+    enum status status = folder_lock(directory, CERTIFICATE_LOCK_FILE, &lock_fd);
+    if (status != STATUS_OK) return status;
+    if (text.size > 0) status = file_write(path, text);
+    if (status == STATUS_OK) status = authority_load(&authority, directory);
+    if (status == STATUS_OK) status = authority_write(&authority, directory);
+    if (status == STATUS_OK) status = host_sign_again(directory, &authority);
+    if (status == STATUS_OK) (void)unlink(path);
+    key_pair_free(&authority);
+    file_unlock(lock_fd);
+    return status;
+}
+
+enum status certificate_authority_replace(const char *directory, struct slice text) {
+    struct key_pair authority = {0};
+    const enum status status = authority_parse(&authority, text);
+    key_pair_free(&authority);
+    return status == STATUS_OK ? authority_change(directory, text) : status;
 }
 
 /* ---- renewal ---- */
@@ -289,10 +367,12 @@ static enum status file_renew(const char *directory, const char *name, int64_t l
 enum status certificate_renew(const char *directory, bool *is_renewed_out) {
     int lock_fd = -1;
     *is_renewed_out = false;
+    enum status status = authority_change(directory, SLICE_EMPTY);
+    if (status != STATUS_OK) return status;
     if (!file_is_due(directory, CERTIFICATE_AUTHORITY_FILE) &&
         !file_is_due(directory, CERTIFICATE_HOST_FILE))
         return STATUS_OK;
-    enum status status = folder_lock(directory, CERTIFICATE_LOCK_FILE, &lock_fd);
+    status = folder_lock(directory, CERTIFICATE_LOCK_FILE, &lock_fd);
     if (status != STATUS_OK) return status;
     status = file_renew(directory, CERTIFICATE_AUTHORITY_FILE, LONG_LIFETIME_S, is_renewed_out);
     if (status == STATUS_OK)

@@ -56,6 +56,11 @@ MUST_USE enum status certificate_authority_export(const char *directory, struct 
 /* Stores the CA from such a text, in place of any other. Returns INVALID if the text is not a CA's
  * certificate with its key. */
 MUST_USE enum status certificate_authority_import(const char *directory, struct slice text);
+/* Returns such a text for a new CA, and writes no file. The caller frees it. */
+MUST_USE enum status certificate_authority_generate(struct slice *text_out);
+/* Works like certificate_authority_import, and signs the host's certificate with the new CA (N9).
+ * If it is interrupted, certificate_renew completes the change. */
+MUST_USE enum status certificate_authority_replace(const char *directory, struct slice text);
 
 /* Creates the folder and the host's key, unless it has one. Returns the key's fingerprint. */
 MUST_USE enum status certificate_host_key_make(const char *directory,

@@ -165,6 +165,10 @@ void controller_close(struct controller *controller) {
     arena_close(&arena);
 }
 
+void controller_set_join_access(struct controller *controller, const struct join_access *access) {
+    controller->options.join_access = *access;
+}
+
 void controller_start_over(struct controller *controller) {
     LIST_EACH(link, &controller->inbox) {
         const struct message *request = CONTAINER_OF(link, struct pending_request, link)->message;

@@ -75,6 +75,8 @@ void controller_step(struct controller *controller, const struct event *event, s
 /* Reports which members of the cluster's etcd are down. Bit N stands for the member on the host of
  * controller N. The controller then lets no host leave that etcd needs for its quorum. */
 void controller_set_failing_members(struct controller *controller, uint32_t mask);
+/* Replaces the option join_access, after the secret or the CA has changed (N9). */
+void controller_set_join_access(struct controller *controller, const struct join_access *access);
 /* Returns whether the leader has no replica group to form or dissolve, and no rows to move. */
 bool controller_is_balanced(const struct controller *controller);
 void controller_close(struct controller *controller);

@@ -126,6 +126,8 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
     struct controller *controller =
         controller_open(&controller_options, clock_monotonic_us(), driven_effects(driven));
     driven_start(driven, controller);
+    daemon->controller = controller;
+    daemon->set_join_access = controller_set_join_access;
     *driven_out = driven;
     return controller;
 }

@@ -51,6 +51,7 @@ server_sources = files(
     'front/spill.c',
     'front/task.c',
     'front/zone.c',
+    'process/credentials.c',
     'process/daemon.c',
     'process/deployment.c',
     'process/directory_key.c',

@@ -122,6 +122,7 @@ tool_sources = files(
     'members/repair.c',
     'members/rolling.c',
     'members/rotate_key.c',
+    'members/rotate_secret.c',
     'members/run.c',
     'members/run_peers.c',
     'members/scale.c',

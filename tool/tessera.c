@@ -65,6 +65,8 @@ static const struct {
      "Restart the daemons into the installed programs, while the cluster serves."},
     {"rotate-key", tool_rotate_key, CHANGE,
      "Change the master key of the encryption, while the cluster serves."},
+    {"rotate-secret", tool_rotate_secret, CHANGE,
+     "Replace the secret and the CA, while the cluster serves."},
     {"backup", tool_backup, COPY,
      "Write a consistent backup to a directory or S3, or list or verify backups."},
     {"restore", tool_restore, COPY,

@@ -34,6 +34,7 @@ int tool_leave(int argument_count, char **arguments);
 int tool_import(int argument_count, char **arguments);
 int tool_compare(int argument_count, char **arguments);
 int tool_rotate_key(int argument_count, char **arguments);
+int tool_rotate_secret(int argument_count, char **arguments);
 int tool_zone(int argument_count, char **arguments);
 int tool_repair(int argument_count, char **arguments);
 int tool_binlog(int argument_count, char **arguments);

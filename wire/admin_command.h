@@ -85,6 +85,10 @@ enum admin_command {
     /* To a storage daemon. Until it exits, it keeps within `number` bytes of memory, or within
      * those that it had at its start if they are fewer. */
     ADMIN_LIMIT_MEMORY = 47,
+    /* To any daemon. It stores the payload as its host's secret, and `name` as the CA unless that
+     * is empty (N9). The status is BUSY until it uses both. `number` is the same in each
+     * repetition. */
+    ADMIN_SET_CREDENTIALS = 48,
     /* Turns the binlog on, or changes its limits (S6). The payload is empty or a struct
      * binlog_limits, in which 0 keeps a value. */
     ADMIN_BINLOG_ON = 50,

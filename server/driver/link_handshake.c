@@ -31,7 +31,7 @@ bool link_is_admitted(struct link *link, uint16_t node) {
 
 bool link_accept_certificate(struct link *link) {
     const struct peers *peers = link->peers;
-    link->certificate = tls_peer_of(link->stream.tls);
+    link->certificate = peer_keys_identify(peers->keys, link->stream.tls, peers->options.secret);
     tls_binding(link->stream.tls, link->handshake.binding);
     if (link->certificate.trust == TLS_TRUST_ANONYMOUS && link->peer == NULL &&
         peers->options.role == ROLE_META && peer_keys_has_certificates(peers->keys)) {

@@ -11,10 +11,27 @@ static enum peer_auth_side peer_auth_peer_side(const struct peer_auth *handshake
     return handshake->side == PEER_AUTH_CONNECTOR ? PEER_AUTH_ACCEPTOR : PEER_AUTH_CONNECTOR;
 }
 
+/* Removes the first entry from a list of secrets, and returns it. */
+static struct slice secrets_take(struct slice *list_io) {
+    const struct slice list = *list_io, separator = SLICE_LITERAL(PEER_AUTH_SEPARATOR);
+    const uint8_t *end =
+        list.size == 0 ? NULL : memmem(list.data, list.size, separator.data, separator.size);
+    *list_io = end == NULL
+                   ? SLICE_EMPTY
+                   : slice_part(list, (size_t)(end - list.data) + separator.size, list.size);
+    return end == NULL ? list : slice_of(list.data, (size_t)(end - list.data));
+}
+
+bool peer_auth_is_rotating(struct slice secret) {
+    (void)secrets_take(&secret);
+    return secret.size > 0;
+}
+
 /* Computes the HMAC for a HELLO message. All fields have fixed sizes, so different values never
  * produce the same input. */
-static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_side sender,
-                            const struct message *message, uint8_t proof_out[DIGEST_SHA256_BYTES]) {
+static void peer_auth_prove(const struct peer_auth *handshake, struct slice secret,
+                            enum peer_auth_side sender, const struct message *message,
+                            uint8_t proof_out[DIGEST_SHA256_BYTES]) {
     uint8_t memory[160];
     struct writer writer = writer_of(memory, sizeof memory);
     writer_bytes(&writer, SLICE_LITERAL(PROOF_LABEL));
@@ -30,7 +47,7 @@ static void peer_auth_prove(const struct peer_auth *handshake, enum peer_auth_si
     writer_u32(&writer, message->hello.incarnation);
     writer_u8(&writer, message->hello.wire_version);
     CHECK(!writer.failed);
-    digest_hmac_sha256(handshake->secret, writer_written(&writer), proof_out);
+    digest_hmac_sha256(secret, writer_written(&writer), proof_out);
 }
 
 void peer_auth_open(struct peer_auth *handshake, enum peer_auth_side side, uint16_t node,
@@ -65,7 +82,8 @@ struct message peer_auth_hello(struct peer_auth *handshake, uint8_t role, uint32
                                    .incarnation = incarnation,
                                    .wire_version = WIRE_VERSION,
                                    .proof = slice_of(handshake->proof, sizeof handshake->proof)};
-    peer_auth_prove(handshake, handshake->side, &message, handshake->proof);
+    struct slice secrets = handshake->secret;
+    peer_auth_prove(handshake, secrets_take(&secrets), handshake->side, &message, handshake->proof);
     return message;
 }
 
@@ -75,6 +93,11 @@ bool peer_auth_verify(const struct peer_auth *handshake, const struct message *m
     /* A proof that was made for another node must not be accepted here (PEER-AUTH-3). */
     if (message->header.to_node != handshake->node) return false;
     if (message->hello.wire_version != WIRE_VERSION) return false;
-    peer_auth_prove(handshake, peer_auth_peer_side(handshake), message, expected);
-    return digest_equal(message->hello.proof, slice_of(expected, sizeof expected));
+    struct slice secrets = handshake->secret;
+    do {
+        peer_auth_prove(handshake, secrets_take(&secrets), peer_auth_peer_side(handshake), message,
+                        expected);
+        if (digest_equal(message->hello.proof, slice_of(expected, sizeof expected))) return true;
+    } while (secrets.size > 0);
+    return false;
 }

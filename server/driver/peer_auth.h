@@ -20,6 +20,8 @@
  *       binding (RFC 9266). An attacker in the middle has a different session with each end, so it
  *       cannot pass the proofs on. The secret thus authenticates all later messages, also between
  *       processes without certificates.
+ *   (PEER-AUTH-6) While the secret is being replaced, its text is a list. A process proves the
+ *       first entry, and accepts a proof of any (N9).
  */
 #ifndef SERVER_DRIVER_PEER_AUTH_H
 #define SERVER_DRIVER_PEER_AUTH_H
@@ -31,6 +33,9 @@
 /* The longest frame that a process accepts before its peer is authenticated. */
 #define PEER_AUTH_FRAME_BYTES_MAX 1024
 #define PEER_AUTH_NONCE_BYTES     32
+/* This separates the entries of such a list. A newline alone may be part of an operator's
+ * secret. */
+#define PEER_AUTH_SEPARATOR "\nalso accept "
 
 enum peer_auth_side { PEER_AUTH_CONNECTOR, PEER_AUTH_ACCEPTOR };
 
@@ -43,6 +48,9 @@ struct peer_auth {
     uint8_t binding[TLS_BINDING_BYTES];       /* The caller sets it for TCP (PEER-AUTH-5). */
     uint8_t proof[DIGEST_SHA256_BYTES];
 };
+
+/* Returns whether the text of the secret has several entries (PEER-AUTH-6). */
+bool peer_auth_is_rotating(struct slice secret);
 
 /* Starts a handshake with a fresh random nonce. Each connection needs its own handshake. */
 void peer_auth_open(struct peer_auth *handshake, enum peer_auth_side side, uint16_t node,

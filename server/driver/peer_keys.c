@@ -14,6 +14,7 @@
 #include "io/pinned_keys.h"
 #include "io/tls.h"
 #include "io/worker.h"
+#include "server/driver/peer_auth.h"
 
 #define RELOAD_US      (3600 * UINT64_C(1000000))
 #define RETRY_US       (60 * UINT64_C(1000000))
@@ -39,7 +40,8 @@ struct keys_job {
     enum status save_status, renew_status;
     struct tls_context *context;
     bool is_renewed;
-    uint64_t wait_us; /* The time until the next job. */
+    uint32_t reload_count; /* The reloads that had been requested when the job began. */
+    uint64_t wait_us;      /* The time until the next job. */
 };
 
 struct peer_keys {
@@ -50,6 +52,7 @@ struct peer_keys {
     struct worker *worker; /* NULL in the tool, and without certificates. */
     struct keys_job job;
     bool is_job_running;
+    uint32_t reload_count, reloaded_count; /* The requested reloads, and the completed ones. */
     uint64_t job_at_us;
 };
 
@@ -177,9 +180,11 @@ static void keys_job_done(struct worker_job *worker_job) {
     if (job->context != NULL) {
         if (keys->context != NULL) tls_context_close(keys->context);
         keys->context = job->context;
+        keys->reloaded_count = job->reload_count;
     }
     /* Records that have arrived during the job are saved at once. */
-    keys->job_at_us = keys->is_unsaved ? 0 : clock_monotonic_us() + job->wait_us;
+    const bool is_due = keys->is_unsaved || job->reload_count != keys->reload_count;
+    keys->job_at_us = is_due ? 0 : clock_monotonic_us() + job->wait_us;
     keys->is_unsaved |= job->save_status != STATUS_OK;
     keys->is_job_running = false;
     admitted_free(job->unsaved);
@@ -188,11 +193,21 @@ static void keys_job_done(struct worker_job *worker_job) {
 static void keys_job_prepare(struct peer_keys *keys) {
     const struct admitted *admitted = keys->admitted;
     keys->job = (struct keys_job){.job = {.run = keys_job_run, .done = keys_job_done},
-                                  .directory = keys->directory};
+                                  .directory = keys->directory,
+                                  .reload_count = keys->reload_count};
     if (keys->is_unsaved)
         keys->job.unsaved = admitted_make(admitted->revision, admitted->hosts, admitted->count);
     keys->is_unsaved = false;
     keys->is_job_running = true;
+}
+
+void peer_keys_reload(struct peer_keys *keys) {
+    keys->reload_count += keys->worker != NULL;
+    keys->job_at_us = 0;
+}
+
+bool peer_keys_is_reloading(const struct peer_keys *keys) {
+    return keys->reloaded_count != keys->reload_count;
 }
 
 uint64_t peer_keys_maintain(struct peer_keys *keys, uint64_t now_us) {
@@ -252,6 +267,14 @@ struct tls_context *peer_keys_context(struct peer_keys *keys) {
     if (keys->context == NULL && tls_context_open_for_links(NULL, &keys->context) != STATUS_OK)
         die("cannot generate a certificate. Check OpenSSL's installation and openssl.cnf.");
     return keys->context;
+}
+
+struct tls_peer peer_keys_identify(const struct peer_keys *keys, const struct tls *tls,
+                                   struct slice secret) {
+    struct tls_peer peer = tls_peer_of(tls);
+    if (peer.trust == TLS_TRUST_FOREIGN && keys->admitted != NULL && peer_auth_is_rotating(secret))
+        peer.trust = TLS_TRUST_SIGNED; /* PEER-KEYS-6 */
+    return peer;
 }
 
 enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls_peer *peer,

@@ -17,6 +17,8 @@
  *       the work on files, so that a slow disk does not stall the event loop.
  *   (PEER-KEYS-5) With the records, the daemons save PEER_KEYS_ANCHORS_FILE. A MySQL client that
  *       trusts this file instead of the CA accepts the present hosts and no removed one.
+ *   (PEER-KEYS-6) While the secret is being replaced, the CA may be too. A recorded key then needs
+ *       no certificate from this host's CA, because TLS proves that the peer has the key (N9).
  */
 #ifndef SERVER_DRIVER_PEER_KEYS_H
 #define SERVER_DRIVER_PEER_KEYS_H
@@ -25,6 +27,7 @@
 #include "wire/configuration.h"
 
 struct loop;
+struct tls;
 struct tls_context;
 struct tls_peer;
 
@@ -45,6 +48,9 @@ bool peer_keys_has_certificates(const struct peer_keys *keys);
 /* Returns the context for a new link. It is valid until the event loop runs again. */
 struct tls_context *peer_keys_context(struct peer_keys *keys);
 
+/* Returns the certificate of the peer of an established link, for peer_keys_judge. */
+struct tls_peer peer_keys_identify(const struct peer_keys *keys, const struct tls *tls,
+                                   struct slice secret);
 /* Returns the reason to refuse a peer as this node, or LINK_FAILURE_NONE. */
 enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls_peer *peer,
                                   uint16_t node);
@@ -59,6 +65,9 @@ MUST_USE enum status peer_keys_save_first(const char *directory, struct slice re
 /* Returns whether the folder has saved exactly these records. */
 bool peer_keys_are_saved(const char *directory, struct slice records);
 
+/* Makes a reload of the certificates due. The second function returns true until one succeeds. */
+void peer_keys_reload(struct peer_keys *keys);
+bool peer_keys_is_reloading(const struct peer_keys *keys);
 /* Starts the work on files that is due. Returns when to call it again, or UINT64_MAX for never.
  * Call it also after peer_keys_learn has returned true. */
 uint64_t peer_keys_maintain(struct peer_keys *keys, uint64_t now_us);

@@ -136,14 +136,29 @@ static void listener_on_ready(struct loop_watch *watch, enum loop_interest what)
     peers->stranger_count++;
 }
 
+static void peers_copy_secret(struct peers *peers, struct slice secret) {
+    free(peers->secret);
+    peers->secret = malloc(secret.size + 1);
+    if (peers->secret == NULL) die_no_memory("the secret");
+    if (secret.size > 0) memcpy(peers->secret, secret.data, secret.size);
+    peers->options.secret = slice_of(peers->secret, secret.size);
+}
+
+void peers_set_credentials(struct peers *peers, struct slice secret) {
+    peers_copy_secret(peers, secret);
+    LIST_EACH(place, &peers->links)
+    CONTAINER_OF(place, struct link, all)->handshake.secret = peers->options.secret;
+    peer_keys_reload(peers->keys);
+    peers->deadline_us = 0;
+}
+
+bool peers_are_reloading(const struct peers *peers) { return peer_keys_is_reloading(peers->keys); }
+
 struct peers *peers_open(const struct peers_options *options) {
     struct peers *peers = calloc(1, sizeof *peers);
-    uint8_t *secret = malloc(options->secret.size + 1);
-    if (peers == NULL || secret == NULL) die_no_memory("peers");
+    if (peers == NULL) die_no_memory("peers");
     peers->options = *options;
-    if (options->secret.size > 0) memcpy(secret, options->secret.data, options->secret.size);
-    peers->secret = secret;
-    peers->options.secret = slice_of(secret, options->secret.size);
+    peers_copy_secret(peers, options->secret);
     list_open(&peers->listeners);
     list_open(&peers->links);
     list_open(&peers->dirty);

@@ -43,6 +43,10 @@ struct peers_options {
 
 struct peers *peers_open(const struct peers_options *options);
 void peers_close(struct peers *peers);
+/* Uses a copy of this secret for new links, and reloads the certificates (N9). Open links stay. The
+ * second function returns true until the new certificates are in use. */
+void peers_set_credentials(struct peers *peers, struct slice secret);
+bool peers_are_reloading(const struct peers *peers);
 /* Accepts connections on a listening socket, and takes ownership of the descriptor. */
 void peers_accept_on(struct peers *peers, int listening_fd);
 /* Connects to the node at this address, and reconnects whenever the connection closes. */

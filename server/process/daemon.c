@@ -42,6 +42,7 @@
 #include "io/topology.h"
 #include "row/json/json_build.h"
 #include "server/driver/slow_steps.h"
+#include "server/process/credentials.h"
 #include "server/process/directory_key.h"
 #include "server/process/directory_level.h"
 #include "server/process/program.h"
@@ -357,6 +358,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
 
 static enum status daemon_obey(void *process, const struct admin *command) {
     struct daemon *daemon = process;
+    if (command->command == ADMIN_SET_CREDENTIALS) return credentials_obey(daemon, command);
     if (command->command != ADMIN_STOP_HOST) return STATUS_UNSUPPORTED;
     log_info("exiting, because the whole cluster stops");
     daemon->stops_host = true;

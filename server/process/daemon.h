@@ -88,6 +88,10 @@ struct daemon {
     uint64_t streams_revision;
     char streams[STREAMS_FILE_BYTES];
     struct join_access join_access; /* Empty unless the daemon is a controller with a CA. */
+    /* That controller, and the function that gives it a changed join_access. */
+    struct controller *controller;
+    void (*set_join_access)(struct controller *controller, const struct join_access *access);
+    struct credentials_job *credentials_job; /* NULL until the credentials first change (N9). */
     /* The format level that the directory records, and the last configuration with a higher one. */
     uint8_t recorded_level;
     uint64_t level_revision;

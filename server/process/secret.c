@@ -11,15 +11,21 @@
 
 #define ENCRYPTED_PREFIX "encrypted-"
 
-enum { SECRET_BYTES = 32, SECRET_FILE_BYTES_MAX = 4096 };
+enum { SECRET_BYTES = 32 };
+static_assert(sizeof ENCRYPTED_PREFIX + 2 * SECRET_BYTES <= SECRET_TEXT_BYTES, "the text fits");
 
-static enum status secret_write(const char *path, const char *prefix) {
+void secret_generate(struct slice old, char text_out[SECRET_TEXT_BYTES]) {
     uint8_t random[SECRET_BYTES];
-    char text[sizeof ENCRYPTED_PREFIX + 2 * SECRET_BYTES];
-    char *digits = stpcpy(text, prefix);
-    if (file_exists(path)) return STATUS_OK;
+    const bool is_encrypted = slice_has_prefix(old, SLICE_LITERAL(ENCRYPTED_PREFIX));
+    char *digits = stpcpy(text_out, is_encrypted ? ENCRYPTED_PREFIX : "");
     entropy_fill(random, sizeof random);
     for (size_t i = 0; i < SECRET_BYTES; i++) snprintf(digits + 2 * i, 3, "%02x", random[i]);
+}
+
+static enum status secret_write(const char *path, const char *prefix) {
+    char text[SECRET_TEXT_BYTES];
+    if (file_exists(path)) return STATUS_OK;
+    secret_generate(slice_of_text(prefix), text);
     return file_write(path, slice_of_text(text));
 }
 
@@ -37,7 +43,7 @@ bool secret_check_encryption(struct slice secret, const char *master_key) {
     else
         log_error("the cluster was created without encryption: its secret does not begin with "
                   "\"" ENCRYPTED_PREFIX "\". Omit --master-key. To encrypt the data, restore a "
-                                        "backup into a new cluster that has this option.");
+                  "backup into a new cluster that has this option.");
     return false;
 }
 

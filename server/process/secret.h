@@ -21,6 +21,9 @@ MUST_USE enum status secret_make(const char *path);
  * NULL. The secret records whether the cluster is encrypted. All daemons must have the same secret,
  * so none of them can store the rows of an encrypted cluster in plain text. */
 MUST_USE enum status secret_make_for_cluster(const char *path, const char *master_key);
+/* Returns a new secret in `text_out`, which says the same about encryption as `old`. */
+enum { SECRET_TEXT_BYTES = 80, SECRET_FILE_BYTES_MAX = 4096 };
+void secret_generate(struct slice old, char text_out[SECRET_TEXT_BYTES]);
 /* Returns false after a message unless there is a master key exactly if the secret asks for one. */
 bool secret_check_encryption(struct slice secret, const char *master_key);
 /* Returns the secret without trailing newlines. The caller passes it to secret_free. Ends the

@@ -138,6 +138,7 @@ live_tests = {
     'security/privileges': [],
     'security/reload_tls': ['extended'],
     'security/removed_hosts': ['full'],
+    'security/rotate_secret': ['extended'],
     'security/statement_privileges': [],
     'sql/access': [],
     'sql/backup_locks': [],

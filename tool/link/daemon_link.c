@@ -120,7 +120,7 @@ static enum status link_secure_as_host(struct daemon_link *link,
     if (peer_keys_open(target->certificates, NULL, &keys) != STATUS_OK) return STATUS_DENIED;
     enum status status = link_secure(link, tls_connect(peer_keys_context(keys)));
     if (status == STATUS_OK) {
-        const struct tls_peer peer = tls_peer_of(link->stream.tls);
+        const struct tls_peer peer = peer_keys_identify(keys, link->stream.tls, target->secret);
         if (peer_keys_judge(keys, &peer, target->node) != LINK_FAILURE_NONE) status = STATUS_DENIED;
     }
     peer_keys_close(keys);
