@@ -21,10 +21,12 @@
 #include <stdlib.h>
 
 #include "io/log.h"
+#include "io/resolver.h"
 #include "io/timer.h"
 #include "io/tls.h"
 
 enum { HOST_BYTES_MAX = 256, HEADER_BYTES_MAX = 8192, IDLE_CONNECTIONS_MAX = 3 };
+enum { RESOLVE_LOOK_US = 10000 };
 
 struct http_url {
     bool is_secure;
@@ -33,7 +35,7 @@ struct http_url {
     uint16_t port;
 };
 
-enum request_state { REQUEST_FREE, REQUEST_WAITING, REQUEST_ENDED };
+enum request_state { REQUEST_FREE, REQUEST_RESOLVING, REQUEST_WAITING, REQUEST_ENDED };
 
 /* A place for one request at a time, with the connection that outlives it. */
 struct http_request {
@@ -44,13 +46,16 @@ struct http_request {
     struct timer timer;
     struct http_post post;
     struct http_reply reply;
-    struct evbuffer *body;
+    struct evbuffer *body; /* The request's until it is sent, and then the reply's. */
+    uint64_t until_us;
+    uint32_t address_index; /* The client's index when the connection was opened. */
 };
 
 struct http_client {
     struct loop *loop;
     struct http_url url;
     struct http_credentials credentials;
+    uint32_t address_index; /* Each failure to connect moves on to the name's next address. */
     struct http_request requests[HTTP_REQUESTS_MAX];
 };
 
@@ -137,7 +142,9 @@ static void connection_close(struct http_request *request) {
 }
 
 /* Returns NULL, or the reason why there is no connection. */
-static const char *connection_open(struct http_request *request) {
+static const char *connection_open(struct http_request *request, const struct resolved *resolved) {
+    request->address_index = request->client->address_index;
+    const char *address = resolved->addresses[request->address_index % resolved->count];
     struct http_url *url = &request->client->url;
     struct event_base *base = loop_event_base(request->client->loop);
     struct bufferevent *stream;
@@ -152,15 +159,13 @@ static const char *connection_open(struct http_request *request) {
     }
     if (stream == NULL) die_no_memory("an HTTP connection");
     request->connection =
-        evhttp_connection_base_bufferevent_new(base, NULL, stream, url->host, url->port);
+        evhttp_connection_base_bufferevent_new(base, NULL, stream, address, url->port);
     if (request->connection == NULL ||
         evbuffer_add_cb(bufferevent_get_output(stream), connection_on_output, request) == NULL)
         die_no_memory("an HTTP connection");
     request->is_broken = false;
-    /* libevent tries only a name's first address. For localhost that would be ::1, on which few
-     * servers listen. */
     evhttp_connection_set_family(request->connection,
-                                 strchr(url->host, ':') != NULL ? AF_INET6 : AF_INET);
+                                 strchr(address, ':') != NULL ? AF_INET6 : AF_INET);
     evhttp_connection_set_max_headers_size(request->connection, HEADER_BYTES_MAX);
     evhttp_connection_set_max_body_size(request->connection, HTTP_REPLY_BYTES_MAX);
     evhttp_connection_set_closecb(request->connection, connection_on_close, request);
@@ -214,11 +219,12 @@ static uint32_t client_idle_count(const struct http_client *client) {
     return count;
 }
 
-static void request_on_timer(struct timer *timer) {
-    struct http_request *request = CONTAINER_OF(timer, struct http_request, timer);
+static void request_deliver(struct http_request *request) {
     struct http_reply *reply = &request->reply;
     if (request->state == REQUEST_WAITING) reply->failure = "no answer in time";
     request->state = REQUEST_ENDED;
+    if (request->connection != NULL && !reply->was_sent)
+        request->client->address_index = request->address_index + 1;
     if (reply->failure != NULL || request->is_broken ||
         client_idle_count(request->client) >= IDLE_CONNECTIONS_MAX)
         connection_close(request);
@@ -236,7 +242,7 @@ static void request_send(struct http_request *request) {
     struct evkeyvalq *headers = evhttp_request_get_output_headers(message);
     if (evhttp_add_header(headers, "Host", request->client->url.authority) != 0 ||
         evhttp_add_header(headers, "Content-Type", "application/json") != 0 ||
-        evbuffer_add(evhttp_request_get_output_buffer(message), post->body.data, post->body.size))
+        evbuffer_add_buffer(evhttp_request_get_output_buffer(message), request->body) != 0)
         die_no_memory("an HTTP request");
     evhttp_request_set_error_cb(message, request_on_error);
     if (evhttp_make_request(request->connection, message, EVHTTP_REQ_POST, post->path) != 0)
@@ -244,6 +250,36 @@ static void request_send(struct http_request *request) {
     /* The headers and the body are two writes, which Nagle's algorithm would delay. */
     int fd = bufferevent_getfd(connection_stream(request));
     if (fd >= 0) (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
+
+/* Sends the request, unless it needs a connection and the first lookup of the name goes on. */
+static void request_start(struct http_request *request) {
+    const uint64_t left_us = request->until_us - MIN(request->until_us, clock_monotonic_us());
+    const char *failure = NULL;
+    if (request->connection == NULL) {
+        struct resolved resolved;
+        enum status status = resolver_peek(request->client->url.host, &resolved);
+        if (status == STATUS_BUSY && left_us > 0) {
+            timer_arm(&request->timer, RESOLVE_LOOK_US);
+            return;
+        }
+        failure =
+            status == STATUS_OK ? connection_open(request, &resolved) : "its name does not resolve";
+    }
+    request->state = REQUEST_WAITING;
+    timer_arm(&request->timer, left_us);
+    if (failure != NULL)
+        request_end(request, failure);
+    else
+        request_send(request);
+}
+
+static void request_on_timer(struct timer *timer) {
+    struct http_request *request = CONTAINER_OF(timer, struct http_request, timer);
+    if (request->state == REQUEST_RESOLVING)
+        request_start(request);
+    else
+        request_deliver(request);
 }
 
 /* Returns a free place, preferably one with a connection, or NULL. */
@@ -262,15 +298,13 @@ static struct http_request *client_find_free(struct http_client *client) {
 struct http_request *http_client_post(struct http_client *client, const struct http_post *post) {
     struct http_request *request = client_find_free(client);
     if (request == NULL) return NULL;
-    request->state = REQUEST_WAITING;
+    request->state = REQUEST_RESOLVING;
     request->post = *post;
     request->reply = (struct http_reply){0};
-    timer_arm(&request->timer, post->timeout_us);
-    const char *failure = request->connection == NULL ? connection_open(request) : NULL;
-    if (failure != NULL)
-        request_end(request, failure);
-    else
-        request_send(request);
+    request->until_us = clock_monotonic_us() + post->timeout_us;
+    if (evbuffer_add(request->body, post->body.data, post->body.size) != 0)
+        die_no_memory("an HTTP request");
+    request_start(request);
     return request;
 }
 

@@ -27,8 +27,7 @@ bool http_url_is_valid(const char *url);
 /* Returns NULL if the files can be used, and otherwise a sentence that says why not. */
 const char *http_credentials_check(const struct http_credentials *credentials);
 
-/* The URL must be valid. The paths in `credentials` must outlive the client. A host name is
- * resolved to an IPv4 address for each new connection, which blocks the loop. */
+/* The URL must be valid. The paths in `credentials` must outlive the client. */
 struct http_client *http_client_open(struct loop *loop, const char *url,
                                      const struct http_credentials *credentials);
 /* Closes all connections, without calling done() for the requests in progress. */

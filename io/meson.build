@@ -24,6 +24,7 @@ io_sources = files(
     'parallel.c',
     'pinned_keys.c',
     'reserve.c',
+    'resolver.c',
     'ring.c',
     'rsa.c',
     'service.c',

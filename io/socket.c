@@ -24,6 +24,7 @@
 
 #include "io/file.h"
 #include "io/ownership.h"
+#include "io/resolver.h"
 
 enum { BACKLOG = 4096, PORT_BYTES_MAX = 6 };
 enum { KEEPALIVE_IDLE_S = 30, KEEPALIVE_INTERVAL_S = 5, KEEPALIVE_PROBES = 6 };
@@ -68,16 +69,14 @@ static enum status address_cut(const char *address, char host_out[SOCKET_ADDRESS
     return STATUS_OK;
 }
 
-static enum status place_of_address(const char *address, struct socket_place *place_out) {
-    char host[SOCKET_ADDRESS_BYTES_MAX], port[PORT_BYTES_MAX];
-    *place_out = (struct socket_place){0};
-    if (address_is_unix(address)) return place_of_path(address_path(address), place_out);
-    enum status status = address_cut(address, host, port);
-    if (status != STATUS_OK) return status;
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *found;
+static enum status place_of_numeric(const char *host, const char *port,
+                                    struct socket_place *place_out) {
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+                                   .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+    struct addrinfo *found;
     if (getaddrinfo(host, port, &hints, &found) != 0) return STATUS_INVALID;
+    *place_out = (struct socket_place){.size = found->ai_addrlen};
     memcpy(&place_out->storage, found->ai_addr, found->ai_addrlen);
-    place_out->size = found->ai_addrlen;
     freeaddrinfo(found);
     return STATUS_OK;
 }
@@ -93,6 +92,73 @@ static int socket_open(const struct socket_place *place) {
 static const struct sockaddr *place_address(const struct socket_place *place) {
     return (const struct sockaddr *)(const void *)&place->storage;
 }
+
+/* ---- host names ---- */
+
+enum address_use { USE_LISTEN, USE_CONNECT };
+
+/* Returns the index of the first address that this host owns, or to which it has a route. Returns
+ * the count if there is none. Connecting a UDP socket sends nothing. */
+static uint32_t first_usable(const struct resolved *resolved, enum address_use use) {
+    for (uint32_t i = 0; i < resolved->count; i++) {
+        struct socket_place place;
+        if (place_of_numeric(resolved->addresses[i], "0", &place) != STATUS_OK) continue;
+        int fd = socket(place.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd < 0) continue;
+        int result = use == USE_LISTEN ? bind(fd, place_address(&place), place.size)
+                                       : connect(fd, place_address(&place), place.size);
+        close(fd);
+        if (result == 0) return i;
+    }
+    return resolved->count;
+}
+
+static enum status place_of_address(const char *address, enum address_use use,
+                                    struct socket_place *place_out) {
+    char host[SOCKET_ADDRESS_BYTES_MAX], port[PORT_BYTES_MAX];
+    struct resolved resolved;
+    *place_out = (struct socket_place){0};
+    if (address_is_unix(address)) return place_of_path(address_path(address), place_out);
+    if (address_cut(address, host, port) != STATUS_OK ||
+        resolver_wait(host, &resolved) != STATUS_OK)
+        return STATUS_INVALID;
+    const uint32_t index = resolved.count > 1 ? first_usable(&resolved, use) % resolved.count : 0;
+    return place_of_numeric(resolved.addresses[index], port, place_out);
+}
+
+bool socket_address_has_name(const char *address) {
+    char host[SOCKET_ADDRESS_BYTES_MAX], port[PORT_BYTES_MAX];
+    return !address_is_unix(address) && address_cut(address, host, port) == STATUS_OK &&
+           !resolver_is_numeric(host);
+}
+
+static enum status address_resolve(const char *address, enum address_use use, uint32_t index,
+                                   char numeric_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    char host[SOCKET_ADDRESS_BYTES_MAX], port[PORT_BYTES_MAX];
+    struct resolved resolved;
+    snprintf(numeric_out, SOCKET_ADDRESS_BYTES_MAX, "%s", address);
+    if (address_is_unix(address)) return STATUS_OK;
+    enum status status = address_cut(address, host, port);
+    if (status == STATUS_OK) status = resolver_peek(host, &resolved);
+    if (status != STATUS_OK) return status;
+    index = use == USE_LISTEN ? first_usable(&resolved, use) : index % resolved.count;
+    if (index == resolved.count) return STATUS_NOT_FOUND;
+    const char *numeric = resolved.addresses[index];
+    snprintf(numeric_out, SOCKET_ADDRESS_BYTES_MAX,
+             strchr(numeric, ':') != NULL ? "[%.63s]:%s" : "%.63s:%s", numeric, port);
+    return STATUS_OK;
+}
+
+enum status socket_resolve(const char *address, uint32_t index,
+                           char numeric_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    return address_resolve(address, USE_CONNECT, index, numeric_out);
+}
+
+enum status socket_resolve_own(const char *address, char numeric_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    return address_resolve(address, USE_LISTEN, 0, numeric_out);
+}
+
+/* ---- listening and connecting ---- */
 
 /* Returns whether a process listens on an existing Unix socket file. */
 static bool place_is_alive(const struct socket_place *place) {
@@ -145,7 +211,7 @@ static void socket_keep_alive(int fd) {
 
 enum status socket_listen(const char *address, enum socket_access access, int *fd_out) {
     struct socket_place place;
-    enum status status = place_of_address(address, &place);
+    enum status status = place_of_address(address, USE_LISTEN, &place);
     if (status != STATUS_OK) return status;
     int fd = socket_open(&place);
     if (fd < 0) return socket_status(errno);
@@ -244,7 +310,8 @@ enum status socket_address_towards(int listening_fd, const char *peer,
     const struct socket_place listening = place_of_socket(listening_fd);
     struct socket_place place;
     char host[SOCKET_HOST_BYTES_MAX] = "";
-    if (address_is_unix(peer) || place_of_address(peer, &place) != STATUS_OK) return STATUS_INVALID;
+    if (address_is_unix(peer) || place_of_address(peer, USE_CONNECT, &place) != STATUS_OK)
+        return STATUS_INVALID;
     if (listening.storage.ss_family == AF_INET && place.storage.ss_family != AF_INET)
         return STATUS_INVALID;
     /* Connecting a UDP socket sends nothing, but makes the kernel choose the source address. */
@@ -281,7 +348,7 @@ enum status socket_accept(int fd, int *fd_out, struct socket_peer *peer_out) {
 
 enum status socket_connect(const char *address, int *fd_out) {
     struct socket_place place;
-    if (place_of_address(address, &place) != STATUS_OK) return STATUS_UNAVAILABLE;
+    if (place_of_address(address, USE_CONNECT, &place) != STATUS_OK) return STATUS_UNAVAILABLE;
     int fd = socket_open(&place);
     if (fd < 0) return socket_status(errno);
     if (connect(fd, place_address(&place), place.size) != 0 && errno != EINPROGRESS) {

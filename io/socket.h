@@ -2,6 +2,8 @@
  * "[::1]:3306".
  *
  * All descriptors are non-blocking and close-on-exec. Each send or receive is one system call.
+ * A function that is given a host name waits for its lookup (io/resolver.h). An event loop
+ * therefore passes only addresses from socket_resolve or socket_resolve_own, which never wait.
  */
 #ifndef IO_SOCKET_H
 #define IO_SOCKET_H
@@ -9,7 +11,7 @@
 #include "base/bytes.h"
 #include "base/status.h"
 
-#define SOCKET_ADDRESS_BYTES_MAX 128
+#define SOCKET_ADDRESS_BYTES_MAX 264 /* It fits the longest DNS name with a port. */
 #define SOCKET_HOST_BYTES_MAX    64
 
 /* The address of a connected client. */
@@ -23,6 +25,16 @@ struct socket_peer {
 bool socket_peer_parse(const char *host, uint16_t port, struct socket_peer *peer_out);
 /* Returns whether `fd` is a Unix socket whose other end belongs to this user or to root. */
 bool socket_peer_is_trusted(int fd);
+
+/* Replaces a host name by its numeric address of this index, which wraps around. Any other address
+ * is copied. Fails like resolver_peek, or with STATUS_INVALID if the address is malformed. */
+MUST_USE enum status socket_resolve(const char *address, uint32_t index,
+                                    char numeric_out[SOCKET_ADDRESS_BYTES_MAX]);
+/* Works like socket_resolve, but chooses the first address on which this host can listen. Returns
+ * STATUS_NOT_FOUND if the name has none. */
+MUST_USE enum status socket_resolve_own(const char *address,
+                                        char numeric_out[SOCKET_ADDRESS_BYTES_MAX]);
+bool socket_address_has_name(const char *address);
 
 /* The users that may connect to a Unix socket. With SOCKET_EVERYBODY, that is every user who may
  * search its directory. */

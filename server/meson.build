@@ -17,6 +17,7 @@ server_sources = files(
     'driver/link_log.c',
     'driver/link_stream.c',
     'driver/link_tool.c',
+    'driver/listener.c',
     'driver/liveness_monitor.c',
     'driver/peer_auth.c',
     'driver/peer_keys.c',

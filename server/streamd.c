@@ -6,10 +6,7 @@
  *       daemon learns that port from the configuration.
  */
 #include "io/log.h"
-#include "io/loop.h"
 #include "server/machine_stream.h"
-
-#define LISTEN_RETRY_US 5000000
 
 static const char usage[] =
     "tessera-streamd --data DIR --node NUMBER --meta ADDRESS --secret-file FILE [options]\n"
@@ -22,8 +19,8 @@ struct streamd {
     struct daemon daemon;
     struct stream_node *stream;
     struct driven *driven;
-    char *interface;       /* The option --network-interface, or NULL. */
-    uint64_t listen_at_us; /* UINT64_MAX once the daemon listens for other hosts. */
+    bool knows_port;
+    char *interface; /* The option --network-interface, or NULL. */
 };
 
 /* STREAMD-2 */
@@ -32,23 +29,15 @@ static void streamd_listen(struct streamd *streamd) {
     const struct daemon *daemon = &streamd->daemon;
     const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
     const uint16_t node = (uint16_t)daemon->options.node;
-    if (configuration == NULL || streamd->listen_at_us == UINT64_MAX) return;
+    if (configuration == NULL || streamd->knows_port) return;
     const struct host_record *host =
         host_of_node(configuration->hosts, configuration->host_count, node);
-    if (host == NULL || clock_monotonic_us() < streamd->listen_at_us) return;
-    int fd;
+    if (host == NULL) return;
     struct host_record own = *host;
     if (streamd->interface != NULL) own.address = slice_of_text(streamd->interface);
     host_node_endpoint(&own, node, endpoint);
-    enum status status = socket_listen(endpoint, SOCKET_OWNER, &fd);
-    if (status != STATUS_OK) {
-        log_error("cannot listen on %s, so no other host can copy the binlog: %s", endpoint,
-                  socket_listen_status_text(status));
-        streamd->listen_at_us = clock_monotonic_us() + LISTEN_RETRY_US;
-        return;
-    }
-    peers_accept_on(driver_peers(daemon->driver), fd);
-    streamd->listen_at_us = UINT64_MAX;
+    peers_listen(driver_peers(daemon->driver), endpoint);
+    streamd->knows_port = true;
 }
 
 static void streamd_on_turn(void *context) {

@@ -26,7 +26,7 @@
 
 #define HOSTS_MAX              255
 #define HOST_CONTROLLERS_MAX   3
-#define HOST_NAME_BYTES_MAX    63 /* This also limits the address. */
+#define HOST_NAME_BYTES_MAX    253 /* The longest DNS name. It also limits the address. */
 #define HOST_FINGERPRINT_BYTES 32
 #define HOST_PUBLIC_KEY_BYTES  91
 #define HOST_PORT_DEFAULT      7400

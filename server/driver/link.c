@@ -136,6 +136,7 @@ void link_close(struct link *link) {
     if (peer == NULL) return;
     CHECK(peer->link == link);
     peer->link = NULL;
+    peer->address_index += !was_open;
     if (peer_is_wanted(peer)) peer_retry_later(peers, peer);
     if (was_open)
         peers->options.changed(peers->options.context, peer->node, incarnation,

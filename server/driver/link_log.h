@@ -12,6 +12,7 @@ enum link_failure {
     LINK_FAILURE_NONE,           /* The connection has ended for a reason that needs no line. */
     LINK_FAILURE_UNACKNOWLEDGED, /* The next two end an open connection (link_health.h). */
     LINK_FAILURE_MUTE,
+    LINK_FAILURE_NO_ADDRESS,    /* The host's name has never resolved. */
     LINK_FAILURE_NO_CONNECTION, /* The address is invalid or unreachable, or nothing listens. */
     LINK_FAILURE_NO_ANSWER,     /* The attempt to connect, or the handshake, has timed out. */
     LINK_FAILURE_RELEASE,       /* The other end does not speak this release's protocol. */

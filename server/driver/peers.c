@@ -54,19 +54,11 @@
 #include "server/driver/peers_private.h"
 #include "wire/link_plan.h"
 
-#define RETRY_US_MAX     500000
-#define ACCEPT_RETRY_US  100000
 #define DEMAND_US        1000000
 #define QUEUED_BYTES_MAX (16 * MIB) /* Further messages are dropped while a link opens. */
 
 /* Strangers may have this fraction of the descriptors, but at least STRANGERS_MIN. */
 enum { STRANGERS_DIVISOR = 32, STRANGERS_MIN = 4 };
-
-struct listener {
-    struct peers *peers;
-    struct loop_watch watch;
-    struct list_link link;
-};
 
 void peer_retry_later(struct peers *peers, struct neighbour *peer) {
     peer->retry_at_us = clock_monotonic_us() + peer->retry_us;
@@ -102,38 +94,20 @@ struct neighbour *peer_of(struct peers *peers, uint16_t node) {
 }
 
 static void peer_connect(struct peers *peers, struct neighbour *peer) {
+    char numeric[SOCKET_ADDRESS_BYTES_MAX];
     int fd;
     peer->retry_at_us = UINT64_MAX;
-    if (socket_connect_daemon(peer->address, &fd) != STATUS_OK) {
-        peer_log_attempt(peer, LINK_FAILURE_NO_CONNECTION);
+    const enum status status = socket_resolve(peer->address, peer->address_index, numeric);
+    if (status != STATUS_OK || socket_connect_daemon(numeric, &fd) != STATUS_OK) {
+        if (status != STATUS_BUSY)
+            peer_log_attempt(peer, status == STATUS_NOT_FOUND ? LINK_FAILURE_NO_ADDRESS
+                                                              : LINK_FAILURE_NO_CONNECTION);
+        peer->address_index += status == STATUS_OK;
         peer_retry_later(peers, peer);
         return;
     }
     peer->link = link_open(peers, fd, CONNECTING);
     peer->link->peer = peer;
-}
-
-static void listener_on_ready(struct loop_watch *watch, enum loop_interest what) {
-    (void)what;
-    struct listener *listener = CONTAINER_OF(watch, struct listener, watch);
-    struct socket_peer from;
-    int fd;
-    struct peers *peers = listener->peers;
-    enum status status = socket_accept(watch->fd, &fd, &from);
-    if (status == STATUS_FULL) {
-        /* No descriptor is free. The peer stays in the listen queue, so the loop would spin if it
-         * kept watching the socket. peers_on_deadline watches it again. */
-        loop_watch_want(watch, LOOP_NOTHING);
-        peers->deadline_us = MIN(peers->deadline_us, clock_monotonic_us() + ACCEPT_RETRY_US);
-    }
-    if (status != STATUS_OK) return;
-    /* Close the oldest stranger (PEERS-1). */
-    if (peers->stranger_count == peers->stranger_count_max)
-        link_close(CONTAINER_OF(list_first(&peers->strangers), struct link, stranger));
-    struct link *link = link_open(peers, fd, socket_is_unix(fd) ? CHALLENGING : SECURING);
-    memcpy(link->host, from.host, sizeof link->host);
-    list_push_last(&peers->strangers, &link->stranger);
-    peers->stranger_count++;
 }
 
 static void peers_copy_secret(struct peers *peers, struct slice secret) {
@@ -178,12 +152,7 @@ struct peers *peers_open(const struct peers_options *options) {
 /* Closes all connections. The state machines are not notified, because they are being closed too.
  */
 void peers_close(struct peers *peers) {
-    LIST_EACH(link, &peers->listeners) {
-        struct listener *listener = CONTAINER_OF(link, struct listener, link);
-        loop_watch_close(&listener->watch);
-        socket_close(listener->watch.fd);
-        free(listener);
-    }
+    listeners_close(peers);
     LIST_EACH(place, &peers->links) link_free(CONTAINER_OF(place, struct link, all));
     LIST_EACH(place, &peers->neighbours) {
         struct neighbour *peer = CONTAINER_OF(place, struct neighbour, known);
@@ -193,15 +162,6 @@ void peers_close(struct peers *peers) {
     peer_keys_close(peers->keys);
     free(peers->secret);
     free(peers);
-}
-
-void peers_accept_on(struct peers *peers, int listening_fd) {
-    struct listener *listener = calloc(1, sizeof *listener);
-    if (listener == NULL) die_no_memory("a listener");
-    listener->peers = peers;
-    loop_watch_open(&listener->watch, peers->options.loop, listening_fd, listener_on_ready);
-    loop_watch_want(&listener->watch, LOOP_READ);
-    list_push_last(&peers->listeners, &listener->link);
 }
 
 void peers_add(struct peers *peers, uint16_t node, struct slice address) {
@@ -312,6 +272,7 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
         peers_aim(peers, configuration, node->node);
         if (!is_restarted || peer->link != NULL || !peer->is_connected_by_us) continue;
         peer->retry_us = RETRY_US_MIN; /* The node has restarted, so reset the backoff. */
+        peer->address_index = 0;
         peer_connect(peers, peer);
     }
 }
@@ -445,9 +406,7 @@ void peers_on_deadline(struct peers *peers, uint64_t now_us) {
         else
             peer_connect(peers, peer);
     }
-    LIST_EACH(place, &peers->listeners) {
-        loop_watch_want(&CONTAINER_OF(place, struct listener, link)->watch, LOOP_READ);
-    }
+    listeners_resume(peers);
     uint64_t keys_us = peer_keys_maintain(peers->keys, now_us);
     peers->deadline_us = MIN(keys_us, peers_next_due_us(peers));
 }

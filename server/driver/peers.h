@@ -49,6 +49,9 @@ void peers_set_credentials(struct peers *peers, struct slice secret);
 bool peers_are_reloading(const struct peers *peers);
 /* Accepts connections on a listening socket, and takes ownership of the descriptor. */
 void peers_accept_on(struct peers *peers, int listening_fd);
+/* Accepts connections at HOST:PORT as soon as that is possible, and follows the name if it gets
+ * another address. Failures are logged and retried. */
+void peers_listen(struct peers *peers, const char *address);
 /* Connects to the node at this address, and reconnects whenever the connection closes. */
 void peers_add(struct peers *peers, uint16_t node, struct slice address);
 /* Declares that a state machine of this process has this node number. No connection is made to that

@@ -1,5 +1,5 @@
 /* server/driver/peers_private.h: the structures and functions that peers.c shares with link.c,
- * link_handshake.c and link_tool.c. */
+ * link_handshake.c, link_tool.c and listener.c. */
 #ifndef SERVER_DRIVER_PEERS_PRIVATE_H
 #define SERVER_DRIVER_PEERS_PRIVATE_H
 
@@ -14,6 +14,7 @@
 #include "server/driver/peers.h"
 
 #define RETRY_US_MIN 5000
+#define RETRY_US_MAX 500000
 
 enum {
     CONNECTING,
@@ -61,6 +62,7 @@ struct neighbour {
     struct stream_bytes queued;
     uint64_t queued_until_us;
     char address[SOCKET_ADDRESS_BYTES_MAX];
+    uint32_t address_index; /* Each failed attempt moves on to the name's next address. */
     struct link *link;
     uint64_t retry_at_us, retry_us;
     bool is_declared_dead; /* The controller has logged that, so failures to connect are no news. */
@@ -103,6 +105,12 @@ struct neighbour *peer_of(struct peers *peers, uint16_t node);
 bool peer_is_wanted(const struct neighbour *peer);
 /* Returns whether this process keeps its own new link when the peer connects too (PEERS-14). */
 bool peer_keeps_own_link(const struct peers *peers, const struct neighbour *peer);
+
+/* ---- listener.c ---- */
+
+/* Accepts connections again after a lack of descriptors. */
+void listeners_resume(struct peers *peers);
+void listeners_close(struct peers *peers);
 
 /* ---- link.c ---- */
 

@@ -7,7 +7,7 @@
 #include "row/json/json_build.h"
 
 #define ETCD_ENDPOINTS_MAX  7
-#define ETCD_URLS_BYTES_MAX 512
+#define ETCD_URLS_BYTES_MAX 832
 
 struct etcd_gateway;
 

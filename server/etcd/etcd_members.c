@@ -14,7 +14,8 @@
 #include "io/file.h"
 #include "io/pinned_keys.h"
 
-enum { FILE_BYTES_MAX = 512 };
+enum { FILE_BYTES_MAX = 32 + ETCD_MEMBER_COUNT * (HOST_NAME_BYTES_MAX + 32) };
+static_assert(ETCD_MEMBER_COUNT * ETCD_URL_BYTES_MAX <= ETCD_URLS_BYTES_MAX, "all URLs fit");
 
 bool etcd_members_are_same(const struct etcd_members *a, const struct etcd_members *b) {
     for (uint32_t i = 0; i < ETCD_MEMBER_COUNT; i++) {

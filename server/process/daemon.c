@@ -222,9 +222,12 @@ static void daemon_listen(struct daemon *daemon) {
     int fd = socket_must_listen(daemon->listen_address, SOCKET_OWNER);
     if (socket_is_wildcard(fd)) daemon_announce_interface(daemon, fd);
     peers_accept_on(driver_peers(daemon->driver), fd);
-    if (daemon->options.network_listen == NULL) return;
-    fd = socket_must_listen(daemon->options.network_listen, SOCKET_OWNER);
-    peers_accept_on(driver_peers(daemon->driver), fd);
+    const char *address = daemon->options.network_listen;
+    if (address == NULL) return;
+    if (socket_address_has_name(address))
+        peers_listen(driver_peers(daemon->driver), address);
+    else
+        peers_accept_on(driver_peers(daemon->driver), socket_must_listen(address, SOCKET_OWNER));
 }
 
 void daemon_connect_controllers(struct daemon *daemon) {

@@ -37,8 +37,7 @@ enum {
 
 struct node_list {
     struct deployment_node *nodes;
-    uint32_t count, hosts;
-    const char *host;
+    uint32_t count;
 };
 
 static uint16_t role_first(uint8_t role) {
@@ -65,9 +64,14 @@ static void node_add(struct node_list *list, uint8_t role, uint16_t number, uint
     struct deployment_node *node = &list->nodes[list->count++];
     *node = (struct deployment_node){.node = number, .role = role, .index = index};
     deployment_name_node(node);
-    snprintf(node->host, sizeof node->host, "%s", list->host);
-    if (list->hosts > 1)
-        snprintf(node->host, sizeof node->host, "host%u", (unsigned)(index % list->hosts + 1));
+}
+
+void deployment_node_host(const struct deployment *deployment, const struct deployment_node *node,
+                          char host_out[HOST_NAME_BYTES_MAX + 1]) {
+    strcpy(host_out, deployment->host.name);
+    if (deployment->hosts > 1)
+        snprintf(host_out, HOST_NAME_BYTES_MAX + 1, "host%u",
+                 (unsigned)(node->index % deployment->hosts + 1));
 }
 
 /* Adds the stream nodes in the order of their numbers. The number also names a simulated host. */
@@ -94,8 +98,7 @@ static void streams_add(struct node_list *list, const char *directory) {
 uint32_t deployment_nodes(const struct deployment *deployment,
                           struct deployment_node nodes_out[DEPLOYMENT_NODES_MAX]) {
     const struct host_nodes numbers = deployment_host_record(deployment).nodes;
-    struct node_list list = {
-        .nodes = nodes_out, .hosts = (uint32_t)deployment->hosts, .host = deployment->host.name};
+    struct node_list list = {.nodes = nodes_out};
     if (deployment->meta > 0 && !deployment->is_embedded)
         node_add(&list, ROLE_META, numbers.controller, 0);
     for (uint32_t i = 0; i < deployment->storage && !deployment->is_embedded; i++)
@@ -665,7 +668,7 @@ enum status deployment_read(const char *directory, struct deployment *deployment
 }
 
 enum status deployment_write(const struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[4096];
+    char path[DEPLOYMENT_PATH_BYTES_MAX], ports[PORTS_TEXT_MAX] = "", text[8192];
     for (uint64_t i = 0; i < deployment->sql; i++) {
         size_t size = strlen(ports);
         snprintf(ports + size, sizeof ports - size, "%s%lu", i == 0 ? "" : ",",

@@ -105,12 +105,14 @@ void deployment_client_settings(struct client_options *clients,
 struct deployment_node {
     char name[16]; /* A name such as meta1, store1 or sql1. */
     uint16_t node;
-    uint8_t role;                       /* enum node_role */
-    char host[HOST_NAME_BYTES_MAX + 1]; /* The host's name, or empty if it has none. */
+    uint8_t role;   /* enum node_role */
     uint32_t index; /* The node's position among this host's nodes of its role. */
     uint64_t port;  /* A SQL daemon's own port. */
 };
 
+/* Gets the name of the node's real or simulated host, which is empty if it has none. */
+void deployment_node_host(const struct deployment *deployment, const struct deployment_node *node,
+                          char host_out[HOST_NAME_BYTES_MAX + 1]);
 /* Derives the name from the role and the number. Node 13, for example, is store3. */
 void deployment_name_node(struct deployment_node *node);
 /* Lists all nodes of this host in the order in which they start, and returns their number. The SQL

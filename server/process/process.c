@@ -28,7 +28,7 @@
 
 #define SAFE_MODE_OPTION "--safe-mode"
 
-enum { ARGUMENTS_MAX = 40, ARGUMENT_BYTES_MAX = 600, LOG_TAIL_BYTES = 2000 };
+enum { ARGUMENTS_MAX = 40, ARGUMENT_BYTES_MAX = 900, LOG_TAIL_BYTES = 2000 };
 
 struct arguments {
     char texts[ARGUMENTS_MAX][ARGUMENT_BYTES_MAX];
@@ -206,7 +206,9 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
     argument_add(arguments, "--data=%s/%s", deployment->directory, node->name);
     argument_add(arguments, "--name=%s", node->name);
     argument_add(arguments, "--node=%u", node->node);
-    if (node->host[0] != '\0') argument_add(arguments, "--host=%s", node->host);
+    char host[HOST_NAME_BYTES_MAX + 1];
+    deployment_node_host(deployment, node, host);
+    if (host[0] != '\0') argument_add(arguments, "--host=%s", host);
     deployment_path(deployment, NULL, "secret", path);
     argument_add(arguments, "--secret-file=%s", path);
     if (deployment_master_key(deployment) != NULL)

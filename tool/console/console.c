@@ -78,9 +78,10 @@ static void process_listen(struct console_process *process) {
         status = socket_listen(address, SOCKET_EVERYBODY, &fd);
     }
     if (status != STATUS_OK) {
-        snprintf(problem, sizeof problem,
-                 "cannot listen on %s, %sand keeps trying. `tessera up --console-port N` moves it.",
-                 address, status == STATUS_BUSY ? "which is in use, " : "");
+        snprintf(
+            problem, sizeof problem,
+            "cannot listen on %.80s, %sand keeps trying. `tessera up --console-port N` moves it.",
+            address, status == STATUS_BUSY ? "which is in use, " : "");
         process_publish(process, LOG_LEVEL_WARNING, problem);
         return;
     }

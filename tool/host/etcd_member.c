@@ -17,6 +17,7 @@
  *       That also closes the connections of a removed host. The members need not take turns,
  *       because only two of them run at such a time, and either restart interrupts the quorum.
  *       The file RESTART_FILE tells the supervisor that this is no crash and needs no backoff.
+ *       etcd listens only on a numeric address, so it is also restarted when that changes (N7).
  *   (ETCD-MEMBER-6) A crashed member gives up its data only after the others have answered a
  *       linearizable read without it. They then have a quorum, and so every committed write.
  */
@@ -24,7 +25,6 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -48,6 +48,7 @@
 
 #define WAITS_IDLE  "is waiting until the cluster has three voting hosts"
 #define WAITS_ADMIT "is waiting for the other members of etcd to admit it"
+#define WAITS_NAME  "is waiting until this host's name resolves to one of its addresses"
 #define WAITS_FOR_PROGRAM                                                                          \
     "cannot start, because the program etcd is not installed. Run `apt install etcd-server`."
 
@@ -61,6 +62,7 @@ struct member {
     struct arena round_arena; /* It is reset after each look at the members. */
     struct etcd_members members;
     struct http_credentials files;
+    char listen_host[SOCKET_ADDRESS_BYTES_MAX]; /* The result of member_resolve. */
     uint32_t attempt_count, yield_count;
     char reason[FILE_STATUS_BYTES_MAX];
 };
@@ -212,17 +214,13 @@ static const char *const fixed_arguments[] = {
     "--quota-backend-bytes=268435456", "--snapshot-count=1000", "--max-snapshots=2", "--max-wals=2",
     "--initial-cluster-token=tessera", "--logger=zap", "--log-outputs=stderr"};
 
-/* etcd listens only on numeric addresses, so this resolves a name. */
-static struct etcd_member member_resolve(struct etcd_member own) {
-    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    if (strchr(own.address, ':') != NULL) return own;
-    int error = getaddrinfo(own.address, NULL, &hints, &found);
-    if (error != 0) die("cannot resolve %s: %s. Check DNS.", own.address, gai_strerror(error));
-    (void)getnameinfo(found->ai_addr, found->ai_addrlen, own.address, sizeof own.address, NULL, 0,
-                      NI_NUMERICHOST);
-    freeaddrinfo(found);
-    return own;
+/* Finds the numeric address on which etcd has to listen, with brackets for IPv6. It never waits. */
+static bool member_resolve(const struct member *member, char host_out[SOCKET_ADDRESS_BYTES_MAX]) {
+    char endpoint[HOST_ENDPOINT_BYTES];
+    host_endpoint(slice_of_text(deployment_host_listen(&member->deployment->host)), 0, endpoint);
+    if (socket_resolve_own(endpoint, host_out) != STATUS_OK) return false;
+    *strrchr(host_out, ':') = '\0';
+    return true;
 }
 
 /* Writes the options with URLs, and returns the place after them. */
@@ -230,19 +228,27 @@ static const char **arguments_of_urls(struct member *member, const char **next) 
     char url[ETCD_URL_BYTES_MAX];
     struct arena *arena = &member->round_arena;
     const struct etcd_member *own = &member->members.members[member->node.node - 1];
-    struct etcd_member listening = *own;
-    snprintf(listening.address, sizeof listening.address, "%s",
-             deployment_host_listen(&member->deployment->host));
-    const struct etcd_member numeric = member_resolve(listening);
     etcd_member_url(own, HOST_PORT_ETCD_CLIENT, url);
     *next++ = arena_printf(arena, "--advertise-client-urls=%s", url);
     etcd_member_url(own, HOST_PORT_ETCD_PEER, url);
     *next++ = arena_printf(arena, "--initial-advertise-peer-urls=%s", url);
-    etcd_member_url(&numeric, HOST_PORT_ETCD_CLIENT, url);
-    *next++ = arena_printf(arena, "--listen-client-urls=%s", url);
-    etcd_member_url(&numeric, HOST_PORT_ETCD_PEER, url);
-    *next++ = arena_printf(arena, "--listen-peer-urls=%s", url);
+    *next++ = arena_printf(arena, "--listen-client-urls=https://%s:%d", member->listen_host,
+                           own->port + HOST_PORT_ETCD_CLIENT);
+    *next++ = arena_printf(arena, "--listen-peer-urls=https://%s:%d", member->listen_host,
+                           own->port + HOST_PORT_ETCD_PEER);
     return next;
+}
+
+/* Returns why etcd must be restarted, or NULL (ETCD-MEMBER-5). */
+static const char *member_restart_reason(const struct member *member) {
+    char host[SOCKET_ADDRESS_BYTES_MAX];
+    struct etcd_members now;
+    if (members_read(member->deployment, &now) == STATUS_OK && etcd_members_are_needed(&now) &&
+        !etcd_members_are_same(&now, &member->members))
+        return "the voting hosts have changed, so etcd is restarted to trust only their keys";
+    if (member_resolve(member, host) && strcmp(host, member->listen_host) != 0)
+        return "this host's name has a new address, so etcd is restarted to listen there";
+    return NULL;
 }
 
 /* Runs in a child of etcd, and kills etcd when the members change (ETCD-MEMBER-5). After SIGTERM, a
@@ -251,11 +257,9 @@ static void *member_watch(void *argument) {
     const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
     const struct member *member = argument;
     char path[DEPLOYMENT_PATH_BYTES_MAX];
-    struct etcd_members now;
-    while (members_read(member->deployment, &now) != STATUS_OK || !etcd_members_are_needed(&now) ||
-           etcd_members_are_same(&now, &member->members))
-        nanosleep(&pause, NULL);
-    log_info("the voting hosts have changed, so etcd is restarted to trust only their keys");
+    const char *reason;
+    while ((reason = member_restart_reason(member)) == NULL) nanosleep(&pause, NULL);
+    log_info("%s", reason);
     if (getppid() != member->pid) return NULL;
     deployment_path(member->deployment, &member->node, RESTART_FILE, path);
     /* The file is not synced, so that a stalled disk cannot delay the lock-out. */
@@ -336,6 +340,10 @@ static void member_try(struct member *member) {
     const char *program = program_find(&member->round_arena);
     if (program == NULL) {
         member_wait(member, LOG_LEVEL_ERROR, WAITS_FOR_PROGRAM, ADMIT_MS);
+        return;
+    }
+    if (!member_resolve(member, member->listen_host)) {
+        member_wait(member, LOG_LEVEL_INFO, WAITS_NAME, LOOK_MS);
         return;
     }
     deployment_path(member->deployment, NULL, CERTIFICATE_FOLDER, path);

@@ -9,7 +9,10 @@
 #include "io/log.h"
 #include "io/memory.h"
 #include "io/pinned_keys.h"
+#include "io/resolver.h"
 #include "tool/link/admin_request.h"
+
+enum { NAME_WAIT_S = 60, NAME_LOOK_MS = 50 };
 
 /* ---- the options ---- */
 
@@ -111,6 +114,8 @@ bool host_is_loopback(const char *address) {
 bool host_open_to_clients(const struct deployment_host *host, struct up_clients *clients) {
     const char *address = host->address;
     if (address[0] == '\0' || host_is_loopback(address) || clients->was_given[0]) return false;
+    struct resolved resolved;
+    if (resolver_wait(address, &resolved) == STATUS_OK) address = resolved.addresses[0];
     strcpy(clients->options.bind_address, strchr(address, ':') != NULL ? "::" : "0.0.0.0");
     clients->was_given[0] = true;
     return true;
@@ -139,12 +144,28 @@ static bool listener_check(const char *address, int fd) {
     return false;
 }
 
+/* Waits until a host name leads to this machine. A container's name often appears seconds after
+ * its start, or still has the address of the previous container. */
+static void name_await(const char *name) {
+    char endpoint[HOST_ENDPOINT_BYTES], numeric[SOCKET_ADDRESS_BYTES_MAX];
+    if (resolver_is_numeric(name)) return;
+    host_endpoint(slice_of_text(name), 0, endpoint);
+    for (uint32_t waited_ms = 0; waited_ms < NAME_WAIT_S * 1000; waited_ms += NAME_LOOK_MS) {
+        if (socket_resolve_own(endpoint, numeric) == STATUS_OK) return;
+        if (waited_ms == 1000)
+            log_warning("waiting up to %d s until %s resolves to an address of this machine",
+                        NAME_WAIT_S, name);
+        usleep(NAME_LOOK_MS * 1000);
+    }
+}
+
 bool host_check_ports(const struct deployment_host *host, uint32_t count) {
     char endpoint[HOST_ENDPOINT_BYTES];
     if (host->port + count - 1 > UINT16_MAX) {
         log_error("this host needs %u consecutive ports. Choose a lower --cluster-port.", count);
         return false;
     }
+    name_await(deployment_host_listen(host));
     for (uint32_t i = 0; i < count; i++) {
         int fd;
         host_endpoint(slice_of_text(deployment_host_listen(host)), (uint32_t)host->port + i,

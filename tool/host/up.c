@@ -131,15 +131,11 @@ static bool up_has_running_daemon(const struct up *up) {
 
 /* Applies --address, --name and --cluster-port. Returns 1 after printing a message if they cannot
  * be applied (TOOL-UP-5), and otherwise 0. */
-static int up_choose_host(struct up *up) {
+static int up_choose_address(struct up *up) {
     char controllers[HOST_CONTROLLERS_BYTES];
     struct deployment *deployment = &up->deployment;
     const struct deployment_host host = host_options_apply(&up->given_host, &deployment->host);
-    bool is_first_address = deployment->host.address[0] == '\0';
     up->host_before = deployment->host;
-    if (up->clients.is_complete ||
-        (is_first_address && deployment->clients.bind_address[0] == '\0'))
-        (void)host_open_to_clients(&host, &up->clients);
     if (up->given_host.zone[0] != '\0' && host.address[0] == '\0')
         return up_refuse("--zone needs --address");
     strcpy(deployment->host.listen, up->only_prepares ? up->given_host.listen : host.listen);
@@ -159,6 +155,16 @@ static int up_choose_host(struct up *up) {
     const struct host_nodes nodes = deployment_host_record(deployment).nodes;
     deployment->host = host;
     return host_check_ports(&host, host_port_count(&nodes)) ? 0 : 1;
+}
+
+/* The address for clients comes second, because it depends on what the host's name resolves to. */
+static int up_choose_host(struct up *up) {
+    if (up_choose_address(up) != 0) return 1;
+    const bool is_first_address = up->host_before.address[0] == '\0';
+    if (up->clients.is_complete ||
+        (is_first_address && up->deployment.clients.bind_address[0] == '\0'))
+        (void)host_open_to_clients(&up->deployment.host, &up->clients);
+    return 0;
 }
 
 bool up_make_directory(struct deployment *deployment, const char *directory) {

@@ -190,7 +190,9 @@ static void local_node_add(struct status_report *report, const struct deployment
     struct node_state *node = report_add(report);
     node->node = *listed;
     node->name = node->node.name;
-    node->host = node->node.host;
+    char *host = arena_alloc(&report->arena, HOST_NAME_BYTES_MAX + 1);
+    deployment_node_host(&report->deployment, listed, host);
+    node->host = host;
     node->pid = deployment_node_pid(&report->deployment, listed);
     node->is_running = node->pid != 0;
     node->cpu_us = cpu_us_of(node->pid);
