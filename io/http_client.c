@@ -6,6 +6,8 @@
  *       may run inside evhttp_make_request, and must not free their connection.
  *   (HTTP-CLIENT-3) A request counts as sent once evhttp has put it into the connection's output
  *       buffer, which it does only after the connection is established.
+ *   (HTTP-CLIENT-4) All connections share one TLS context until a file of the credentials changes.
+ *       Building one costs more than a handshake, and an overloaded server causes many connections.
  */
 #include "io/http_client.h"
 
@@ -19,7 +21,9 @@
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
+#include "base/hash.h"
 #include "io/log.h"
 #include "io/resolver.h"
 #include "io/timer.h"
@@ -55,6 +59,8 @@ struct http_client {
     struct loop *loop;
     struct http_url url;
     struct http_credentials credentials;
+    struct tls_context *context; /* NULL until it is needed (HTTP-CLIENT-4). */
+    uint64_t context_stamp;
     uint32_t address_index; /* Each failure to connect moves on to the name's next address. */
     struct http_request requests[HTTP_REQUESTS_MAX];
 };
@@ -90,29 +96,48 @@ bool http_url_is_valid(const char *url) {
 
 /* ---- TLS ---- */
 
-/* Returns a session that accepts only the host's certificate from one of the authorities, or NULL
- * and the reason in *failure_out. */
-static SSL *session_open(const struct http_credentials *files, const char *host,
-                         const char **failure_out) {
+/* Opens a context that accepts only the host's certificate from one of the authorities. Returns
+ * NULL, or the reason of a failure. */
+static const char *context_open(const struct http_credentials *files, const char *host,
+                                struct tls_context **context_out) {
     const struct tls_client_options options = {.authority_file = files->ca_file,
                                                .host = host,
                                                .certificate_file = files->cert_file,
                                                .key_file = files->key_file};
-    struct tls_context *context;
     /* An empty path, as from an unset variable, must not select the system's authorities. */
-    *failure_out = files->ca_file != NULL && is_empty(files->ca_file)
-                       ? "the CA's path is empty"
-                       : tls_context_open_for_client(&options, &context);
-    if (*failure_out != NULL) return NULL;
-    SSL *session = tls_context_new_session(context);
-    tls_context_close(context);
-    return session;
+    if (files->ca_file != NULL && is_empty(files->ca_file)) return "the CA's path is empty";
+    return tls_context_open_for_client(&options, context_out);
 }
 
 const char *http_credentials_check(const struct http_credentials *credentials) {
-    const char *failure;
-    SSL_free(session_open(credentials, NULL, &failure));
+    struct tls_context *context = NULL;
+    const char *failure = context_open(credentials, NULL, &context);
+    if (failure == NULL) tls_context_close(context);
     return failure;
+}
+
+/* Returns a number that changes when one of the files is written or replaced. */
+static uint64_t credentials_stamp(const struct http_credentials *files) {
+    const char *paths[] = {files->ca_file, files->cert_file, files->key_file};
+    uint64_t stamp = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        struct stat file;
+        if (paths[i] == NULL || stat(paths[i], &file) != 0) continue;
+        const int64_t facts[] = {(int64_t)file.st_ino, file.st_size, file.st_ctim.tv_sec,
+                                 file.st_ctim.tv_nsec};
+        stamp = hash_bytes_seeded(slice_of(facts, sizeof facts), stamp);
+    }
+    return stamp;
+}
+
+/* Returns NULL if the client has a current context, or else the reason (HTTP-CLIENT-4). */
+static const char *client_refresh_context(struct http_client *client) {
+    const uint64_t stamp = credentials_stamp(&client->credentials);
+    if (client->context != NULL && client->context_stamp == stamp) return NULL;
+    if (client->context != NULL) tls_context_close(client->context);
+    client->context = NULL;
+    client->context_stamp = stamp;
+    return context_open(&client->credentials, client->url.host, &client->context);
 }
 
 /* ---- connections ---- */
@@ -149,9 +174,9 @@ static const char *connection_open(struct http_request *request, const struct re
     struct event_base *base = loop_event_base(request->client->loop);
     struct bufferevent *stream;
     if (url->is_secure) {
-        const char *failure;
-        SSL *session = session_open(&request->client->credentials, url->host, &failure);
-        if (session == NULL) return failure;
+        const char *failure = client_refresh_context(request->client);
+        if (failure != NULL) return failure;
+        SSL *session = tls_context_new_session(request->client->context);
         stream = bufferevent_openssl_socket_new(base, -1, session, BUFFEREVENT_SSL_CONNECTING,
                                                 BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
     } else {
@@ -334,5 +359,6 @@ void http_client_close(struct http_client *client) {
         timer_close(&client->requests[i].timer);
         evbuffer_free(client->requests[i].body);
     }
+    if (client->context != NULL) tls_context_close(client->context);
     free(client);
 }

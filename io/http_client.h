@@ -16,7 +16,7 @@
 struct http_client;
 struct http_request;
 
-/* The PEM files for HTTPS. They are read for each new connection, so they can be replaced. */
+/* The PEM files for HTTPS. A new connection reads them again if they have changed. */
 struct http_credentials {
     const char *ca_file; /* The authorities to trust, or NULL for those of the system. */
     const char *cert_file, *key_file; /* The client's certificate and key, or NULL for none. */

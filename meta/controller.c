@@ -43,7 +43,6 @@
 #include "meta/placement/tolerance.h"
 #include "row/json/json_build.h"
 
-#define RETRY_US           100000
 #define STALL_US           50000
 #define FAILURE_MS_DEFAULT 200
 
@@ -239,7 +238,7 @@ static void on_loaded(struct controller *controller, const struct config_store_d
     if (status == STATUS_BUSY) return;
     if (status == STATUS_UNAVAILABLE) {
         if (!election_is_standby(controller))
-            controller->retry_at_us = controller->now_us + RETRY_US;
+            controller->retry_at_us = placement_store_retry_us(controller);
         election_on_read_failed(controller);
         return;
     }
@@ -469,7 +468,7 @@ static void on_changed(struct controller *controller, const struct config_store_
         controller_load_again(controller);
         if (done->status != STATUS_OK && done->status != STATUS_INVALID &&
             done->status != STATUS_UNKNOWN_OUTCOME)
-            controller->retry_at_us = controller->now_us + RETRY_US;
+            controller->retry_at_us = placement_store_retry_us(controller);
         return;
     }
     decision_log(controller, decision);

@@ -1,13 +1,17 @@
 /* placement_store.c: packs the placement into one stored value, and migrates it to etcd. The
  * format and the invariants are in placement_store.h. */
 #include "meta/core/placement_store.h"
+#include "base/backoff.h"
+#include "base/hash.h"
 #include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/core/mediator.h"
 
-#define KEY      SLICE_LITERAL("cluster")
-#define PROBE_US 300000
-#define NEVER_US UINT64_MAX
+#define KEY          SLICE_LITERAL("cluster")
+#define PROBE_US     300000
+#define RETRY_US_MIN 100000
+#define RETRY_US_MAX 1000000
+#define NEVER_US     UINT64_MAX
 
 /* The cluster state migrates from meta.sqlite to etcd when this many controllers run, because each
  * of their hosts also runs a member of etcd. */
@@ -43,6 +47,18 @@ const char *placement_store_name(const struct controller *controller) {
 bool placement_store_fails_for(const struct controller *controller, uint64_t us) {
     uint64_t since_us = controller->placement_store->failing_since_us;
     return since_us != NEVER_US && controller->now_us >= MAX(since_us, controller->resumed_us) + us;
+}
+
+/* The delay doubles with each second of the failure and not with each attempt, because an election
+ * in etcd fails several attempts and must not slow the failover down. */
+uint64_t placement_store_retry_us(const struct controller *controller) {
+    const uint64_t now_us = controller->now_us;
+    const uint64_t failed_us = now_us - MIN(now_us, controller->placement_store->failing_since_us);
+    const uint64_t delay_us =
+        backoff_at((uint32_t)(failed_us / 1000000), RETRY_US_MIN, RETRY_US_MAX);
+    const uint64_t chance =
+        hash_bytes_seeded(slice_of(&now_us, sizeof now_us), controller->options.seed);
+    return now_us + backoff_jitter(delay_us, chance);
 }
 
 static void operation_begin(struct controller *controller, struct config_store_op op) {

@@ -58,6 +58,8 @@ bool placement_store_predates_move(const struct placement *placement, uint64_t n
 const char *placement_store_name(const struct controller *controller);
 /* Returns whether the store has been out of reach for `us`. A full store does not count. */
 bool placement_store_fails_for(const struct controller *controller, uint64_t us);
+/* Returns the time at which to try again after a failed operation (N7). */
+uint64_t placement_store_retry_us(const struct controller *controller);
 
 void placement_store_read(struct controller *controller);
 /* Takes the result of a read. *loaded_out receives the key-value pairs that describe the nodes and

@@ -50,6 +50,7 @@
 #include <stdlib.h>
 
 #include "base/backoff.h"
+#include "io/entropy.h"
 #include "io/file.h"
 #include "server/driver/peers_private.h"
 #include "wire/link_plan.h"
@@ -61,7 +62,7 @@
 enum { STRANGERS_DIVISOR = 32, STRANGERS_MIN = 4 };
 
 void peer_retry_later(struct peers *peers, struct neighbour *peer) {
-    peer->retry_at_us = clock_monotonic_us() + peer->retry_us;
+    peer->retry_at_us = clock_monotonic_us() + backoff_jitter(peer->retry_us, entropy_u64());
     peers->deadline_us = MIN(peers->deadline_us, peer->retry_at_us);
     peer->retry_us = backoff_next(peer->retry_us, RETRY_US_MIN, RETRY_US_MAX);
 }

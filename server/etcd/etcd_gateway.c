@@ -13,6 +13,9 @@
  *       list that mixes two clusters would otherwise show two different placements.
  *   (ETCD-GATEWAY-4) Each member is probed once a second. That shows its health, and keeps a
  *       connection open, so that a failover needs no TLS handshake.
+ *   (ETCD-GATEWAY-5) Copies of a call that etcd may be working on would make a slow etcd slower.
+ *       All calls thus share a token bucket for such copies (N7). It holds enough for one call,
+ *       which covers a failover, and gains one in REFILL_TICKS intervals.
  */
 #include "server/etcd/etcd_gateway.h"
 
@@ -27,7 +30,7 @@
 #define PROBE_TIMEOUT_US 2000000
 
 enum { HEDGE_MS_DEFAULT = 100, HEDGE_TICKS = 10, CALL_TICKS = 20, PROBLEM_BYTES_MAX = 160 };
-enum { ATTEMPTS_MAX = HEDGE_TICKS + ETCD_ENDPOINTS_MAX };
+enum { ATTEMPTS_MAX = HEDGE_TICKS + ETCD_ENDPOINTS_MAX, REFILL_TICKS = 5 };
 
 enum endpoint_health { ENDPOINT_UNKNOWN, ENDPOINT_HEALTHY, ENDPOINT_FAILING };
 
@@ -54,6 +57,7 @@ struct etcd_gateway {
     uint64_t cluster_id; /* 0 before the first answer (ETCD-GATEWAY-3). */
     struct list calls;
     uint64_t hedge_count;
+    uint64_t bucket_full_us; /* When the token bucket will be full again (ETCD-GATEWAY-5). */
     bool has_logged_failure; /* A call has failed, and none has succeeded since. */
 };
 
@@ -248,13 +252,24 @@ static void call_attempt(struct call *call) {
     call->doubt_count += attempt->request != NULL;
 }
 
+/* ETCD-GATEWAY-5 */
+static bool gateway_take_token(struct etcd_gateway *gateway) {
+    const uint64_t now_us = clock_monotonic_us(), refill_us = REFILL_TICKS * gateway->tick_us;
+    const uint64_t full_us = MAX(gateway->bucket_full_us, now_us) + refill_us;
+    if (full_us > now_us + HEDGE_TICKS * refill_us) return false;
+    gateway->bucket_full_us = full_us;
+    return true;
+}
+
 static void call_on_tick(struct timer *timer) {
     struct call *call = CONTAINER_OF(timer, struct call, timer);
     struct etcd_gateway *gateway = call->gateway;
     call->tick_count++;
     if (call->tick_count <= HEDGE_TICKS && call_may_attempt(call)) {
-        gateway->hedge_count++;
-        call_attempt(call);
+        if (call->doubt_count == 0 || gateway_take_token(gateway)) {
+            gateway->hedge_count++;
+            call_attempt(call);
+        }
     } else if (call->pending_count == 0 || call->tick_count == CALL_TICKS) {
         gateway->preferred_index = call->next_index;
         call_finish(call, NULL);

@@ -23,3 +23,11 @@ Test(backoff, no_count_or_delay_overflows) {
     cr_assert_eq(backoff_at(63, 2, UINT64_MAX), UINT64_MAX);
     cr_assert_eq(backoff_next(UINT64_MAX / 2 + 1, 1, UINT64_MAX), UINT64_MAX);
 }
+
+Test(backoff, jitter_covers_the_upper_half_of_a_delay) {
+    uint32_t seen = 0;
+    for (uint64_t chance = 0; chance < 100; chance++) seen |= 1u << backoff_jitter(8, chance);
+    cr_assert_eq(seen, 0x1f0);
+    cr_assert_eq(backoff_jitter(0, 7), 0);
+    cr_assert_eq(backoff_jitter(1, 7), 1);
+}

@@ -4,13 +4,15 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "row/json/json_build.h"
 #include "server/process/secret.h"
 #include "tool/link/status_request.h"
 
-#define RETRY_US 100000
+#define RETRY_US_MIN 100000
+#define RETRY_US_MAX 1000000
 
 /* A process that runs a controller. In an embedded server, the two have different numbers. */
 struct contact {
@@ -110,7 +112,9 @@ struct admin_result admin_request(const struct deployment *deployment, const str
     uint64_t until_us = clock_monotonic_us() + ADMIN_WAIT_US;
     bool is_answered = false;
     for (uint32_t round = 0; !is_answered && clock_monotonic_us() < until_us; round++) {
-        if (round > 1) usleep(RETRY_US);
+        if (round > 1)
+            usleep((useconds_t)backoff_jitter(backoff_at(round - 2, RETRY_US_MIN, RETRY_US_MAX),
+                                              entropy_u64()));
         if (round > 0) contacts_learn(&contacts, deployment, arena);
         for (uint32_t i = 0; i < contacts.count && !is_answered; i++)
             is_answered = contact_ask(&contacts.items[i], target, &numbered, arena, &result);
