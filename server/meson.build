@@ -54,6 +54,7 @@ server_sources = files(
     'front/zone.c',
     'process/credentials.c',
     'process/daemon.c',
+    'process/daemon_notes.c',
     'process/deployment.c',
     'process/directory_key.c',
     'process/directory_level.c',

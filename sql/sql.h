@@ -64,7 +64,7 @@ struct sql_server_options {
     void (*entropy_fill)(void *memory, size_t size);
     /* Loads the certificate for clients again. Returns NULL, or the cause of a failure. If this
      * pointer is NULL, ALTER INSTANCE RELOAD TLS is not supported. */
-    const char *(*tls_reload)(void *context);
+    const char *(*tls_reload)(void *context, struct waiter *waiter);
     void *tls_context;
     /* A precise clock for timing statements and EXPLAIN ANALYZE. If it is NULL, the time at which
      * the current turn of the event loop began is used. */

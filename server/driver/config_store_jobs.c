@@ -1,7 +1,7 @@
 /* config_store_jobs.c: turns a configuration store operation into a job for the store.
  *
  * Each job has its own copy of the keys and values. Such operations are rare, so jobs are allocated
- * with malloc and not pooled.
+ * with malloc and not pooled. A thread writes the files about etcd, because they are synced (N7).
  */
 #include "server/driver/config_store_jobs.h"
 
@@ -14,6 +14,7 @@
 #include "io/certificate.h"
 #include "io/config_store.h"
 #include "io/file.h"
+#include "io/worker.h"
 #include "server/etcd/etcd_members.h"
 
 #define SHARED_PREFIX "/tessera/"
@@ -26,8 +27,12 @@ struct config_store_jobs {
     const char *directory;
     struct etcd_members members;
     bool are_members_unwritten; /* A file of the members is missing or out of date. */
-    bool is_move_recorded;      /* MOVED_FILE exists. */
-    struct list jobs;           /* The jobs in progress (struct store_job). */
+    bool is_move_recorded;      /* MOVED_FILE exists, or is being written. */
+    bool has_logged_failure;
+    struct worker *writer;
+    struct worker_job move_job;
+    enum status move_status;
+    struct list jobs; /* The jobs in progress (struct store_job). */
 };
 
 struct store_job {
@@ -38,6 +43,15 @@ struct store_job {
     enum config_store_op_kind kind;
     enum config_store_place place;
     uint8_t *bytes; /* The copies of the keys and values. */
+};
+
+/* One job is queued for each change of the voting hosts, which the controller must commit first. */
+struct members_job {
+    struct worker_job job;
+    struct config_store_jobs *ops;
+    struct etcd_members members;
+    struct etcd_keys keys;
+    enum status status;
 };
 
 static void store_job_free(struct store_job *job) {
@@ -54,12 +68,24 @@ bool config_store_jobs_has_moved(const char *certificates) {
     return file_exists(path);
 }
 
-/* After a failure, the next operation on the shared store tries again. */
-static void move_record(struct config_store_jobs *ops) {
+static void move_write(struct worker_job *job) {
+    struct config_store_jobs *ops = CONTAINER_OF(job, struct config_store_jobs, move_job);
     char path[PATH_MAX];
-    if (ops->is_move_recorded || ops->options.certificates == NULL) return;
     snprintf(path, sizeof path, "%s/" MOVED_FILE, ops->options.certificates);
-    ops->is_move_recorded = file_exists(path) || file_write(path, SLICE_LITERAL("\n")) == STATUS_OK;
+    ops->move_status = file_exists(path) ? STATUS_OK : file_write(path, SLICE_LITERAL("\n"));
+}
+
+/* After a failure, the next operation on the shared store tries again. */
+static void move_on_written(struct worker_job *job) {
+    struct config_store_jobs *ops = CONTAINER_OF(job, struct config_store_jobs, move_job);
+    ops->is_move_recorded = ops->move_status == STATUS_OK;
+}
+
+static void move_record(struct config_store_jobs *ops) {
+    if (ops->is_move_recorded || ops->options.certificates == NULL) return;
+    ops->is_move_recorded = true;
+    ops->move_job = (struct worker_job){.run = move_write, .done = move_on_written};
+    worker_submit(ops->writer, &ops->move_job);
 }
 
 static void config_store_jobs_on_done(struct config_job *config_job,
@@ -117,19 +143,38 @@ static void shared_open(struct config_store_jobs *ops) {
     shared_use_members(ops);
 }
 
+static void members_write(struct worker_job *worker_job) {
+    struct members_job *job = CONTAINER_OF(worker_job, struct members_job, job);
+    const char *directory = job->ops->directory;
+    if (etcd_members_are_needed(&job->members))
+        job->status = etcd_members_pin(directory, job->ops->options.certificates, &job->keys);
+    if (job->status == STATUS_OK) job->status = etcd_members_write(directory, &job->members);
+}
+
+/* The client turns to the new members only now, because it needs their keys from the files. */
+static void members_on_written(struct worker_job *worker_job) {
+    struct members_job *job = CONTAINER_OF(worker_job, struct members_job, job);
+    struct config_store_jobs *ops = job->ops;
+    if (job->status != STATUS_OK && !ops->has_logged_failure)
+        log_error("cannot write the files for etcd to %s: %s", ops->directory,
+                  certificate_status_text(job->status));
+    ops->are_members_unwritten = ops->has_logged_failure = job->status != STATUS_OK;
+    shared_use_members(ops);
+    free(job);
+}
+
 void config_store_jobs_learn(struct config_store_jobs *ops,
                              const struct cluster_configuration *configuration) {
     if (!shared_is_possible(ops) || configuration->revision < ops->members.revision) return;
     if (!etcd_members_learn(&ops->members, configuration) && !ops->are_members_unwritten) return;
-    shared_use_members(ops);
-    enum status status = STATUS_OK;
-    if (etcd_members_are_needed(&ops->members))
-        status = etcd_members_pin(ops->directory, ops->options.certificates, configuration);
-    if (status == STATUS_OK) status = etcd_members_write(ops->directory, &ops->members);
-    if (status != STATUS_OK && !ops->are_members_unwritten)
-        log_error("cannot write the files for etcd to %s: %s", ops->directory,
-                  certificate_status_text(status));
-    ops->are_members_unwritten = status != STATUS_OK;
+    struct members_job *job = malloc(sizeof *job);
+    if (job == NULL) die_no_memory("the members of etcd");
+    *job = (struct members_job){.job = {.run = members_write, .done = members_on_written},
+                                .ops = ops,
+                                .members = ops->members,
+                                .keys = etcd_members_keys(configuration)};
+    ops->are_members_unwritten = false;
+    worker_submit(ops->writer, &job->job);
 }
 
 uint32_t config_store_jobs_failing_members(const struct config_store_jobs *ops) {
@@ -157,6 +202,7 @@ enum status config_store_jobs_open(const struct config_store_jobs_options *optio
     if (ops == NULL) die_no_memory("the configuration store");
     ops->options = *options;
     ops->own = own;
+    ops->writer = worker_open(options->loop);
     list_open(&ops->jobs);
     arena_open(&ops->paths_arena, options->source, 0);
     shared_open(ops);
@@ -165,6 +211,7 @@ enum status config_store_jobs_open(const struct config_store_jobs_options *optio
 }
 
 void config_store_jobs_close(struct config_store_jobs *ops) {
+    worker_close(ops->writer);
     config_store_close(ops->own);
     config_store_close(ops->shared);
     LIST_EACH(link, &ops->jobs) store_job_free(CONTAINER_OF(link, struct store_job, link));

@@ -76,16 +76,22 @@ void etcd_members_urls(const struct etcd_members *members, uint16_t first,
     }
 }
 
-enum status etcd_members_pin(const char *directory, const char *certificates,
-                             const struct cluster_configuration *configuration) {
-    struct slice keys[ETCD_MEMBER_COUNT] = {0};
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < configuration->host_count && count < ETCD_MEMBER_COUNT; i++) {
+struct etcd_keys etcd_members_keys(const struct cluster_configuration *configuration) {
+    struct etcd_keys keys = {0};
+    for (uint32_t i = 0; i < configuration->host_count && keys.count < ETCD_MEMBER_COUNT; i++) {
         const struct host_record *host = &configuration->hosts[i];
         if (!host->is_removed && host->nodes.controller != 0)
-            keys[count++] = slice_of(host->public_key, sizeof host->public_key);
+            memcpy(keys.keys[keys.count++], host->public_key, sizeof host->public_key);
     }
-    return pinned_keys_write(certificates, keys, count, directory);
+    return keys;
+}
+
+enum status etcd_members_pin(const char *directory, const char *certificates,
+                             const struct etcd_keys *keys) {
+    struct slice slices[ETCD_MEMBER_COUNT] = {0};
+    for (uint32_t i = 0; i < keys->count; i++)
+        slices[i] = slice_of(keys->keys[i], HOST_PUBLIC_KEY_BYTES);
+    return pinned_keys_write(certificates, slices, keys->count, directory);
 }
 
 struct http_credentials etcd_members_credentials(const char *directory, const char *certificates,

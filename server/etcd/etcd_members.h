@@ -47,11 +47,17 @@ void etcd_members_urls(const struct etcd_members *members, uint16_t first,
 MUST_USE enum status etcd_members_read(const char *directory, struct etcd_members *members_out);
 MUST_USE enum status etcd_members_write(const char *directory, const struct etcd_members *members);
 
-/* Writes the certificates with which etcd and its clients accept only the hosts that have a
- * controller in this configuration (io/pinned_keys.h). Call it before etcd_members_write, because a
- * member starts when it sees that file. */
+/* The public keys of the hosts that have a controller. */
+struct etcd_keys {
+    uint32_t count;
+    uint8_t keys[ETCD_MEMBER_COUNT][HOST_PUBLIC_KEY_BYTES];
+};
+struct etcd_keys etcd_members_keys(const struct cluster_configuration *configuration);
+/* Writes the certificates with which etcd and its clients accept only these keys
+ * (io/pinned_keys.h). Call it before etcd_members_write, because a member starts when it sees that
+ * file. */
 MUST_USE enum status etcd_members_pin(const char *directory, const char *certificates,
-                                      const struct cluster_configuration *configuration);
+                                      const struct etcd_keys *keys);
 /* Returns the paths of those files and of the host's key, in `arena`. */
 struct http_credentials etcd_members_credentials(const char *directory, const char *certificates,
                                                  struct arena *arena);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/wait.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "io/ownership.h"
@@ -70,7 +71,7 @@ struct tls *client_tls_accept(struct client_tls *tls) {
     return tls_open(tls->context);
 }
 
-const char *client_tls_reload(struct client_tls *tls) {
+static const char *client_tls_load_and_tell(struct client_tls *tls) {
     char path[PATH_MAX], text[STAMP_BYTES_MAX];
     if (!ownership_check_entries(tls->directory))
         return "the folder has a link, or a file that another user can change. The log names it.";
@@ -85,4 +86,28 @@ const char *client_tls_reload(struct client_tls *tls) {
                "` beside the certificate. Check the folder's permissions and disk.";
     tls->stamp = stamp;
     return NULL;
+}
+
+struct reload {
+    struct client_tls tls;
+    const char *cause;
+};
+
+static void reload_run(void *bytes) {
+    struct reload *reload = bytes;
+    reload->cause = client_tls_load_and_tell(&reload->tls);
+}
+
+static void reload_drop(void *bytes) { client_tls_close(&((struct reload *)bytes)->tls); }
+
+const char *client_tls_reload(struct client_tls *tls, struct waiter *waiter) {
+    struct reload reload = {.tls = *tls};
+    const struct side_work work = {&reload, sizeof reload, reload_run, reload_drop};
+    reload.tls.context = NULL;
+    if (waiter_run_on_helper(waiter, &work) != WAIT_WOKEN)
+        return "the statement was interrupted. Run it again.";
+    if (reload.tls.context == NULL) return reload.cause;
+    client_tls_close(tls);
+    *tls = reload.tls;
+    return reload.cause;
 }

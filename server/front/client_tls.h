@@ -12,6 +12,7 @@
 
 struct tls;
 struct tls_context;
+struct waiter;
 
 struct client_tls {
     const char *directory, *host_directory; /* The arguments of tls_context_open. */
@@ -28,7 +29,7 @@ bool client_tls_is_enabled(struct client_tls *tls);
 struct tls *client_tls_accept(struct client_tls *tls);
 /* Loads the files again, and makes the other daemons of this host do so. Open sessions continue.
  * Returns NULL, or the cause of a failure. If the files cannot be used, the old certificate
- * stays. */
-const char *client_tls_reload(struct client_tls *tls);
+ * stays. The fiber waits while the helper thread does the work. */
+const char *client_tls_reload(struct client_tls *tls, struct waiter *waiter);
 
 #endif

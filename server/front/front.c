@@ -60,6 +60,17 @@ struct listener {
 
 /* ---- startup ---- */
 
+/* The removal is synced, because a file that reappeared after a crash would undo later changes of
+ * the password. */
+static void password_file_remove(void *bytes) {
+    char *path = bytes;
+    if (unlink(path) != 0 && file_exists(path)) die_errno("cannot remove %s", path);
+    *strrchr(path, '/') = '\0';
+    directory_sync(path);
+}
+
+static void password_file_drop(void *bytes) { (void)bytes; }
+
 /* Applies the new root password if `tessera reset-root` has left one in the data directory. Only
  * the owner of that directory can create the file, and that user is trusted. */
 static enum status front_reset_root_if_asked(struct front *front, struct waiter *waiter) {
@@ -73,10 +84,8 @@ static enum status front_reset_root_if_asked(struct front *front, struct waiter 
     secret_free(password);
     if (status == STATUS_TOO_LARGE) die("the password in %s is too long. Remove the file.", path);
     if (status != STATUS_OK) return status;
-    /* Sync the removal, because a file that reappeared after a crash would undo later changes of
-     * the password. */
-    if (unlink(path) != 0 && file_exists(path)) die_errno("cannot remove %s", path);
-    directory_sync(directory);
+    const struct side_work removal = {path, sizeof path, password_file_remove, password_file_drop};
+    if (waiter_run_on_helper(waiter, &removal) != WAIT_WOKEN) return STATUS_CANCELLED;
     log_info("root@localhost was reset, and has the password that `tessera reset-root` printed");
     return STATUS_OK;
 }
@@ -354,8 +363,8 @@ static void front_describe(void *context, struct json_builder *json) {
 
 static void front_log(const char *line) { log_warning("%s", line); }
 
-static const char *front_reload_tls(void *context) {
-    return client_tls_reload(&((struct front *)context)->tls);
+static const char *front_reload_tls(void *context, struct waiter *waiter) {
+    return client_tls_reload(&((struct front *)context)->tls, waiter);
 }
 
 static struct sql_server *front_open_server(struct front *front) {

@@ -43,6 +43,7 @@
 #include "row/json/json_build.h"
 #include "server/driver/slow_steps.h"
 #include "server/process/credentials.h"
+#include "server/process/daemon_notes.h"
 #include "server/process/directory_key.h"
 #include "server/process/directory_level.h"
 #include "server/process/program.h"
@@ -237,63 +238,6 @@ void daemon_connect_controllers(struct daemon *daemon) {
         if (address.size > 0 && node < daemon->options.node)
             peers_add(driver_peers(daemon->driver), node, address);
     }
-}
-
-/* Writes CONTROLLERS_FILE if the controllers have changed, which only joining and leaving do. */
-static void daemon_note_controllers(struct daemon *daemon) {
-    char path[4096], list[HOST_CONTROLLERS_BYTES], text[HOST_CONTROLLERS_BYTES + 32];
-    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
-    if (configuration == NULL || configuration->host_count < 2 ||
-        configuration->revision == daemon->controllers_revision)
-        return;
-    daemon->controllers_revision = configuration->revision;
-    host_controllers(configuration->hosts, configuration->host_count, list);
-    if (strcmp(list, daemon->controllers) == 0) return;
-    daemon_path(daemon, CONTROLLERS_FILE, path);
-    snprintf(text, sizeof text, "%lu %s\n", (unsigned long)configuration->revision, list);
-    enum status status = file_write(path, slice_of_text(text));
-    if (status == STATUS_OK)
-        strcpy(daemon->controllers, list);
-    else
-        log_warning("cannot write %s: %s", path, file_status_text(status));
-}
-
-/* Writes or removes STREAMS_FILE. After a failure, the next configuration tries again. */
-static void daemon_note_streams(struct daemon *daemon) {
-    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
-    if (configuration == NULL || configuration->revision == daemon->streams_revision ||
-        !node_is_storage(daemon->options.node))
-        return;
-    char path[4096], text[STREAMS_FILE_BYTES] = "";
-    const bool is_first = daemon->streams_revision == 0;
-    daemon->streams_revision = configuration->revision;
-    for (uint32_t i = 0; i < configuration->binlog.member_count; i++) {
-        const uint16_t node = configuration->binlog.members[i].node;
-        if (configuration_remote_host(configuration, (uint16_t)daemon->options.node, node) == NULL)
-            snprintf(text + strlen(text), sizeof text - strlen(text), "%u\n", node);
-    }
-    if (!is_first && strcmp(text, daemon->streams) == 0) return;
-    daemon_path(daemon, STREAMS_FILE, path);
-    if (text[0] == '\0') (void)unlink(path);
-    enum status status = text[0] == '\0' ? STATUS_OK : file_write(path, slice_of_text(text));
-    if (status == STATUS_OK)
-        strcpy(daemon->streams, text);
-    else
-        log_warning("cannot write %s: %s", path, file_status_text(status));
-}
-
-/* Records a higher format level in the directory. After a failure, the next configuration tries
- * again. */
-static void daemon_note_level(struct daemon *daemon) {
-    const struct cluster_configuration *configuration = driver_configuration(daemon->driver);
-    if (configuration == NULL || configuration->format_level <= daemon->recorded_level ||
-        configuration->revision == daemon->level_revision)
-        return;
-    /* A daemon that is about to be refused must not claim that its files have that level. */
-    if (!format_range_has(format_range_of_program(), configuration->format_level)) return;
-    daemon->level_revision = configuration->revision;
-    if (directory_level_record(daemon->options.data, configuration->format_level))
-        daemon->recorded_level = configuration->format_level;
 }
 
 /* Sets listen_address from --listen, or to the default socket in the data directory. */
@@ -491,17 +435,15 @@ static bool daemon_prepare(struct daemon *daemon, void *context) {
     return daemon->may_stop;
 }
 
-int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
-    daemon_bind(daemon);
-    slow_steps_begin(driver_slow_steps(daemon->driver));
+static int daemon_serve(struct daemon *daemon, struct daemon_notes *notes,
+                        bool (*is_ready)(void *context), void *context) {
     while (!loop_is_asked_to_stop(daemon->loop) && !driver_is_asked_to_restart(daemon->driver) &&
            !daemon_prepare(daemon, context)) {
         driver_turn(daemon->driver, UINT64_MAX);
-        daemon_note_controllers(daemon);
-        daemon_note_streams(daemon);
-        daemon_note_level(daemon);
+        const bool is_noted = daemon_notes_update(notes);
         if (daemon->on_turn != NULL) daemon->on_turn(context);
-        if (!daemon->is_ready && (is_ready == NULL || is_ready(context))) daemon_tell_ready(daemon);
+        if (!daemon->is_ready && is_noted && (is_ready == NULL || is_ready(context)))
+            daemon_tell_ready(daemon);
         const char *reason = driver_stop_reason(daemon->driver);
         if (reason != NULL) return daemon_stop(daemon, reason);
         if (daemon->stops_host) return EXIT_HOST_DOWN;
@@ -516,4 +458,13 @@ int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *con
     /* Nothing has to be flushed, because every acknowledged commit is in the redo log (DAEMON-2).
      */
     return loop_is_asked_to_stop(daemon->loop) ? 0 : EXIT_RESTART;
+}
+
+int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
+    struct daemon_notes *notes = daemon_notes_open(daemon);
+    daemon_bind(daemon);
+    slow_steps_begin(driver_slow_steps(daemon->driver));
+    const int exit_status = daemon_serve(daemon, notes, is_ready, context);
+    daemon_notes_close(notes);
+    return exit_status;
 }

@@ -81,20 +81,12 @@ struct daemon {
     char listen_address[SOCKET_ADDRESS_BYTES_MAX];
     const char *client_address; /* The TCP address of a SQL daemon for clients, or NULL. */
     uint64_t started_us, started_wall_us;
-    /* The last configuration that was compared with CONTROLLERS_FILE, and its controllers. */
-    uint64_t controllers_revision;
-    char controllers[HOST_CONTROLLERS_BYTES];
-    /* The same for STREAMS_FILE, and its text. */
-    uint64_t streams_revision;
-    char streams[STREAMS_FILE_BYTES];
     struct join_access join_access; /* Empty unless the daemon is a controller with a CA. */
+    uint8_t recorded_level;         /* The format level that the directory had at the start. */
     /* That controller, and the function that gives it a changed join_access. */
     struct controller *controller;
     void (*set_join_access)(struct controller *controller, const struct join_access *access);
     struct credentials_job *credentials_job; /* NULL until the credentials first change (N9). */
-    /* The format level that the directory records, and the last configuration with a higher one. */
-    uint8_t recorded_level;
-    uint64_t level_revision;
     int lock_fd;
     bool is_ready;
     bool stops_host; /* ADMIN_STOP_HOST has arrived. */

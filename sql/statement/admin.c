@@ -131,7 +131,7 @@ enum status alter_instance_run(struct session *session, const struct ast_stateme
                                                     arena_text(session->frame->arena, action)));
     if (channel.size > 0 && !slice_equal_nocase(channel, SLICE_LITERAL("mysql_main")))
         return diagnostics_unsupported(diagnostics, "a TLS channel other than mysql_main");
-    const char *cause = options->tls_reload(options->tls_context);
+    const char *cause = options->tls_reload(options->tls_context, session->waiter);
     return cause == NULL ? STATUS_OK
                          : diagnostics_error(diagnostics, ER_DA_SSL_LIBRARY_ERROR, cause);
 }
