@@ -47,7 +47,7 @@ struct cluster *cluster_open(const struct cluster_options *options, uint64_t now
     cluster->nonce = options->registration_nonce;
     cluster->retry_at_us = UINT64_MAX;
     random_open(&cluster->random, options->seed);
-    leader_open(&cluster->leader);
+    leader_open(&cluster->leader, options->timeout_scale);
     route_open(&cluster->route, options->source);
     reach_open(&cluster->reach, options->node);
     rpc_table_open(&cluster->rpcs, options->source);

@@ -48,6 +48,7 @@ struct cluster_options {
     /* Tests lower the memory for copies of fully replicated tables. 0 selects 64 MiB. */
     uint32_t copy_bytes_max;
     uint8_t format_level_max; /* Tests set this to stand in for another release. */
+    uint32_t timeout_scale;   /* The factor for all failure timeouts (N7). 0 means 1. */
 };
 /* Creates the handle and queues its registration with the controller in `out`. */
 struct cluster *cluster_open(const struct cluster_options *options, uint64_t now_us,

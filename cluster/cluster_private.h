@@ -139,6 +139,11 @@ bool sql_peer_is_any(const struct cluster *cluster);
 /* Handles a PEER_QUERY message from another SQL daemon. */
 void sql_peer_on_query(struct cluster *cluster, const struct message *message);
 
+/* Returns a failure timeout at this daemon's timeout scale (N7). */
+static inline uint64_t cluster_scaled(const struct cluster *cluster, uint64_t timeout_us) {
+    return timeout_scaled(cluster->options.timeout_scale, timeout_us);
+}
+
 /* cluster_close calls these to free the memory of each module. */
 void txns_close(struct cluster *cluster);
 void scans_close(struct cluster *cluster);

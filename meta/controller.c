@@ -43,8 +43,7 @@
 #include "meta/placement/tolerance.h"
 #include "row/json/json_build.h"
 
-#define STALL_US           50000
-#define FAILURE_MS_DEFAULT 200
+#define STALL_US 50000
 
 /* In a cluster of more than FEW_MEMBERS nodes, incoming heartbeats trigger a scan of all nodes'
  * timeouts at most once in REVIEW_US, because each scan is costly there. */
@@ -148,8 +147,6 @@ struct controller *controller_open(const struct controller_options *options, uin
     controller->process_arena = arena;
     controller->out = out;
     controller->now_us = now_us;
-    controller->failure_us =
-        1000 * (uint64_t)(options->failure_ms != 0 ? options->failure_ms : FAILURE_MS_DEFAULT);
     controller_begin(controller);
     placement_store_open(controller);
     election_open(controller);

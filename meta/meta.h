@@ -51,9 +51,7 @@ struct controller_options {
     /* Tests set this to disable rebalancing, so that added storage nodes get no new shards. */
     bool never_rebalances;
     uint8_t format_level_max; /* Tests set this format limit to imitate another release. */
-    /* A storage node is declared dead when it is disconnected, or suspected and silent, for this
-     * long. 0 selects the default of 200 ms. */
-    uint32_t failure_ms;
+    uint32_t timeout_scale;   /* The factor for all failure timeouts (N7). 0 means 1. */
     /* The size of the parts in which the dictionary is sent to a SQL daemon. Tests set it, and 0
      * selects the default. */
     uint32_t dictionary_part_bytes;

@@ -24,6 +24,7 @@ struct cluster *machines_open_cluster(struct daemon *daemon, const char *node_na
         .node_name = slice_of_text(node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),
+        .timeout_scale = (uint32_t)daemon->options.timeout_scale,
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,
         .batch_rows = (uint32_t)daemon->options.batch_rows,

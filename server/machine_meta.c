@@ -91,6 +91,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         die("%s holds the placement of this cluster, so --etcd cannot be used. Omit it.", path);
     struct etcd_store_options etcd = etcd_options_for_store(&options->etcd);
     etcd.gateway.loop = daemon->loop;
+    etcd.gateway.timeout_scale = (uint32_t)daemon->options.timeout_scale;
     etcd.gateway.source = &daemon->heap.source;
     struct driven *driven = machines_add(daemon, &(struct machine_options){
                                                      .node = options->node,
@@ -107,6 +108,7 @@ struct controller *machines_open_meta(struct daemon *daemon, const char *directo
         .node_name = slice_of_text(options->node_name),
         .node_address = daemon_address(daemon),
         .node_host = daemon_host(daemon),
+        .timeout_scale = (uint32_t)daemon->options.timeout_scale,
         .join_access = join_access_read(daemon, &options->etcd),
         .registration_nonce = entropy_u64(),
         .source = &daemon->heap.source,

@@ -30,6 +30,7 @@ struct stream_node *machines_open_stream(struct daemon *daemon, const char *dire
             .node_name = slice_of_text(node_name),
             .node_address = daemon_address(daemon),
             .node_host = daemon_host(daemon),
+            .timeout_scale = (uint32_t)daemon->options.timeout_scale,
             .registration_nonce = entropy_u64(),
             .source = &daemon->heap.source,
             .wall_offset_us = (int64_t)(clock_wall_us() - clock_monotonic_us()),

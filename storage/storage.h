@@ -73,6 +73,7 @@ struct store_options {
     uint32_t sorted_block_bytes; /* size of a block of a sorted file, before compression */
     uint64_t seed;               /* the store's only source of randomness */
     uint8_t format_level_max;    /* Tests set this to stand in for another release. */
+    uint32_t timeout_scale;      /* The factor for all failure timeouts (N7). 0 means 1. */
     enum eviction_mode eviction_mode;
     /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */
     uint32_t capture_pause_us;

@@ -6,11 +6,15 @@
 
 static_assert(NODE_STORAGE_FIRST <= 16, "a set of controllers is a uint16_t");
 
-void leader_open(struct leader *leader) { *leader = (struct leader){.node = NODE_META_FIRST}; }
+void leader_open(struct leader *leader, uint32_t timeout_scale) {
+    if (PLANTED(UNSCALED_ELECTION)) timeout_scale = 1;
+    *leader = (struct leader){.node = NODE_META_FIRST,
+                              .missed_us = timeout_scaled(timeout_scale, LEADER_MISSED_US)};
+}
 
 bool leader_is_missed(const struct leader *leader, uint64_t now_us) {
     return leader->epoch == 0 || leader->has_resigned ||
-           now_us >= leader->heard_us + LEADER_MISSED_US;
+           now_us >= leader->heard_us + leader->missed_us;
 }
 
 static void leader_on_peer(struct leader *leader, const struct peer *peer) {

@@ -17,6 +17,7 @@
 #ifndef WIRE_LEADER_H
 #define WIRE_LEADER_H
 
+#include "base/timeout.h"
 #include "wire/step.h"
 
 /* The leader sends heartbeats at this interval if the cluster has other controllers. */
@@ -33,6 +34,7 @@ struct leader {
     uint16_t node;  /* The controller to which requests go. */
     uint32_t epoch; /* 0 until a leader has been heard. */
     uint64_t heard_us;
+    uint64_t missed_us; /* LEADER_MISSED_US at this node's timeout scale. */
     bool has_resigned;  /* That controller has said that it is a standby. */
     uint16_t connected; /* A bit for each controller whose connection is open. */
 };
@@ -57,7 +59,7 @@ static inline bool leader_is_concerned(const struct message *message) {
                                                                    : message->header.from_node);
 }
 
-void leader_open(struct leader *leader);
+void leader_open(struct leader *leader, uint32_t timeout_scale);
 /* Examines a message before the node handles it. If `out` is not NULL, it receives the answer to a
  * poll or to a deposed leader. */
 enum leader_news leader_on_message(struct leader *leader, const struct message *message,

@@ -18,6 +18,7 @@ struct json_builder;
 struct binlog_files_options {
     uint16_t node;
     struct slice node_name, node_address, node_host;
+    uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     uint64_t registration_nonce;
     struct chunk_source *source;
     /* The wall clock minus the clock of events. Only the purge by age uses it. */

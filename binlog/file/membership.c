@@ -43,7 +43,7 @@ static void membership_register(struct binlog_files *files) {
 
 void membership_open(struct binlog_files *files) {
     struct membership *membership = &files->membership;
-    leader_open(&membership->leader);
+    leader_open(&membership->leader, files->options.timeout_scale);
     arena_open(&membership->arena, files->options.source, 0);
     arena_open(&membership->previous_arena, files->options.source, 0);
     membership_register(files);

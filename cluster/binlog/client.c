@@ -39,12 +39,13 @@ bool binlog_client_open(struct binlog_client *client, struct cluster *cluster,
                         struct waiter *waiter) {
     const struct binlog_state *state = cluster_binlog(cluster);
     if (state == NULL) return false;
-    *client = (struct binlog_client){.cluster = cluster,
-                                     .waiter = waiter,
-                                     .generation = state->generation,
-                                     .patience_ms = REQUEST_TIMEOUT_US / 1000,
-                                     .turn = cluster->options.node,
-                                     .grace_ms = GRACE_MS_MIN};
+    *client = (struct binlog_client){
+        .cluster = cluster,
+        .waiter = waiter,
+        .generation = state->generation,
+        .patience_ms = (uint32_t)(cluster_scaled(cluster, REQUEST_TIMEOUT_US) / 1000),
+        .turn = cluster->options.node,
+        .grace_ms = GRACE_MS_MIN};
     memcpy(client->uuid, state->uuid, BINLOG_UUID_BYTES);
     return true;
 }

@@ -130,7 +130,8 @@ static enum status ddl_request(struct ddl_call *call) {
             gone_since_us = 0;
         else if (gone_since_us == 0)
             gone_since_us = cluster->now_us;
-        if (gone_since_us != 0 && cluster->now_us >= gone_since_us + META_GONE_US)
+        if (gone_since_us != 0 &&
+            cluster->now_us >= gone_since_us + cluster_scaled(cluster, META_GONE_US))
             return call->is_sent ? STATUS_UNKNOWN_OUTCOME : STATUS_UNAVAILABLE;
         status =
             cluster_wait_change(cluster, call->waiter, WAIT_FAILOVER, cluster->now_us + RETRY_US);

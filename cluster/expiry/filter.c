@@ -34,7 +34,7 @@ static uint64_t latest_time_us(const struct txn *txn) {
 }
 
 enum status cluster_await_time(struct cluster *cluster, struct waiter *waiter) {
-    const uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    const uint64_t until_us = cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     enum status status = STATUS_OK;
     while (status == STATUS_OK && cluster_time_us(cluster) == 0) {
         if (cluster->now_us >= until_us) return STATUS_UNAVAILABLE;

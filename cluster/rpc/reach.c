@@ -206,8 +206,9 @@ static void reach_beat_system_shard(struct cluster *cluster) {
     }
 }
 
-uint64_t reach_give_up_us(const struct reach *reach, uint64_t since_us) {
-    return MIN(since_us, reach->cut_off_since_us) + REQUEST_TIMEOUT_US;
+uint64_t reach_give_up_us(const struct cluster *cluster, uint64_t since_us) {
+    return MIN(since_us, cluster->reach.cut_off_since_us) +
+           cluster_scaled(cluster, REQUEST_TIMEOUT_US);
 }
 
 /* ---- deadlines (REACH-1) ---- */
@@ -269,7 +270,8 @@ static void reach_tick(struct cluster *cluster) {
 /* ---- events ---- */
 
 void reach_watch(struct cluster *cluster) {
-    cluster->reach.tick_us = MIN(cluster->reach.tick_us, cluster->now_us + TICK_US);
+    cluster->reach.tick_us =
+        MIN(cluster->reach.tick_us, cluster->now_us + cluster_scaled(cluster, TICK_US));
     effects_deadline(cluster->out, cluster->reach.tick_us);
 }
 

@@ -52,6 +52,6 @@ bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint
 bool reach_is_controller_mute(const struct reach *reach);
 /* Returns when to give up a request that has found no primary since `since_us`. A daemon that has
  * long been cut off does not make each new statement wait again. */
-uint64_t reach_give_up_us(const struct reach *reach, uint64_t since_us);
+uint64_t reach_give_up_us(const struct cluster *cluster, uint64_t since_us);
 
 #endif

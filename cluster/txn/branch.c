@@ -94,7 +94,7 @@ static bool shard_may_have_branches(const struct cluster *cluster, uint16_t shar
 static enum status list_of_shard(const struct branch_question *question, uint16_t shard,
                                  struct slice *list_out) {
     struct cluster *cluster = question->cluster;
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    uint64_t until_us = cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     *list_out = SLICE_EMPTY;
     for (;;) {
         if (!shard_may_have_branches(cluster, shard)) return STATUS_OK;
@@ -251,7 +251,7 @@ static enum status branch_raise_floor(struct cluster *cluster, struct waiter *wa
  * it. */
 static enum status decide_in_first(struct cluster *cluster, struct rpc *rpc, uint16_t shard,
                                    const struct decide *decide) {
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    uint64_t until_us = cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     bool is_in_doubt = false;
     for (;;) {
         rpc_to_shard(cluster, rpc, MESSAGE_DECIDE, shard)->decide = *decide;

@@ -182,7 +182,7 @@ static enum status request_run(struct cluster *cluster, struct rpc *rpc, struct 
 enum status cluster_named_lock_holder(struct cluster *cluster, struct waiter *waiter,
                                       struct slice name, uint64_t *owner_id_out) {
     const struct named_lock request = {.named_lock_kind = NAMED_LOCK_IS_USED, .name = name};
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    uint64_t until_us = cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = waiter};
     enum status status;
     do {
@@ -262,13 +262,14 @@ enum status cluster_named_lock_release(struct cluster *cluster, struct named_loc
         return STATUS_OK;
     }
     release_begin(cluster, lock);
-    release_await(cluster, owner, name, cluster->now_us + REQUEST_TIMEOUT_US);
+    release_await(cluster, owner, name,
+                  cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US));
     return owner->has_lost ? STATUS_CANCELLED : STATUS_OK;
 }
 
 enum status cluster_named_lock_release_all(struct cluster *cluster, struct named_lock_owner *owner,
                                            uint64_t *count_out) {
-    uint64_t until_us = cluster->now_us + REQUEST_TIMEOUT_US;
+    uint64_t until_us = cluster->now_us + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     *count_out = 0;
     LIST_EACH(link, &owner->requests) {
         struct name_request *lock = CONTAINER_OF(link, struct name_request, owner_link);
@@ -316,7 +317,8 @@ enum status cluster_named_lock_get(struct cluster *cluster, struct named_lock_ow
         .owner = owner->id, .named_lock_kind = NAMED_LOCK_GET, .name = name};
     struct rpc rpc = {.owner = RPC_OF_FIBER, .waiter = owner->waiter};
     uint64_t since_us = cluster->now_us;
-    uint64_t until_us = since_us + (uint64_t)wait_ms * 1000 + REQUEST_TIMEOUT_US;
+    uint64_t until_us =
+        since_us + (uint64_t)wait_ms * 1000 + cluster_scaled(cluster, REQUEST_TIMEOUT_US);
     if (wait_ms == UINT32_MAX) until_us = UINT64_MAX;
     enum status status = STATUS_BUSY;
     struct name_request *lock = NULL;

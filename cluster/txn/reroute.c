@@ -49,8 +49,7 @@ enum status txn_await_route(struct txn *txn, struct reroute *reroute) {
     cluster->reroute_count++;
     const uint32_t count = ++reroute->refusal_count;
     if (count == 1) reroute->first_us = cluster->now_us;
-    if (count > TRIES_MIN &&
-        cluster->now_us >= reach_give_up_us(&cluster->reach, reroute->first_us))
+    if (count > TRIES_MIN && cluster->now_us >= reach_give_up_us(cluster, reroute->first_us))
         return STATUS_UNAVAILABLE;
     if (count % TRIES_WITH_HINTS == 0) route_forget_hints(&cluster->route);
     enum status status = STATUS_OK;

@@ -353,7 +353,8 @@ static enum status allocation_await(struct cluster *cluster, struct counter *cou
     counter->user_count++;
     enum status status = announce(cluster, allocation->waiter);
     const bool is_brief = allocation->timeout_us != 0;
-    uint64_t until_us = cluster->now_us + (is_brief ? allocation->timeout_us : REQUEST_TIMEOUT_US);
+    uint64_t until_us = cluster->now_us + (is_brief ? allocation->timeout_us
+                                                    : cluster_scaled(cluster, REQUEST_TIMEOUT_US));
     while (status == STATUS_OK && allocation->state != ALLOCATION_GRANTED) {
         allocation_queue(cluster, counter, allocation);
         status = allocation_suspend(allocation, is_brief ? until_us : UINT64_MAX);

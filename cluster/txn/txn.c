@@ -206,7 +206,7 @@ static enum status txn_fetch_snapshot(struct txn *txn) {
     txn->snapshot_schema = cluster->schemas.newest == NULL ? 0 : cluster->schemas.newest->version;
     snapshot_request(cluster, &txn->pending_snapshot);
     uint64_t deadline_before = txn->waiter->deadline_us;
-    uint64_t deadline_us = reach_give_up_us(&cluster->reach, cluster->now_us);
+    uint64_t deadline_us = reach_give_up_us(cluster, cluster->now_us);
     txn->waiter->deadline_us = MIN(deadline_before, deadline_us);
     enum status status = STATUS_OK;
     while (txn->snapshot == 0 && status == STATUS_OK) {
@@ -636,7 +636,7 @@ static enum status txn_repeat_later(struct txn *txn, const struct txn_refusal *r
     struct cluster *cluster = txn->cluster;
     enum wait_reason reason = refusal->status == STATUS_BUSY ? WAIT_RETRY : WAIT_FAILOVER;
     if (*since_us == 0) *since_us = cluster->now_us;
-    if (cluster->now_us >= reach_give_up_us(&cluster->reach, *since_us)) return STATUS_UNAVAILABLE;
+    if (cluster->now_us >= reach_give_up_us(cluster, *since_us)) return STATUS_UNAVAILABLE;
     return cluster_wait_change(cluster, txn->waiter, reason, cluster->now_us + REPEAT_US);
 }
 
@@ -703,9 +703,10 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc) {
 
 /* ---- commit and rollback ---- */
 
-static uint64_t doubt_deadline_us(const struct committer_result *result) {
+static uint64_t doubt_deadline_us(const struct cluster *cluster,
+                                  const struct committer_result *result) {
     if (result->state != RESULT_IN_DOUBT) return UINT64_MAX;
-    return result->doubt_since_us + DOUBT_TIMEOUT_US;
+    return result->doubt_since_us + cluster_scaled(cluster, DOUBT_TIMEOUT_US);
 }
 
 /* Suspends the fiber until the committer knows the outcome. Neither KILL nor a closed connection
@@ -718,7 +719,7 @@ static enum status txn_await(struct txn *txn, struct committer_result *result) {
     if (cause != CANCEL_SHUTDOWN) waiter_clear_cancel(waiter);
     uint64_t deadline_before = waiter->deadline_us;
     while (result->state < RESULT_CERTAIN) {
-        waiter->deadline_us = doubt_deadline_us(result);
+        waiter->deadline_us = doubt_deadline_us(cluster, result);
         if (cluster->now_us >= waiter->deadline_us) break;
         /* A KILL or a full log also puts the outcome in doubt, although no primary has failed. */
         bool has_failed =

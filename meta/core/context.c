@@ -1,6 +1,9 @@
 /* context.c: addresses the controller's messages, and schedules changes of its stored state. */
 #include "meta/core/context.h"
 
+#include "base/planted.h"
+#include "base/timeout.h"
+
 struct message *controller_message(struct controller *controller, enum message_kind kind,
                                    uint16_t to_node) {
     struct message *message = effects_message(controller->out, kind);
@@ -35,3 +38,8 @@ void controller_schedule_decisions(struct controller *controller) {
 }
 
 uint32_t controller_epoch(const struct controller *controller) { return controller->epoch; }
+
+uint64_t controller_scaled(const struct controller *controller, uint64_t timeout_us) {
+    if (PLANTED(UNSCALED_ELECTION)) return timeout_us;
+    return timeout_scaled(controller->options.timeout_scale, timeout_us);
+}

@@ -14,7 +14,6 @@ struct controller {
     struct arena process_arena;
     struct effects *out;
     uint64_t now_us;
-    uint64_t failure_us;      /* The timeout after which a silent storage node is declared dead. */
     uint64_t tag_last;        /* The id of the last operation on the configuration store. */
     uint32_t epoch;           /* This controller's election term while it leads, and otherwise 0. */
     uint32_t incarnation;     /* The number that the leader gave this standby process, or 0. */
@@ -62,6 +61,8 @@ struct controller {
     uint64_t repair_tick_us; /* When to check again whether a repair is due, or 0. */
 };
 
+/* Returns a failure timeout at this controller's timeout scale (N7). */
+uint64_t controller_scaled(const struct controller *controller, uint64_t timeout_us);
 struct message *controller_message(struct controller *controller, enum message_kind kind,
                                    uint16_t to_node);
 struct message *controller_message_to_shard(struct controller *controller, enum message_kind kind,

@@ -67,7 +67,8 @@ void dictionary_store_close(struct controller *controller) {
 }
 
 void dictionary_store_on_claim(struct controller *controller) {
-    controller->dictionary_store->stalled_at_us = controller->now_us + STALL_US;
+    controller->dictionary_store->stalled_at_us =
+        controller->now_us + controller_scaled(controller, STALL_US);
 }
 
 bool dictionary_store_is_loaded(const struct controller *controller) {
@@ -296,7 +297,7 @@ static void decision_begin(struct controller *controller) {
     dictionary_decide(controller, decision);
     CHECK(!decision->is_placement_changed);
     if (!decision_finish(decision)) return;
-    store->stalled_at_us = controller->now_us + STALL_US;
+    store->stalled_at_us = controller->now_us + controller_scaled(controller, STALL_US);
     write_begin(controller, WRITING,
                 (struct store_write){.pairs = decision->pairs,
                                      .pair_count = decision->pair_count,
@@ -408,7 +409,7 @@ bool dictionary_store_on_reply(struct controller *controller, const struct messa
     bool is_rows = message->header.kind == MESSAGE_DICTIONARY_ROWS;
     enum status status = is_rows ? STATUS_END : (enum status)message->done.status;
     if (status == STATUS_OK || status == STATUS_END)
-        store->stalled_at_us = controller->now_us + STALL_US;
+        store->stalled_at_us = controller->now_us + controller_scaled(controller, STALL_US);
     if (is_rows)
         on_dictionary_rows(controller, &message->dictionary_rows);
     else
@@ -440,7 +441,7 @@ void dictionary_store_work(struct controller *controller) {
     request_send(controller);
     if (store->machine.state == READY || controller->now_us < store->stalled_at_us) return;
     store->stalled_at_us = controller->now_us + STALL_AGAIN_US;
-    dictionary_on_stalled(controller, controller->now_us - STALL_US);
+    dictionary_on_stalled(controller, controller->now_us - controller_scaled(controller, STALL_US));
 }
 
 uint64_t dictionary_store_deadline(const struct controller *controller) {

@@ -42,7 +42,8 @@ void abdication_on_placement(struct controller *controller) {
             voters = voters << 16 | placement->hosts[i].number;
     /* Refuse planned changes of primary for a while, because etcd restarts with new members. */
     if (abdication->voters != 0 && voters != abdication->voters && placement->is_shared)
-        abdication->voters_settled_us = controller->now_us + ELECTION_REQUEST_US;
+        abdication->voters_settled_us =
+            controller->now_us + controller_scaled(controller, ELECTION_REQUEST_US);
     abdication->voters = voters;
 }
 
@@ -59,7 +60,8 @@ static uint16_t nominee_of(const struct controller *controller) {
             continue;
         const struct meta_node *node = placement_node(&controller->state.placement, member->node);
         bool follows = member->vote.at_us != 0 && !member->vote.misses_leader &&
-                       controller->now_us < member->vote.at_us + LEADER_TIMEOUT_US;
+                       controller->now_us <
+                           member->vote.at_us + controller_scaled(controller, LEADER_TIMEOUT_US);
         if (follows && node != NULL && node->is_live && node->departure == DEPARTURE_NONE)
             return member->node;
     }

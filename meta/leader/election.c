@@ -42,11 +42,13 @@ static void standby_begin(struct controller *controller) {
 void election_open(struct controller *controller) {
     struct election *election = controller->election;
     machine_open(&election->machine, states, CLAIMING);
-    leader_open(&election->leader);
+    leader_open(&election->leader, controller->options.timeout_scale);
     arena_open(&election->configuration_arena, controller->options.source, 0);
-    election->missed_since_us = controller->now_us + ELECTION_REQUEST_US;
+    election->missed_since_us =
+        controller->now_us + controller_scaled(controller, ELECTION_REQUEST_US);
     election->has_heard_of_migration = controller->options.knows_migration;
-    election->asks_until_us = controller->now_us + ELECTION_SETTLE_US;
+    election->asks_until_us =
+        controller->now_us + controller_scaled(controller, ELECTION_SETTLE_US);
     if (controller->options.is_joined && !controller->is_recovering) standby_begin(controller);
     placement_store_read(controller);
     effects_deadline(controller->out, election_deadline(controller));
@@ -145,7 +147,8 @@ static void vote_note(struct controller *controller, uint16_t node, const struct
     if (member == NULL) return;
     takeover_on_vote(controller, node, polled);
     struct member_vote *vote = &member->vote;
-    if (vote->at_us == 0 || controller->now_us > vote->at_us + ELECTION_GAP_US)
+    if (vote->at_us == 0 ||
+        controller->now_us > vote->at_us + controller_scaled(controller, ELECTION_GAP_US))
         vote->since_us = controller->now_us;
     vote->at_us = controller->now_us;
     vote->misses_leader = polled->misses_leader != 0;
@@ -164,10 +167,14 @@ static struct tally tally_of(const struct controller *controller) {
     for (uint32_t i = 0; i < controller->member_count; i++) {
         const struct member *member = &controller->members[i];
         const struct member_vote *vote = &member->vote;
-        if (vote->at_us == 0 || controller->now_us > vote->at_us + ELECTION_RECENT_US) continue;
+        if (vote->at_us == 0 ||
+            controller->now_us > vote->at_us + controller_scaled(controller, ELECTION_RECENT_US))
+            continue;
         bool is_controller = node_is_controller(member->node);
         tally.heard++;
-        tally.has_contact |= is_controller && vote->at_us >= vote->since_us + ELECTION_CONTACT_US;
+        tally.has_contact |=
+            is_controller &&
+            vote->at_us >= vote->since_us + controller_scaled(controller, ELECTION_CONTACT_US);
         if (!vote->misses_leader) continue;
         tally.missing++;
         tally.controllers += is_controller;
@@ -186,7 +193,8 @@ static enum support support_of(const struct controller *controller) {
     const struct election *election = controller->election;
     struct tally tally = tally_of(controller);
     if (controller->now_us <
-        election->missed_since_us + LEADER_TIMEOUT_US + tally.before * ELECTION_RANK_US)
+        election->missed_since_us +
+            controller_scaled(controller, LEADER_TIMEOUT_US + tally.before * ELECTION_RANK_US))
         return SUPPORT_NONE;
     if (PLANTED(SKIP_POLL)) return SUPPORT_FULL;
     if (tally.missing == 0 || 2 * (tally.missing + 1) <= tally.heard + 1) return SUPPORT_NONE;
@@ -283,8 +291,10 @@ static bool member_may_listen(const struct member *member) {
 static void standby_poll(struct controller *controller, uint16_t nominee) {
     struct election *election = controller->election;
     uint64_t now_us = controller->now_us;
-    bool hurries = now_us + LEADER_BEAT_US >= election->missed_since_us + LEADER_MISSED_US &&
-                   now_us < election->missed_since_us + ELECTION_SETTLE_US;
+    bool hurries =
+        now_us + LEADER_BEAT_US >=
+            election->missed_since_us + controller_scaled(controller, LEADER_MISSED_US) &&
+        now_us < election->missed_since_us + controller_scaled(controller, ELECTION_SETTLE_US);
     election->tick_us = now_us + (hurries ? ELECTION_RETRY_US : LEADER_BEAT_US);
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (member_may_listen(&controller->members[i]))
@@ -304,7 +314,9 @@ static void standby_work(struct controller *controller) {
         placement_store_read(controller);
     bool wants_takeover = takeover_is_wanted(controller);
     if (controller->operation_tag != 0) return;
-    if (!wants_takeover && now_us < election->missed_since_us + LEADER_TIMEOUT_US) return;
+    if (!wants_takeover &&
+        now_us < election->missed_since_us + controller_scaled(controller, LEADER_TIMEOUT_US))
+        return;
     uint64_t pause_us =
         support_of(controller) == SUPPORT_FULL ? ELECTION_RETRY_US : ELECTION_GAP_US;
     if (wants_takeover) pause_us = ELECTION_RECENT_US;
@@ -326,7 +338,8 @@ static bool standby_should_claim(struct controller *controller) {
     if (election->nominated_epoch == placement->epoch) return true;
     enum support support = support_of(controller);
     /* A live leader that cannot reach a standby rewrites etcd as a sign of life (ELECTION-2). */
-    bool is_quiet = controller->now_us >= election->quiet_since_us + ELECTION_QUIET_US;
+    bool is_quiet = controller->now_us >=
+                    election->quiet_since_us + controller_scaled(controller, ELECTION_QUIET_US);
     return support == SUPPORT_FULL || (support == SUPPORT_NODES && is_quiet) ||
            takeover_decide(controller);
 }
@@ -360,7 +373,8 @@ static bool leader_must_rewrite(struct controller *controller) {
         if (!is_other_controller(controller, node->node)) continue;
         const struct member *member = member_of(controller, node->node);
         has_lost_standby |= member == NULL || member->vote.misses_leader ||
-                            controller->now_us > member->vote.at_us + ELECTION_GAP_US;
+                            controller->now_us >
+                                member->vote.at_us + controller_scaled(controller, ELECTION_GAP_US);
     }
     return has_lost_standby && 2 * live_count >= store_count;
 }
@@ -426,7 +440,8 @@ static void recovery_on_announced(struct controller *controller) {
     if (!election_is_standby(controller))
         election_yield(controller, "`tessera recover` runs on another host");
     /* Start no election while `tessera recover` restarts its controller to confirm the plan. */
-    election->missed_since_us = controller->now_us + ELECTION_SETTLE_US;
+    election->missed_since_us =
+        controller->now_us + controller_scaled(controller, ELECTION_SETTLE_US);
     election->nominated_epoch = 0;
     election->quiet_since_us = NEVER_US;
     controller->operation_tag = 0;
@@ -535,7 +550,8 @@ void election_on_read_failed(struct controller *controller) {
     election->quiet_since_us = NEVER_US;
     election->nominated_epoch = 0;
     if (!election_is_standby(controller) || election->has_logged_no_store ||
-        controller->now_us < election->missed_since_us + ELECTION_REQUEST_US)
+        controller->now_us <
+            election->missed_since_us + controller_scaled(controller, ELECTION_REQUEST_US))
         return;
     election->has_logged_no_store = true;
     effects_log(controller->out, LOG_LEVEL_ERROR,
@@ -619,7 +635,7 @@ void election_work(struct controller *controller) {
     if (election->machine.state == LEADING && election->epoch_seen > controller->epoch)
         election_yield(controller, "another one was elected");
     if (!election_is_standby(controller) && placement_store_is_shared(controller) &&
-        placement_store_fails_for(controller, ELECTION_REQUEST_US) &&
+        placement_store_fails_for(controller, controller_scaled(controller, ELECTION_REQUEST_US)) &&
         has_other_controllers(controller))
         election_yield(controller, "it cannot reach etcd");
     if (election_is_standby(controller)) {

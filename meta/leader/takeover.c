@@ -12,7 +12,8 @@
 #define SERIES_US (ELECTION_RECENT_US - LEADER_BEAT_US)
 
 static bool is_recent(const struct controller *controller, uint64_t at_us) {
-    return at_us != 0 && controller->now_us <= at_us + ELECTION_RECENT_US;
+    return at_us != 0 &&
+           controller->now_us <= at_us + controller_scaled(controller, ELECTION_RECENT_US);
 }
 
 static bool hears_leader(const struct controller *controller) {
@@ -30,7 +31,7 @@ static void series_extend(const struct controller *controller, struct report_ser
 static bool series_is_long(const struct controller *controller,
                            const struct report_series *series) {
     return is_recent(controller, series->last_us) &&
-           series->last_us >= series->first_us + SERIES_US;
+           series->last_us >= series->first_us + controller_scaled(controller, SERIES_US);
 }
 
 void takeover_report(struct controller *controller) {
@@ -39,7 +40,9 @@ void takeover_report(struct controller *controller) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->role != ROLE_STORAGE || !node->is_live) continue;
         const struct member *member = member_of(controller, node->node);
-        if (member == NULL || controller->now_us < member->heard_us + LEADER_MISSED_US) continue;
+        if (member == NULL ||
+            controller->now_us < member->heard_us + controller_scaled(controller, LEADER_MISSED_US))
+            continue;
         for (uint16_t standby = NODE_META_FIRST; standby < NODE_STORAGE_FIRST; standby++)
             if (standby != controller->options.node && placement_node(placement, standby) != NULL)
                 controller_message(controller, MESSAGE_SUSPECT, standby)->suspect =
@@ -69,12 +72,12 @@ static bool member_is_cut_off(const struct controller *controller, const struct 
     const struct member_vote *vote = &member->vote;
     /* A node that has just connected gets time to find the leader. */
     if (member->node < NODE_STORAGE_FIRST || !is_recent(controller, vote->at_us) ||
-        vote->at_us < vote->since_us + ELECTION_SETTLE_US)
+        vote->at_us < vote->since_us + controller_scaled(controller, ELECTION_SETTLE_US))
         return false;
     const struct report_series *is_missed = &vote->partition.is_missed;
     return series_is_long(controller, &vote->partition.misses_leader) ||
            (series_is_long(controller, is_missed) &&
-            vote->at_us >= is_missed->first_us + SERIES_US);
+            vote->at_us >= is_missed->first_us + controller_scaled(controller, SERIES_US));
 }
 
 bool takeover_is_wanted(struct controller *controller) {
@@ -82,7 +85,8 @@ bool takeover_is_wanted(struct controller *controller) {
     struct takeover *takeover = &election->takeover;
     if (takeover->epoch != election->epoch_seen)
         *takeover = (struct takeover){election->epoch_seen, controller->now_us};
-    if (controller->now_us < takeover->epoch_since_us + ELECTION_SETTLE_US ||
+    if (controller->now_us <
+            takeover->epoch_since_us + controller_scaled(controller, ELECTION_SETTLE_US) ||
         !hears_leader(controller) || PLANTED(SKIP_TAKEOVER))
         return false;
     for (uint32_t i = 0; i < controller->member_count; i++)

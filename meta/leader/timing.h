@@ -2,7 +2,8 @@
  *
  * They all derive from the heartbeat interval LEADER_BEAT_US and the election timeout
  * LEADER_TIMEOUT_US. A wrong value causes slow or needless elections, but never lets two leaders
- * write to one configuration store.
+ * write to one configuration store. The timeouts among them are used through controller_scaled,
+ * and the intervals are not, which keeps the relations below true at every scale.
  */
 #ifndef META_LEADER_TIMING_H
 #define META_LEADER_TIMING_H

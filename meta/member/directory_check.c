@@ -124,7 +124,8 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
                                    node->node, (int)MIN(node->address.size, 200),
                                    (const char *)node->address.data));
     uint64_t since_us = MAX(directory->rival_since_us, controller->resumed_us);
-    return controller->now_us >= since_us + RIVAL_US || delay(pending_request, NULL);
+    return controller->now_us >= since_us + controller_scaled(controller, RIVAL_US) ||
+           delay(pending_request, NULL);
 }
 
 bool directory_check(struct controller *controller, struct decision *decision,

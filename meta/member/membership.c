@@ -3,8 +3,8 @@
  *     evidence                                 storage node             SQL daemon
  *     its process is known to have exited      at once                  at once
  *     connection closed and node suspected     BOTH_US                  BOTH_US
- *     connection closed                        failure_ms               SQL_GONE_US
- *     suspected, and heartbeat unanswered      failure_ms or more       SQL_SILENT_US
+ *     connection closed                        FAILURE_US               SQL_GONE_US
+ *     suspected, and heartbeat unanswered      FAILURE_US or more       SQL_SILENT_US
  *
  * A node is suspected when a peer reports it, or when it misses a periodic heartbeat (BEAT). A
  * closed connection alone does not prove that the process is dead. A false positive aborts
@@ -17,7 +17,7 @@
  *       that was declared dead becomes live again when it sends a message.
  *   (MEMBERSHIP-2) Slow replies to heartbeats show that a storage node's machine is overloaded. The
  *       node's timeout is therefore PATIENCE times its slowest recent round trip, if that is more
- *       than failure_ms.
+ *       than FAILURE_US.
  *   (MEMBERSHIP-3) One decision covers the failure of a whole host, so that no primary moves to
  *       another node of the dying host (R8). When a storage node is suspected, the controller sends
  *       heartbeats to all storage nodes of its host, so that their timeouts start together. The
@@ -36,6 +36,7 @@
 #include "meta/member/membership.h"
 #include "meta/core/context.h"
 
+#define FAILURE_US  200000
 #define SQL_GONE_US 500000
 /* How long a suspected SQL daemon may stay silent before it is declared dead. It also caps the
  * adaptive timeout of a storage node. */
@@ -197,7 +198,8 @@ void members_on_load(struct controller *controller) {
         if (member == NULL || !node->is_live || member->is_connected) continue;
         if (node->node == controller->options.node) continue;
         if (member->closed_since_us == NEVER_US)
-            member->closed_since_us = controller->now_us + COME_BACK_US;
+            member->closed_since_us =
+                controller->now_us + controller_scaled(controller, COME_BACK_US);
     }
     if (controller->beat_at_us == NEVER_US) controller->beat_at_us = controller->now_us + BEAT_US;
 }
@@ -216,7 +218,7 @@ void members_on_claim(struct controller *controller) {
         const struct meta_node *node = node_of(controller, member->node);
         if (node == NULL || !node->is_live || !member->is_connected) continue;
         /* Count the silence from before the election. A healthy node clears this by answering. */
-        member->suspect_since_us = member->heard_us + SUSPECT_US;
+        member->suspect_since_us = member->heard_us + controller_scaled(controller, SUSPECT_US);
         member->is_suspected_with_host = node->role == ROLE_SQL &&
                                          !slice_equal(node->host, controller->options.node_host) &&
                                          host_has_store(placement, node->host);
@@ -266,9 +268,10 @@ static uint64_t member_silent_us(const struct controller *controller, const stru
                                  const struct meta_node *node) {
     if (member->is_suspected_with_host &&
         !host_has_live_store(&controller->state.placement, node->host))
-        return SQL_HOST_SILENT_US;
-    if (node->role == ROLE_SQL) return SQL_SILENT_US;
-    return MAX(controller->failure_us, MIN(PATIENCE * member->answer_us, SQL_SILENT_US));
+        return controller_scaled(controller, SQL_HOST_SILENT_US);
+    if (node->role == ROLE_SQL) return controller_scaled(controller, SQL_SILENT_US);
+    return MAX(controller_scaled(controller, FAILURE_US),
+               MIN(PATIENCE * member->answer_us, controller_scaled(controller, SQL_SILENT_US)));
 }
 
 /* Returns when a live node's timeout expires unless it is heard from, or NEVER_US if no timeout is
@@ -279,7 +282,8 @@ static uint64_t member_dead_at(const struct controller *controller, const struct
     if (member->dead_incarnation == node->incarnation) return member->exit_noticed_us;
     bool is_suspect = member->suspect_since_us != NEVER_US;
     bool is_closed = member->closed_since_us != NEVER_US;
-    uint64_t closed_us = node->role == ROLE_SQL ? SQL_GONE_US : controller->failure_us;
+    uint64_t closed_us =
+        controller_scaled(controller, node->role == ROLE_SQL ? SQL_GONE_US : FAILURE_US);
     uint64_t at_us = NEVER_US;
     if (is_closed) at_us = member->closed_since_us + closed_us;
     if (is_suspect)
@@ -357,7 +361,9 @@ static void members_beat_all(struct controller *controller) {
         const struct meta_node *node = node_of(controller, member->node);
         if (node == NULL || !node->is_live || !member->is_connected) continue;
         if (node->node == controller->options.node) continue;
-        bool is_silent = member->beat_us != 0 && member->heard_us < member->beat_us;
+        bool is_silent = member->beat_us != 0 && member->heard_us < member->beat_us &&
+                         controller->now_us + BEAT_US >=
+                             member->heard_us + controller_scaled(controller, BEAT_US);
         if (is_silent && member->suspect_since_us == NEVER_US)
             member->suspect_since_us = controller->now_us;
         member_beat(controller, member);
@@ -372,7 +378,9 @@ static uint64_t spare_suspect_at(const struct controller *controller, const stru
                       member->is_connected && member->suspect_since_us == NEVER_US &&
                       !slice_equal(node->host, controller->options.node_host) &&
                       placement_group_count(&controller->state.placement) > 0;
-    return is_watched ? MAX(member->heard_us, controller->resumed_us) + SUSPECT_US : NEVER_US;
+    return is_watched ? MAX(member->heard_us, controller->resumed_us) +
+                            controller_scaled(controller, SUSPECT_US)
+                      : NEVER_US;
 }
 
 void members_on_deadline(struct controller *controller) {

@@ -129,7 +129,8 @@ bool reachability_avoids(struct controller *controller,
 
 static bool is_newly_suspected(const struct controller *controller, const struct member *member) {
     return member->reach.last_suspected_us != 0 &&
-           controller->now_us < member->reach.first_suspected_us + REPORT_DUE_US;
+           controller->now_us <
+               member->reach.first_suspected_us + controller_scaled(controller, REPORT_DUE_US);
 }
 
 bool reachability_keeps_backup(struct controller *controller, uint16_t primary, uint16_t backup) {

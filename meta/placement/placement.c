@@ -238,7 +238,7 @@ static bool restart_must_wait(struct controller *controller,
     if (since_us == UINT64_MAX) return true;
     /* One replica has every commit, unless it runs on an undetected old copy, so wait a bit
      * (N4b). */
-    uint64_t until_us = since_us + RESTART_WAIT_US;
+    uint64_t until_us = since_us + controller_scaled(controller, RESTART_WAIT_US);
     if (controller->now_us >= until_us || PLANTED(SKIP_RESTART_WAIT)) return false;
     if (controller->balancer->restart_at_us == 0 || until_us < controller->balancer->restart_at_us)
         controller->balancer->restart_at_us = until_us;

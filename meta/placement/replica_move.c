@@ -66,7 +66,9 @@ void replica_moves_on_beat(struct controller *controller, const struct message *
 
 static bool node_is_gone(struct controller *controller, const struct meta_node *node) {
     const struct member *member = member_of(controller, node->node);
-    return !node->is_live && (member == NULL || controller->now_us >= member->heard_us + GONE_US);
+    return !node->is_live &&
+           (member == NULL ||
+            controller->now_us >= member->heard_us + controller_scaled(controller, GONE_US));
 }
 
 static struct planner_node node_facts(struct controller *controller,

@@ -124,9 +124,11 @@ static void shared_use_members(struct config_store_jobs *ops) {
 
 static void shared_open(struct config_store_jobs *ops) {
     const struct config_store_jobs_options *options = &ops->options;
-    struct etcd_store_options store = {
-        .gateway = {.loop = options->loop, .source = options->source, .urls = ""},
-        .prefix = SHARED_PREFIX};
+    struct etcd_store_options store = {.gateway = {.loop = options->loop,
+                                                   .source = options->source,
+                                                   .urls = "",
+                                                   .timeout_scale = options->timeout_scale},
+                                       .prefix = SHARED_PREFIX};
     ops->directory = dirname(arena_text(&ops->paths_arena, slice_of_text(options->path)));
     if (shared_is_possible(ops))
         store.gateway.credentials =

@@ -18,7 +18,8 @@ struct config_store_jobs_options {
     /* STORE_SHARED is the cluster's own etcd, whose members are kept beside `path`. It needs the
      * folder with the host's certificates, and is unavailable if that is NULL. */
     const char *certificates;
-    uint16_t node; /* The controller's number. */
+    uint16_t node;          /* The controller's number. */
+    uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     /* Called when an operation has finished. The bytes of `done` are valid only during the call. */
     void (*done)(void *context, const struct config_store_done *done);
     void *context;

@@ -361,6 +361,7 @@ struct driver *driver_open(const struct driver_options *options) {
                                                        .node = options->node,
                                                        .role = options->role,
                                                        .secret = options->secret,
+                                                       .timeout_scale = options->timeout_scale,
                                                        .certificates = options->certificates,
                                                        .context = driver,
                                                        .deliver = driver_deliver,
@@ -401,15 +402,16 @@ enum status driver_add(struct driver *driver, const struct machine_options *opti
     *driven = (struct driven){.driver = driver, .options = *options, .deadline_us = UINT64_MAX};
     effects_open(&driven->effects, &driver->turn_arena);
     if (options->store_path != NULL) {
-        const struct config_store_jobs_options store = {.loop = driver->options.loop,
-                                                        .source = driver->options.source,
-                                                        .path = options->store_path,
-                                                        .etcd = options->etcd,
-                                                        .certificates =
-                                                            driver->options.certificates,
-                                                        .node = options->node,
-                                                        .done = driven_on_config_store_done,
-                                                        .context = driven};
+        const struct config_store_jobs_options store = {
+            .loop = driver->options.loop,
+            .source = driver->options.source,
+            .path = options->store_path,
+            .etcd = options->etcd,
+            .timeout_scale = driver->options.timeout_scale,
+            .certificates = driver->options.certificates,
+            .node = options->node,
+            .done = driven_on_config_store_done,
+            .context = driven};
         enum status status = config_store_jobs_open(&store, &driven->ops);
         if (status != STATUS_OK) return status;
     }

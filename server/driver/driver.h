@@ -27,6 +27,7 @@ struct driver_options {
     uint16_t node; /* The node number by which peers know this process. */
     uint8_t role;
     struct slice secret;
+    uint32_t timeout_scale;   /* The factor for all failure timeouts (N7). 0 means 1. */
     const char *certificates; /* The folder with the host's certificates, or NULL. */
     /* This process's liveness page, which shows other processes on the host whether it is alive
      * (io/liveness.h), or NULL. */

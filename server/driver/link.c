@@ -2,6 +2,7 @@
  * states and the invariants. */
 #include <stdlib.h>
 
+#include "base/timeout.h"
 #include "io/log.h"
 #include "server/driver/peers_private.h"
 #include "wire/admin_command.h"
@@ -84,8 +85,11 @@ struct link *link_open(struct peers *peers, int fd, uint8_t first_state) {
                    first_state == CONNECTING ? PEER_AUTH_CONNECTOR : PEER_AUTH_ACCEPTOR,
                    peers->options.node, peers->options.secret);
     uint64_t now_us = clock_monotonic_us();
-    link->greet_until_us = now_us + (first_state == CONNECTING ? CONNECT_US : GREETING_US);
+    link->greet_until_us =
+        now_us + timeout_scaled(peers->options.timeout_scale,
+                                first_state == CONNECTING ? CONNECT_US : GREETING_US);
     link->is_tcp = !socket_is_unix(fd);
+    link->health.timeout_scale = peers->options.timeout_scale;
     if (first_state == SECURING) link->stream.tls = tls_open(peer_keys_context(peers->keys));
     if (link->is_tcp) peers->tick_us = MIN(peers->tick_us, link_next_tick_us(now_us));
     peers->deadline_us = MIN(peers->deadline_us, MIN(link->greet_until_us, peers->tick_us));
@@ -314,7 +318,8 @@ static void link_on_ready(struct channel *channel, enum loop_interest what) {
         return;
     }
     machine_move(&link->machine, link->is_tcp ? SECURING : CHALLENGING);
-    link->greet_until_us = clock_monotonic_us() + GREETING_US;
+    link->greet_until_us =
+        clock_monotonic_us() + timeout_scaled(link->peers->options.timeout_scale, GREETING_US);
     channel_want(channel, LOOP_READ);
     if (link->is_tcp)
         link->stream.tls = tls_connect(peer_keys_context(link->peers->keys));

@@ -2,6 +2,8 @@
  * invariants are in link_health.h. */
 #include "server/driver/link_health.h"
 
+#include "base/timeout.h"
+
 enum { IDLE_TICKS = 2, LARGE_HEARTBEAT_US = 5 * LINK_TICK_US };
 
 static void link_health_read_delivery(struct link_health *health, int fd) {
@@ -25,8 +27,11 @@ enum link_verdict link_health_tick(struct link_health *health, int fd, uint64_t 
     health->mute_ticks = health->has_received || health->is_on_demand ? 0 : health->mute_ticks + 1;
     health->idle_ticks = health->has_sent ? 1 : health->idle_ticks + 1;
     health->has_sent = health->has_received = false;
-    if (health->unacknowledged_ticks >= LINK_UNACKNOWLEDGED_TICKS) return LINK_UNACKNOWLEDGED;
-    if (health->mute_ticks >= LINK_MUTE_TICKS) return LINK_MUTE;
+    if (health->unacknowledged_ticks >=
+        timeout_scaled(health->timeout_scale, LINK_UNACKNOWLEDGED_TICKS))
+        return LINK_UNACKNOWLEDGED;
+    if (health->mute_ticks >= timeout_scaled(health->timeout_scale, LINK_MUTE_TICKS))
+        return LINK_MUTE;
     if (health->is_on_demand) return LINK_FINE; /* LINK-HEALTH-6 */
     if (now_us >= health->large_heartbeat_us && !health->delivery.is_window_full) {
         health->large_heartbeat_us = (now_us / LARGE_HEARTBEAT_US + 1) * LARGE_HEARTBEAT_US;

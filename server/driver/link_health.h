@@ -41,6 +41,7 @@ struct link_health {
     /* The owner sets these when it sends or receives bytes, and each tick clears them. */
     bool has_sent, has_received;
     bool is_on_demand;               /* The owner sets it. */
+    uint32_t timeout_scale;          /* The owner sets it. */
     uint32_t unused_ticks;           /* The owner clears it for each message of a state machine. */
     struct socket_delivery delivery; /* The kernel's last report. */
     uint32_t unacknowledged_ticks, mute_ticks, idle_ticks;

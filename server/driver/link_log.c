@@ -13,9 +13,9 @@ enum { ATTEMPTS_MIN = 3 };
 static const char *link_failure_text(enum link_failure failure) {
     switch (failure) {
     case LINK_FAILURE_UNACKNOWLEDGED:
-        return "its host has acknowledged nothing for a second. Check that host and the network.";
+        return "its host has acknowledged nothing in time. Check that host and the network.";
     case LINK_FAILURE_MUTE:
-        return "it has sent nothing for 10 seconds. Check whether its process is stopped.";
+        return "it has sent nothing for too long. Check whether its process is stopped.";
     case LINK_FAILURE_NO_ADDRESS: return "its name does not resolve. Check the name, and DNS.";
     case LINK_FAILURE_NO_CONNECTION:
         return "nothing accepts connections there. Check that it runs, and its address.";

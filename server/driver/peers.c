@@ -50,6 +50,7 @@
 #include <stdlib.h>
 
 #include "base/backoff.h"
+#include "base/timeout.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "server/driver/peers_private.h"
@@ -283,7 +284,8 @@ void peers_learn(struct peers *peers, const struct cluster_configuration *config
 static void peer_queue(struct peers *peers, struct neighbour *peer, const struct message *message) {
     if (peer->queued.end > QUEUED_BYTES_MAX) return;
     if (peer->queued.end == 0) {
-        peer->queued_until_us = clock_monotonic_us() + DEMAND_US;
+        peer->queued_until_us =
+            clock_monotonic_us() + timeout_scaled(peers->options.timeout_scale, DEMAND_US);
         peer->retry_at_us = peers->deadline_us = 0;
     }
     message_append(&peer->queued, message);

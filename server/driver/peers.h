@@ -28,6 +28,7 @@ struct peers_options {
     uint16_t node; /* This process's node number. */
     uint8_t role;  /* enum node_role */
     struct slice secret;
+    uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     /* The folder with the host's certificates, or NULL. The process exits if it cannot be used. */
     const char *certificates;
     void *context;

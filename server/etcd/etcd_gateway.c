@@ -23,6 +23,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/timeout.h"
 #include "io/log.h"
 #include "io/timer.h"
 
@@ -150,8 +151,10 @@ static void endpoint_on_probed(void *context, const struct http_reply *reply) {
 
 static void endpoint_probe(struct timer *timer) {
     struct endpoint *endpoint = CONTAINER_OF(timer, struct endpoint, probe_timer);
-    const struct http_post post = {"/v3/maintenance/status", SLICE_LITERAL("{}"), PROBE_TIMEOUT_US,
-                                   endpoint_on_probed, endpoint};
+    const struct http_post post = {
+        "/v3/maintenance/status", SLICE_LITERAL("{}"),
+        timeout_scaled(endpoint->gateway->options.timeout_scale, PROBE_TIMEOUT_US),
+        endpoint_on_probed, endpoint};
     if (http_client_post(endpoint->client, &post) == NULL) timer_arm(timer, PROBE_US);
 }
 
@@ -350,7 +353,8 @@ struct etcd_gateway *etcd_gateway_open(const struct etcd_gateway_options *option
     if (gateway == NULL) die_no_memory("a client of etcd");
     gateway->options = *options;
     gateway->tick_us =
-        1000 * (uint64_t)(options->hedge_ms != 0 ? options->hedge_ms : HEDGE_MS_DEFAULT);
+        1000 * timeout_scaled(options->timeout_scale,
+                              options->hedge_ms != 0 ? options->hedge_ms : HEDGE_MS_DEFAULT);
     list_open(&gateway->calls);
     timer_open(&gateway->urls_timer, options->loop, endpoints_replace);
     gateway_take_urls(gateway, options->urls);

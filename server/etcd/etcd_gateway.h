@@ -19,7 +19,8 @@ struct etcd_gateway_options {
     /* The time after which an unanswered call is also sent to the next member. A call ends after 20
      * times as long. 0 selects the default of 100 ms. */
     uint32_t hedge_ms;
-    bool is_quiet; /* Failures are not logged. */
+    uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
+    bool is_quiet;          /* Failures are not logged. */
 };
 
 /* Returns whether the text is a list of 1 to ETCD_ENDPOINTS_MAX URLs, separated by commas. */

@@ -28,6 +28,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/timeout.h"
 #include "base/version.h"
 #include "io/crash.h"
 #include "io/data_file.h"
@@ -71,6 +72,18 @@ static void daemon_key_settings(struct daemon_options *options, struct setting *
          .help = DAEMON_MASTER_KEY_HELP},
     };
     memcpy(rows_out, rows, sizeof rows);
+}
+
+struct setting daemon_timeout_setting(uint64_t *scale) {
+    return (struct setting){
+        .name = "timeout-scale",
+        .kind = SETTING_NUMBER,
+        .value = scale,
+        .least = 1,
+        .greatest = TIMEOUT_SCALE_MAX,
+        .what = "N",
+        .help = "Multiply all failure timeouts by N, for slow or crowded hosts. Failovers take N "
+                "times as long. Give all hosts the same value. Default: 1."};
 }
 
 void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
@@ -128,6 +141,7 @@ void daemon_settings(struct daemon_options *options, struct setting *rows_out) {
          .value = &options->processors,
          .what = "LIST",
          .help = "Pin the event loop, but no other thread, to these processors, such as 3,67."},
+        daemon_timeout_setting(&options->timeout_scale),
         {.name = "batch-rows",
          .kind = SETTING_NUMBER,
          .value = &options->batch_rows,
@@ -286,6 +300,7 @@ static void daemon_describe(void *process, struct json_builder *json) {
     json_add_text(json, "program", program);
     json_add_bool(json, "program_is_replaced", program_is_replaced());
     json_add_number(json, "pid", (uint64_t)getpid());
+    json_add_number(json, "timeout_scale", timeout_scaled(daemon->options.timeout_scale, 1));
     json_add_bool(json, "ready", daemon->is_ready);
     if (data_file_is_encrypted()) json_add_bool(json, "encrypted", true);
     if (daemon->may_stop) json_add_bool(json, "may_stop", true);
@@ -346,6 +361,7 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
                                  .node = (uint16_t)options->node,
                                  .role = role,
                                  .secret = secret,
+                                 .timeout_scale = (uint32_t)options->timeout_scale,
                                  .certificates = options->certificates,
                                  .liveness_page = daemon_hold_liveness_page(daemon, role),
                                  .watches_liveness = role == ROLE_META,

@@ -60,6 +60,7 @@ struct daemon_options {
     char *processors;   /* The processors to which the event loop is pinned, or NULL for any. */
     uint64_t node;
     uint64_t memory_bytes;
+    uint64_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     /* Tests set this to limit batches of writes, lookups and returned rows to about this many rows.
      * 0 keeps the usual sizes. */
     uint64_t batch_rows;
@@ -93,7 +94,9 @@ struct daemon {
     bool may_stop;   /* The daemon was told to prepare for a restart, and has drained (DAEMON-5). */
 };
 
-#define DAEMON_SETTING_COUNT 13
+/* Returns the definition of --timeout-scale, which the tool has too. */
+struct setting daemon_timeout_setting(uint64_t *scale);
+#define DAEMON_SETTING_COUNT 14
 /* Writes the DAEMON_SETTING_COUNT option definitions that all daemons have to `rows_out`. */
 void daemon_settings(struct daemon_options *options, struct setting *rows_out);
 

@@ -516,6 +516,7 @@ void deployment_client_settings(struct client_options *clients,
          .greatest = 1024 * 1024 * GIB,
          .what = "SIZE",
          .help = "Each SQL daemon's memory for connections. Default: 256M to 2G, by --memory."},
+        daemon_timeout_setting(&clients->timeout_scale),
     };
     memcpy(rows_out, rows, sizeof rows);
     console_settings(clients, rows_out + ARRAY_COUNT(rows));

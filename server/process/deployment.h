@@ -27,6 +27,7 @@ struct client_options {
     char socket[93]; /* The Unix socket for clients, if it is not in the cluster's directory. */
     uint64_t redis_port, http_port; /* deployment_optional_ports derives those of each daemon. */
     uint64_t connections_max, connect_timeout_s, statement_bytes;
+    uint64_t timeout_scale; /* This one goes to all daemons, and to etcd. */
     uint64_t console_port;
     bool shares_http_port, has_no_console;
 };
@@ -84,7 +85,7 @@ struct deployment {
     uint64_t start_timeout_s;
 };
 
-enum { CLIENT_SETTING_COUNT = 10, CONSOLE_SETTING_COUNT = 2, CONSOLE_PORT_DEFAULT = 3380 };
+enum { CLIENT_SETTING_COUNT = 11, CONSOLE_SETTING_COUNT = 2, CONSOLE_PORT_DEFAULT = 3380 };
 /* Writes the definitions of the options in struct client_options. The first is --bind-address, and
  * the last CONSOLE_SETTING_COUNT concern only the console. */
 void deployment_client_settings(struct client_options *clients,

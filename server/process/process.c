@@ -217,6 +217,9 @@ static void arguments_of(const struct deployment *deployment, const struct deplo
         argument_add(arguments, "--certificates=%s", certificates);
     deployment_socket(deployment, node, "peer.sock", path);
     argument_add(arguments, "--listen=unix:%s", path);
+    if (deployment->clients.timeout_scale != 0)
+        argument_add(arguments, "--timeout-scale=%lu",
+                     (unsigned long)deployment->clients.timeout_scale);
     if (deployment->batch_rows != 0)
         argument_add(arguments, "--batch-rows=%lu", (unsigned long)deployment->batch_rows);
     if (node->role == ROLE_META) arguments_of_meta(deployment, arguments);

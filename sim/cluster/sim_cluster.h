@@ -70,6 +70,7 @@ struct sim_cluster_options {
     uint16_t stream_count;
     uint64_t stream_window_bytes, stream_checkpoint_us;
     enum durability durability;
+    uint32_t timeout_scale; /* The factor for all failure timeouts (N7). 0 means 1. */
     struct sim_faults faults;
     /* The next fields are passed to the storage nodes. See struct store_options. */
     size_t memory_bytes;

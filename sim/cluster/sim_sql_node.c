@@ -387,6 +387,7 @@ static void *sql_node_open(void *context, struct chunk_source *source, uint64_t 
                                       .node_name = slice_of_text(node->name),
                                       .node_address = slice_of_text(node->name),
                                       .node_host = slice_of_text(node->host),
+                                      .timeout_scale = node->sim_cluster->options.timeout_scale,
                                       .registration_nonce = seed,
                                       .source = source,
                                       .seed = seed,

@@ -2,6 +2,7 @@
  * checks are listed in election.h. */
 #include "sim/fault/election.h"
 
+#include "base/timeout.h"
 #include "cluster/fault.h"
 #include "cluster/topology.h"
 #include "sim/core/config_store.h"
@@ -18,11 +19,14 @@
 #define STABLE_US 4000000 /* This is longer than the wait of a standby that is alone. */
 #define LOAD_US   100000
 #define SETTLE_US 8000000
+#define STALL_US  200000 /* This and one interval between heartbeats are within every timeout. */
 
 enum { CONTROLLER_COUNT = 3, MOVE_CRASHES_MAX = 4 };
 
 void elections_draw(struct sim_cluster_options *options) {
     options->standby_count = CONTROLLER_COUNT - 1;
+    if (options->has[FEATURE_SCALED_TIMEOUTS])
+        options->timeout_scale = seed_chance(options->seed, "timeout scale", 0.5) ? 3 : 5;
     options->has_external_store = seed_chance(options->seed, "external store", 0.25);
     if (options->host_count > 1) options->host_count = 3;
 }
@@ -33,6 +37,10 @@ static bool is_active(const struct elections *elections) {
 
 static struct sim_config_store *store_of(const struct elections *elections) {
     return sim_config_store_of(elections->sim);
+}
+
+static uint64_t scaled(const struct elections *elections, uint64_t us) {
+    return timeout_scaled(sim_cluster_options(elections->sim_cluster)->timeout_scale, us);
 }
 
 static void run_for(struct elections *elections, uint64_t us) {
@@ -150,9 +158,9 @@ static void clients_work(struct elections *elections) {
 static bool await_calm(struct elections *elections) {
     struct sim_cluster *sim_cluster = elections->sim_cluster;
     sim_cluster_quiet(sim_cluster);
-    if (!await_epoch_after(elections, 0, SETTLE_US))
+    if (!await_epoch_after(elections, 0, scaled(elections, SETTLE_US)))
         history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION, "no controller leads");
-    run_for(elections, CALM_US);
+    run_for(elections, scaled(elections, CALM_US));
     bool is_calm = outage_await_in_sync(sim_cluster) && epoch_of_leader(elections) != 0;
     for (uint32_t process = 0; process < sim_cluster_process_count(sim_cluster); process++)
         is_calm = is_calm && sim_state(elections->sim, process) == SIM_UP;
@@ -183,13 +191,14 @@ static void replace_leader(struct elections *elections) {
     sim_cluster_quiet(elections->sim_cluster);
     /* A leader notices that it has lost the store when it writes the log floors of new commits. */
     bool must_change = fault != LEADER_LOSES_STORE || history->commits > commits + 10;
-    uint64_t us = fault == LEADER_LOSES_STORE ? YIELD_US : FAILOVER_US - LOAD_US;
+    uint64_t us = fault == LEADER_LOSES_STORE ? scaled(elections, YIELD_US)
+                                              : scaled(elections, FAILOVER_US) - LOAD_US;
     if (!await_epoch_after(elections, epoch, us) && must_change)
         history_violation(history, FOUND_ELECTION, "the leader is not replaced after fault %d",
                           (int)fault);
-    run_for(elections, random_below(&elections->random, FAILOVER_US));
+    run_for(elections, random_below(&elections->random, scaled(elections, FAILOVER_US)));
     faults_end(elections);
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     if (death_count(elections) != deaths)
         history_violation(history, FOUND_ELECTION,
                           "a healthy node is declared dead after fault %d of the leader",
@@ -217,7 +226,7 @@ static void cut_standbys(struct elections *elections) {
         }
     }
     sim_cluster_quiet(sim_cluster);
-    run_for(elections, STABLE_US);
+    run_for(elections, scaled(elections, STABLE_US));
     if (epoch_of_leader(elections) != epoch)
         history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
                           "a standby has deposed a leader that the nodes hear");
@@ -238,11 +247,10 @@ static void lose_leading_host(struct elections *elections) {
     sim_config_store_interrupt(store_of(elections),
                                sim_now(sim) + random_below(&elections->random, STORE_PAUSE_US));
     elections->counts.hosts_lost++;
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     if (!sim_cluster_has_primaries(sim_cluster))
         history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
-                          "a shard has no primary %d us after the leader's host has lost power",
-                          FAILOVER_US);
+                          "a shard has no primary in time after the leader's host has lost power");
     outage_start_all(sim_cluster);
     sim_rejoin_all(sim);
 }
@@ -252,10 +260,10 @@ static void survey_beside_standbys(struct elections *elections) {
     struct sim_cluster *sim_cluster = elections->sim_cluster;
     uint32_t store_count = sim_cluster_options(sim_cluster)->store_count;
     sim_kill(elections->sim, 0);
-    run_for(elections, random_below(&elections->random, FAILOVER_US));
+    run_for(elections, random_below(&elections->random, scaled(elections, FAILOVER_US)));
     sim_cluster_quiet(sim_cluster);
     sim_cluster_start_recovery(sim_cluster, 0);
-    for (uint64_t waited_us = 0; waited_us < YIELD_US; waited_us += POLL_US) {
+    for (uint64_t waited_us = 0; waited_us < scaled(elections, YIELD_US); waited_us += POLL_US) {
         for (uint32_t i = 0; i < store_count; i++)
             sim_cluster_allow_stop(sim_cluster, sim_cluster_process_of_store(sim_cluster, i));
         run_for(elections, POLL_US);
@@ -267,7 +275,7 @@ static void survey_beside_standbys(struct elections *elections) {
         history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
                           "a standby disturbs a recovery");
     sim_kill(elections->sim, 0);
-    run_for(elections, random_below(&elections->random, 2 * CALM_US));
+    run_for(elections, random_below(&elections->random, 2 * scaled(elections, CALM_US)));
     sim_start(elections->sim, 0);
     (void)await_calm(elections);
 }
@@ -325,16 +333,16 @@ static void part_from_leading_host(struct elections *elections) {
             elections->sim, sim_cluster_process_of_controller(sim_cluster, (uint16_t)(third + 1)),
             sim_cluster_process_of_store(sim_cluster, (uint32_t)__builtin_ctzll(near_stores)));
     sever_hosts(elections, leading, apart);
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     if (sim_cluster_leader(sim_cluster) != (must_change ? third + 1 : leader))
         history_violation(history, FOUND_ELECTION,
                           "controller %u leads while hosts %u and %u are apart",
                           sim_cluster_leader(sim_cluster), leading, apart);
     uint32_t epoch = epoch_of_leader(elections);
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     if (must_change) check_all_serve(sim_cluster);
     sim_cluster_quiet(sim_cluster);
-    run_for(elections, STABLE_US);
+    run_for(elections, scaled(elections, STABLE_US));
     if (epoch_of_leader(elections) != epoch)
         history_violation(history, FOUND_ELECTION, "the leader changes again in one partition");
     faults_end(elections);
@@ -351,7 +359,7 @@ static void restore_first_controller(struct elections *elections) {
     bool is_alone = random_chance(&elections->random, 0.5);
     sim_cluster_quiet(sim_cluster);
     sim_kill(sim, 0);
-    run_for(elections, random_below(&elections->random, FAILOVER_US));
+    run_for(elections, random_below(&elections->random, scaled(elections, FAILOVER_US)));
     sim_config_store_copy_own(marked, store_of(elections));
     sim_config_store_copy_own(store_of(elections), elections->old_store);
     for (uint32_t process = 1; is_alone && process < count; process++) {
@@ -361,9 +369,9 @@ static void restore_first_controller(struct elections *elections) {
             sim_kill(sim, process);
     }
     sim_start(sim, 0);
-    run_for(elections, YIELD_US);
+    run_for(elections, scaled(elections, YIELD_US));
     outage_start_all(sim_cluster);
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     faults_end(elections);
     if (!is_alone && sim_counts(sim)->writes_after_move != writes)
         history_violation(sim_cluster_history(sim_cluster), FOUND_MOVE,
@@ -372,6 +380,27 @@ static void restore_first_controller(struct elections *elections) {
     /* The later phases restart the controller alone, and its host has no record of the move. */
     sim_config_store_copy_own(store_of(elections), marked);
     sim_config_store_close(marked);
+}
+
+/* SIM-ELECTION-9 */
+static void stall_within_timeouts(struct elections *elections) {
+    struct sim_cluster *sim_cluster = elections->sim_cluster;
+    const uint32_t epoch = epoch_of_leader(elections);
+    const uint64_t deaths = death_count(elections);
+    const uint32_t processes[] = {
+        sim_cluster_process_of_store(sim_cluster, 0),
+        sim_cluster_process_of_controller(sim_cluster, sim_cluster_leader(sim_cluster))};
+    for (size_t i = 0; i < ARRAY_COUNT(processes); i++) {
+        if (sim_state(elections->sim, processes[i]) != SIM_UP) return;
+        sim_pause(elections->sim, processes[i]);
+        run_for(elections, scaled(elections, STALL_US));
+        sim_resume(elections->sim, processes[i]);
+        sim_cluster_quiet(sim_cluster);
+        run_for(elections, LOAD_US);
+    }
+    if (epoch_of_leader(elections) != epoch || death_count(elections) != deaths)
+        history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
+                          "a stall within the scaled timeouts has caused a failover");
 }
 
 static void check_move(struct elections *elections) {
@@ -387,6 +416,8 @@ void elections_finish(struct elections *elections) {
     struct sim_cluster *sim_cluster = elections->sim_cluster;
     if (!is_active(elections)) return;
     sim_config_store_interrupt(store_of(elections), 0);
+    if (sim_cluster_options(sim_cluster)->timeout_scale > 1 && await_calm(elections))
+        stall_within_timeouts(elections);
     if (await_calm(elections)) {
         if (sim_cluster_options(sim_cluster)->host_count == CONTROLLER_COUNT &&
             random_chance(&elections->random, 0.5))
@@ -406,9 +437,9 @@ void elections_finish(struct elections *elections) {
              await_calm(elections))
         part_from_leading_host(elections);
     sim_cluster_quiet(sim_cluster);
-    run_for(elections, FAILOVER_US);
+    run_for(elections, scaled(elections, FAILOVER_US));
     sim_cluster_retire_standbys(sim_cluster);
-    if (!await_epoch_after(elections, 0, SETTLE_US)) /* SIM-ELECTION-5 */
+    if (!await_epoch_after(elections, 0, scaled(elections, SETTLE_US))) /* SIM-ELECTION-5 */
         history_violation(sim_cluster_history(sim_cluster), FOUND_ELECTION,
                           "the last controller does not lead");
     elections->counts.changes = sim_cluster_elections(sim_cluster)->change_count;

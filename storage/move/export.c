@@ -79,7 +79,8 @@ void export_on_order(struct shard *shard, const struct move_buckets *order) {
     if (order->target != export->order_target) export->obstacle = MOVE_OBSTACLE_NONE;
     export->order_target = order->target;
     export->ordered = buckets;
-    export->order_until_us = shard->store->now_us + MOVE_ORDER_US;
+    export->order_until_us =
+        shard->store->now_us + timeout_scaled(shard->store->options.timeout_scale, MOVE_ORDER_US);
     const struct bucket_set wanted = export_wanted(shard);
     /* Track the transactions' buckets from now on. An untracked one would block all buckets. */
     if (!bucket_set_is_empty(&wanted)) bucket_use_watch(shard);

@@ -266,7 +266,10 @@ void import_work(struct shard *shard, struct effects *out) {
     if (import->is_open) {
         import_acknowledge(shard, out);
         bool is_complete = import->stored > 0 && !move_is_importing(shard);
-        if (is_complete || move_is_due(shard, import->heard_us + MOVE_SILENCE_US))
+        if (is_complete ||
+            move_is_due(shard,
+                        import->heard_us +
+                            timeout_scaled(shard->store->options.timeout_scale, MOVE_SILENCE_US)))
             import_close(shard);
     }
     if (import->is_open || !move_is_importing(shard) || !ledger_may_append(shard)) return;

@@ -218,7 +218,9 @@ static void stream_send_window(struct shard *shard, struct effects *out) {
 
 void stream_send(struct shard *shard, struct effects *out) {
     struct move_stream *stream = &shard->move->export.stream;
-    if (move_is_due(shard, stream->heard_us + MOVE_SILENCE_US)) stream->failure = STATUS_TIMEOUT;
+    if (move_is_due(shard, stream->heard_us + timeout_scaled(shard->store->options.timeout_scale,
+                                                             MOVE_SILENCE_US)))
+        stream->failure = STATUS_TIMEOUT;
     if (stream->failure != STATUS_OK || !move_is_due(shard, stream->resume_us)) return;
     /* Buffer rows while a message is unacknowledged, as in Nagle's algorithm. */
     if (stream->stored == stream->queued) stream_queue_rows(shard);

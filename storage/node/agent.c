@@ -23,7 +23,7 @@ void agent_open(struct agent *agent, struct store *store) {
     arena_open(&agent->arenas[0], store->common.options.source, 0);
     arena_open(&agent->arenas[1], store->common.options.source, 0);
     agent->register_us = agent->beat_us = UINT64_MAX;
-    leader_open(&store->common.leader);
+    leader_open(&store->common.leader, store->common.options.timeout_scale);
     unreached_open(&agent->unreached, store->common.options.node);
     CHECK(store->common.incarnation == 0);
 }
@@ -311,7 +311,9 @@ static void agent_beat(struct store *store, struct effects *out) {
     for (uint32_t i = 0; i < agent->peer_count; i++) {
         struct agent_peer *peer = &agent->peers[i];
         agent_message(store, MESSAGE_BEAT, peer->node, out)->beat = unasked;
-        bool is_late = store->common.now_us >= peer->heard_us + AGENT_SUSPECT_US &&
+        bool is_late = store->common.now_us >=
+                           peer->heard_us + timeout_scaled(store->common.options.timeout_scale,
+                                                           AGENT_SUSPECT_US) &&
                        store->common.now_us >= peer->suspected_us + AGENT_SUSPECT_US;
         if (is_late) agent_suspect(store, peer, SUSPECT_SILENT, out);
     }

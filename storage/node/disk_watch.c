@@ -181,7 +181,7 @@ static bool own_on_beat(struct store *store, struct effects *out) {
         watch->excess_beats -= watch->excess_beats > 0;
     }
     watch->sync_count = progress.sync_count;
-    if (own->waited_beats >= STALL_BEATS) {
+    if (own->waited_beats >= timeout_scaled(store->common.options.timeout_scale, STALL_BEATS)) {
         if (watch->recovery_probes == 0) disk_log(own, LOG_LEVEL_WARNING, text, out);
         watch->recovery_probes = PROBES_NEEDED;
     } else if (has_synced && watch->recovery_probes > 0 && --watch->recovery_probes == 0) {
@@ -294,7 +294,10 @@ void disk_watch_on_report(struct store *store, const struct message *message, st
     disk->is_stalled &= report->has_stalled != 0;
     disks_sum_up(disks);
     bool is_outrun = disk->probe_count >= disk->probe_count_needed || PLANTED(SKIP_PROBES);
-    if (disk->is_stalled || !is_outrun || disk->waited_beats < STALL_BEATS * factor) return;
+    if (disk->is_stalled || !is_outrun ||
+        disk->waited_beats <
+            timeout_scaled(store->common.options.timeout_scale, STALL_BEATS) * factor)
+        return;
     disk->is_stalled = true;
     disk_log(disk, LOG_LEVEL_WARNING,
              "has stalled, so its replicas leave the in-sync sets until it works again", out);

@@ -73,7 +73,9 @@ static bool store_expects_controller(const struct store *store) {
     if (store->drain.has_controller) return true;
     for (uint32_t i = 0; i < configuration->node_count; i++)
         count += configuration->nodes[i].role == ROLE_META;
-    return count > 1 && store->common.now_us < store->common.leader.heard_us + ELECTION_US;
+    return count > 1 && store->common.now_us <
+                            store->common.leader.heard_us +
+                                timeout_scaled(store->common.options.timeout_scale, ELECTION_US);
 }
 
 void drain_on_restart(struct store *store, const struct message *message) {

@@ -446,7 +446,9 @@ static uint64_t backup_join_at(const struct shard *shard) {
     /* An idle primary is silent while this learner applies the records that complete its copy. */
     if (following->copy_stage == COPY_REPLAYING && log->confirmed >= log->reach) return UINT64_MAX;
     return MAX(following->join_sent_us, following->heard_us) +
-           (following->copy_stage >= COPY_FETCHING ? COPY_SILENCE_US : BACKUP_JOIN_US);
+           (following->copy_stage >= COPY_FETCHING
+                ? timeout_scaled(shard->store->options.timeout_scale, COPY_SILENCE_US)
+                : BACKUP_JOIN_US);
 }
 
 void backup_replica_on_deadline(struct shard *shard, struct effects *out) {

@@ -324,7 +324,8 @@ static void replica_peer_deadline(struct shard *shard, struct replica_peer *peer
     CHECK(peer->node != shard->store->options.node);
     if (peer->machine.state == REPLICA_GONE) return;
     uint64_t now_us = shard->store->now_us;
-    uint64_t silence_us = peer->copy.is_read ? COPY_SILENCE_US : REPLICA_LEAVE_US;
+    uint64_t silence_us = timeout_scaled(shard->store->options.timeout_scale,
+                                         peer->copy.is_read ? COPY_SILENCE_US : REPLICA_LEAVE_US);
     bool is_late = peer->asked_us != 0 && now_us >= peer->asked_us + silence_us;
     if (is_late && replica_may_leave(peer)) {
         replica_leave(shard, peer, out);

@@ -20,7 +20,7 @@ static void connect_to(uint16_t node) {
 }
 
 Test(leader, a_node_follows_the_highest_epoch) {
-    leader_open(&leader);
+    leader_open(&leader, 1);
     cr_assert_eq(receive(MESSAGE_REGISTERED, 1, 5), LEADER_DELIVER);
     cr_assert_eq(receive(MESSAGE_BEAT, 3, 9), LEADER_CHANGED);
     cr_assert_eq(leader.node, 3);
@@ -32,7 +32,7 @@ Test(leader, a_node_follows_the_highest_epoch) {
 }
 
 Test(leader, a_restart_with_an_old_placement_is_heard_but_gives_no_configuration) {
-    leader_open(&leader);
+    leader_open(&leader, 1);
     cr_assert_eq(receive(MESSAGE_REGISTERED, 1, 5), LEADER_DELIVER);
     cr_assert_eq(receive(MESSAGE_REGISTERED, 1, 2), LEADER_DELIVER);
     cr_assert_eq(receive(MESSAGE_CONFIGURATION, 1, 0), LEADER_DROP);
@@ -40,7 +40,7 @@ Test(leader, a_restart_with_an_old_placement_is_heard_but_gives_no_configuration
 }
 
 Test(leader, a_poll_from_the_leader_ends_its_epoch_unless_it_is_a_late_one) {
-    leader_open(&leader);
+    leader_open(&leader, 1);
     cr_assert_eq(receive(MESSAGE_BEAT, 2, 5), LEADER_CHANGED);
     cr_assert_eq(receive(MESSAGE_POLL, 2, 4), LEADER_DROP);
     cr_assert_eq(receive(MESSAGE_POLL, 2, 5), LEADER_RESIGNED);
@@ -49,7 +49,7 @@ Test(leader, a_poll_from_the_leader_ends_its_epoch_unless_it_is_a_late_one) {
 }
 
 Test(leader, a_node_without_an_epoch_turns_to_the_lowest_controller_that_it_reaches) {
-    leader_open(&leader);
+    leader_open(&leader, 1);
     connect_to(2);
     connect_to(3);
     cr_assert_eq(leader.node, 2);

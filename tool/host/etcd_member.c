@@ -33,6 +33,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/timeout.h"
 #include "io/certificate.h"
 #include "io/log_file.h"
 #include "io/ownership.h"
@@ -53,6 +54,7 @@
     "cannot start, because the program etcd is not installed. Run `apt install etcd-server`."
 
 enum { LOOK_MS = 200, ADMIT_MS = 1000, ARGUMENTS_MAX = 48 };
+enum { ELECTION_MS = 200 }; /* An election of etcd takes between this and twice as long. */
 
 struct member {
     const struct deployment *deployment;
@@ -125,12 +127,13 @@ static struct exchange member_call(struct member *member, struct etcd_call call)
     etcd_members_urls(&others, member->node.node, urls);
     if (urls[0] == '\0') return exchange;
     struct loop *loop = loop_open();
-    struct etcd_gateway *gateway =
-        etcd_gateway_open(&(struct etcd_gateway_options){.loop = loop,
-                                                         .source = &member->heap.source,
-                                                         .urls = urls,
-                                                         .credentials = member->files,
-                                                         .is_quiet = true});
+    struct etcd_gateway *gateway = etcd_gateway_open(&(struct etcd_gateway_options){
+        .loop = loop,
+        .source = &member->heap.source,
+        .urls = urls,
+        .credentials = member->files,
+        .timeout_scale = (uint32_t)member->deployment->clients.timeout_scale,
+        .is_quiet = true});
     call.done = exchange_on_answer;
     call.context = &exchange;
     etcd_gateway_call(gateway, &call);
@@ -207,8 +210,8 @@ static const char *const fixed_arguments[] = {
     "--client-cert-auth", "--peer-client-cert-auth",
     /* A host with several interfaces may connect from an address that its certificate lacks. */
     "--experimental-peer-skip-client-san-verification", "--enable-grpc-gateway",
-    /* An election takes 200 to 400 ms. With pre-votes, a member that returns disturbs no leader. */
-    "--heartbeat-interval=25", "--election-timeout=200", "--pre-vote",
+    /* With pre-votes, a member that returns disturbs no leader. */
+    "--heartbeat-interval=25", "--pre-vote",
     /* These bound the disk space and the memory. The controller compacts too (ETCD-STORE-4). */
     "--auto-compaction-mode=revision", "--auto-compaction-retention=1000",
     "--quota-backend-bytes=268435456", "--snapshot-count=1000", "--max-snapshots=2", "--max-wals=2",
@@ -309,6 +312,8 @@ static _Noreturn void member_execute(struct member *member, const char *program,
         *next++ = arena_printf(arena, "--%skey-file=%s", kind, member->files.key_file);
     }
     *next++ = arena_printf(arena, "--initial-cluster-state=%s", state);
+    *next++ = arena_printf(arena, "--election-timeout=%" PRIu64,
+                           timeout_scaled(member->deployment->clients.timeout_scale, ELECTION_MS));
     if (entry != NULL) *next++ = entry;
     memcpy(next, fixed_arguments, sizeof fixed_arguments);
     /* etcd 3.4 runs on ARM only with this variable. It gets no others (ETCD-MEMBER-3). */
