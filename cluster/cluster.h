@@ -71,8 +71,8 @@ void cluster_announce_exit(struct cluster *cluster);
 MUST_USE enum status cluster_wait_ready(struct cluster *cluster, struct waiter *waiter,
                                         uint64_t timeout_us);
 /* Checks that statements could run now, by a request to the primary of every shard. It suspends the
- * fiber for at most timeout_ms. Returns OK, or UNAVAILABLE with the first shard that failed, which
- * is 0 if the daemon has no configuration or dictionary yet. */
+ * fiber for at most the scaled timeout_ms. Returns OK, or UNAVAILABLE with the first shard that
+ * failed, which is 0 if the daemon has no configuration or dictionary yet. */
 MUST_USE enum status cluster_probe(struct cluster *cluster, struct waiter *waiter,
                                    uint32_t timeout_ms, uint16_t *shard_out);
 /* Suspends the fiber until the dictionary, the configuration or a connection changes, or until

@@ -53,7 +53,7 @@ static enum status probe_snapshot(struct cluster *cluster, struct waiter *waiter
 
 enum status cluster_probe(struct cluster *cluster, struct waiter *waiter, uint32_t timeout_ms,
                           uint16_t *shard_out) {
-    uint64_t until_us = waiter->now_us + (uint64_t)timeout_ms * 1000;
+    uint64_t until_us = waiter->now_us + cluster_scaled(cluster, (uint64_t)timeout_ms * 1000);
     *shard_out = 0;
     if (cluster->route.configuration == NULL || schema_current(cluster) == NULL)
         return STATUS_UNAVAILABLE;

@@ -23,6 +23,7 @@ const struct sim_world sim_worlds[] = {
     {"backups", "backups"},
     {"partitions", "partitions"},
     {"controllers", "controllers"},
+    {"scaled", "scaled-timeouts"},
     {"disks", "disk-trouble"},
     {"restarts", "restarts"},
     {"cluster-stop", "cluster-stop"},

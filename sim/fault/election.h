@@ -17,8 +17,8 @@
  *   (SIM-ELECTION-8) A first controller that starts with a copy of its store from before the move
  *       does not write to it while it reaches the others. It stops no other daemon, even after it
  *       has led alone for a while.
- *   (SIM-ELECTION-9) With scaled timeouts, these times are scaled too. A stall of the leader or of a
- *       storage node that exceeds only the usual timeouts causes no election and no death.
+ *   (SIM-ELECTION-9) With scaled timeouts, these times are scaled too. A stall of the leader or of
+ *       a storage node that exceeds only the usual timeouts causes no election and no death.
  */
 #ifndef SIM_FAULT_ELECTION_H
 #define SIM_FAULT_ELECTION_H

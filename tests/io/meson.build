@@ -12,6 +12,7 @@ io_tests = [
     'loop',
     'memory',
     'ownership',
+    'resolver',
     'rsa',
     'socket',
     'tls',

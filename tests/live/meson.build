@@ -84,6 +84,8 @@ live_tests = {
     'hosts/declared': ['extended'],
     'hosts/encryption': ['extended'],
     'hosts/etcd_leader': ['extended', 'alone'],
+    'hosts/names': ['extended'],
+    'hosts/overload': ['full', 'alone'],
     'hosts/partitions': ['full'],
     'hosts/power': ['extended'],
     'hosts/tolerance': ['extended'],

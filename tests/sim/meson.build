@@ -26,6 +26,7 @@ foreach seeds : [
     ['lost-group', 441, 441, []],
     ['planned', 501, 506, []],
     ['controllers', 601, 608, ['extended']],
+    ['scaled', 651, 653, ['extended']],
     ['members', 701, 704, []],
     ['cached', 801, 802, []],
     ['cached', 803, 806, ['extended']],

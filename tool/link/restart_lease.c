@@ -58,7 +58,7 @@ bool restart_lease_take(struct restart_lease *lease, const struct deployment *de
     char reason[REASON_BYTES_MAX];
     const char *host = deployment->host.name;
     *lease = (struct restart_lease){.deployment = deployment, .id = entropy_u64() | 1};
-    snprintf(lease->holder, sizeof lease->holder, "`%s` (pid %d%s%s)", command, (int)getpid(),
+    snprintf(lease->holder, sizeof lease->holder, "`%s` (pid %d%s%.100s)", command, (int)getpid(),
              host[0] == '\0' ? "" : " on ", host);
     enum status status = lease_request(lease, ADMIN_LEASE_RESTARTS, reason);
     uint64_t until_us = clock_monotonic_us() + ADMIN_LEASE_US + MARGIN_US;

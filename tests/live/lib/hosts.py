@@ -268,6 +268,11 @@ class Hosts:
 
         return wait_until(is_settled, 120)
 
+    def await_etcd(self):
+        """Waits until the placement is in an etcd with three healthy members. Returns whether that happened."""
+        whole = r"etcd: 3 of 3 members are healthy, and the leader is \S+\n"
+        return wait_until(lambda: re.search(whole, self[1].tool("status", check=False)), 120)
+
     def shards(self):
         """Returns {shard: (term, primary, in-sync replicas)} according to the controller's log."""
         found = re.findall(r"shard (\d+), term (\d+): the primary is (\w+), in sync: (.*)", self[1].log("meta1"))
