@@ -17,6 +17,9 @@ LOST = {2006, 2013, 2003, 0}
 
 
 def connect(port, database="ledger"):
+    """Here and below, `port` may also be a function that opens the connection."""
+    if callable(port):
+        return port()
     return pymysql.connect(host="127.0.0.1", port=port, user="root", database=database, autocommit=True,
                            connect_timeout=5, read_timeout=30)
 

@@ -29,23 +29,24 @@ def program():
 
 
 class Minio:
-    def __init__(self):
+    def __init__(self, host="127.0.0.1"):
+        self.host = host
         self.directory, self.port, self.process = tempfile.mkdtemp(prefix="tessera-minio-"), free_port(), None
 
     def location(self, prefix):
-        return f"s3://{BUCKET}/{prefix}?endpoint=http://127.0.0.1:{self.port}"
+        return f"s3://{BUCKET}/{prefix}?endpoint=http://{self.host}:{self.port}"
 
     def request(self, method, key="", query="", body=b""):
         """Returns the reply's status and body. The query must be sorted and percent-encoded."""
         path, moment = urllib.parse.quote(f"/{BUCKET}/{key}"), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        headers = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": moment}
+        headers = {"host": f"{self.host}:{self.port}", "x-amz-content-sha256": hashlib.sha256(body).hexdigest(), "x-amz-date": moment}
         scope, names = f"{moment[:8]}/us-east-1/s3/aws4_request", ";".join(headers)
         canonical = "\n".join((method, path, query, *map(":".join, headers.items()), "", names, headers["x-amz-content-sha256"]))
         signature = f"AWS4{SECRET_KEY}".encode()
         for step in (*scope.split("/"), f"AWS4-HMAC-SHA256\n{moment}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"):
             signature = hmac.digest(signature, step.encode(), "sha256")
         headers["authorization"] = f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope},SignedHeaders={names},Signature={signature.hex()}"
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.host, self.port, timeout=60)) as connection:
             connection.request(method, f"{path}?{query}", body, headers)
             reply = connection.getresponse()
             return reply.status, reply.read()
@@ -63,7 +64,7 @@ class Minio:
     def start(self):
         environment = {**os.environ, "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_BROWSER": "off",
                        "MINIO_UPDATE": "off", "HOME": self.directory}
-        self.process = subprocess.Popen([program(), "server", "--address", f"127.0.0.1:{self.port}", f"{self.directory}/data"],
+        self.process = subprocess.Popen([program(), "server", "--address", f"{self.host}:{self.port}", f"{self.directory}/data"],
                                         env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         expect(wait_until(self.has_bucket, 120), "MinIO did not start")
 

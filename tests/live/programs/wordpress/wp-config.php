@@ -1,9 +1,9 @@
 <?php
 /* WordPress's configuration for the test. It names the database and a writable directory. */
 define('DB_NAME', 'wordpress');
-define('DB_USER', 'root');
-define('DB_PASSWORD', '');
-define('DB_HOST', '127.0.0.1:' . getenv('DATABASE_PORT'));
+define('DB_USER', getenv('DATABASE_USER') ?: 'root');
+define('DB_PASSWORD', getenv('DATABASE_PASSWORD') ?: '');
+define('DB_HOST', (getenv('DATABASE_HOST') ?: '127.0.0.1') . ':' . getenv('DATABASE_PORT'));
 define('DB_CHARSET', 'utf8mb4');
 define('DB_COLLATE', '');
 define('WP_DEBUG', true);
