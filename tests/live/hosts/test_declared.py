@@ -129,3 +129,24 @@ def test_the_first_host_moves_to_another_address_and_a_fourth_one_is_added(check
             hosts.crash(3)
             hosts[5].query("CREATE DATABASE afterwards")
             assert load.have_all_committed()
+
+
+@pytest.mark.slow
+def test_a_stopped_cluster_starts_without_its_last_host_which_returns_empty(check):
+    with Declared(3, "--durability", "replicated") as hosts:
+        hosts.form()
+        clients = []
+        with hosts[1].network():
+            ledger.create(SQL_PORT)
+        with load_on(hosts, 2, clients):
+            hosts[1].tool("rotate-secret", "--ca")
+        hosts[1].tool("down", "--cluster")
+        assert [run.wait(60) for run in hosts.runs.values()] == [0, 0, 0]
+        hosts.wipe(1)
+        hosts.start(2, 3)
+        assert wait_until(lambda: hosts.serves(2), 120)
+        with load_on(hosts, 2, clients):
+            hosts.start(1)
+            hosts.await_health(1)
+        with hosts[1].network():
+            ledger.verify(SQL_PORT, clients, check)
