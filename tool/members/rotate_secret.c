@@ -11,6 +11,7 @@
  *       the command can therefore begin again on any host, and needs no record of its progress.
  *   (ROTATE-SECRET-3) If the hosts may have different CAs after such an interruption, the command
  *       gives them all the one of this host.
+ *   (ROTATE-SECRET-4) The last step repeats the CA for a host that has missed the second one.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -129,7 +130,7 @@ static bool steps_run(struct rotation *rotation) {
                     "accept the new secret") &&
            step_run(rotation, arena_printf(arena, "%s" PEER_AUTH_SEPARATOR "%s", new, old),
                     authority, "use the new secret") &&
-           step_run(rotation, new, "", "refuse the old secret");
+           step_run(rotation, new, authority, "refuse the old secret");
 }
 
 static bool rotation_run(struct rotation *rotation) {
