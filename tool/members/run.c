@@ -244,12 +244,17 @@ static bool run_move(struct run *run) {
 
 /* ---- starting the nodes ---- */
 
-/* Leaves an unchanged file alone, so that a host can start on a full disk. */
+/* Leaves an unchanged file alone, so that a host can start on a full disk. A start without a secret
+ * withdraws the earlier one. */
 static bool run_store_token(const struct run *run) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     const struct slice hash = slice_of(run->peers.token_hash, sizeof run->peers.token_hash);
     struct slice stored;
     deployment_path(&run->place, NULL, CERTIFICATE_FOLDER "/" SECRET_STANDING_TOKEN_FILE, path);
+    if (run->secret_file == NULL) {
+        if (file_exists(path) && unlink(path) != 0) die_errno("cannot remove %s", path);
+        return true;
+    }
     if (file_read_owned(path, hash.size, &stored) == STATUS_OK) {
         const bool is_same = slice_equal(stored, hash);
         secret_free(stored);
@@ -277,7 +282,7 @@ static bool run_write_files(struct run *run) {
     if (up_in_directory(up) != 0) return false;
     up_release_ports(up);
     file_unlock(up->lock_fd);
-    return run->peers.count == 0 || run_store_token(run);
+    return run_store_token(run);
 }
 
 /* Returns whether the directory has served clients as a cluster without etcd (TOOL-RUN-5). */
