@@ -382,6 +382,18 @@ static void join_grant(const struct controller *controller, const struct placeme
 
 /* ---- a host that returns with an empty directory, or at another address (HOSTS-9) ---- */
 
+/* Returns the name of the present host with this address and port, or else the wanted name. */
+static struct slice name_at_endpoint(const struct placement *placement,
+                                     const struct host_record *wanted) {
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *host = &placement->hosts[i];
+        if (!host->is_removed && host->port == wanted->port &&
+            slice_equal(host->address, wanted->address))
+            return host->name;
+    }
+    return wanted->name;
+}
+
 /* Returns the present host whose place a request asks for with a new key or address, or NULL. */
 static const struct host_record *predecessor_find(const struct placement *placement,
                                                   const struct host_record *wanted) {
@@ -477,6 +489,8 @@ void hosts_decide_join(struct controller *controller, struct decision *decision,
     /* A host's default name is its address, but it keeps its first name when it moves. */
     if (known != NULL && slice_equal(request.host.name, known->address))
         request.host.name = known->name;
+    if (known == NULL && is_declared && slice_equal(request.host.name, request.host.address))
+        request.host.name = name_at_endpoint(proposed, &request.host);
     const struct host_record *old = predecessor_find(proposed, &request.host);
     if (old != NULL) {
         if (predecessor_replace(decision, pending_request, old, &request.host))
