@@ -1,9 +1,11 @@
 /* promotion.c: adds the nodes metaN and etcdN to a running host, or removes them. */
 #include "tool/host/promotion.h"
 
+#include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/file.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
 #include "tool/host/up.h"
@@ -45,16 +47,26 @@ bool promotion_vote_has_moved(const struct deployment *deployment) {
     char list[HOST_CONTROLLERS_BYTES];
     uint16_t own = deployment_host_record(deployment).nodes.controller;
     struct deployment without = *deployment;
-    without.meta =
-        0; /* The list of the controller itself does not count, because it will be deleted. */
+    /* The list of the controller itself does not count, because it will be set aside. */
+    without.meta = 0;
     return controller_expected(&without) != own && deployment_controllers(&without, list) &&
            host_controllers_entry(slice_of_text(list), own).size > 0;
 }
 
-/* Stops the two nodes and deletes their files, which a later vote must not find. cluster.conf
- * changes last, so an interrupted demotion is repeated. */
+/* Renames a node's directory, which a later vote must not find. It is not deleted, because a wrong
+ * address in cluster.conf looks like a moved vote, and could then cost all copies of the placement. */
+static bool node_set_aside(const struct deployment *deployment,
+                           const struct deployment_node *node) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], aside[sizeof path + sizeof ".discarded"];
+    deployment_path(deployment, NULL, node->name, path);
+    if (!file_exists(path)) return true;
+    snprintf(aside, sizeof aside, "%s.discarded", path);
+    up_remove_tree(aside);
+    return rename(path, aside) == 0;
+}
+
+/* Stops the two nodes and sets their files aside. cluster.conf changes last, so an interrupted demotion is repeated. */
 static void demotion_look(struct deployment *deployment) {
-    char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment demoted;
     struct deployment_node nodes[2];
     if (!promotion_vote_has_moved(deployment)) return;
@@ -63,10 +75,8 @@ static void demotion_look(struct deployment *deployment) {
     for (uint32_t i = 0; i < count; i++)
         if (!supervisor_end(deployment, &nodes[i], SUPERVISOR_END_NODE)) return;
     if (deployment_read(deployment->directory, &demoted) != STATUS_OK) return;
-    for (uint32_t i = 0; i < count; i++) {
-        deployment_path(deployment, NULL, nodes[i].name, path);
-        up_remove_tree(path);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        if (!node_set_aside(deployment, &nodes[i])) return;
     demoted.meta = demoted.host.first_meta = 0;
     /* From now on the first host is like any other, so it can never form a cluster again. */
     const struct host_nodes own = deployment_host_record(&demoted).nodes;

@@ -78,6 +78,7 @@ def test_replicas_and_votes_spread_over_the_zones(machines):
     assert {host["name"]: host["zone"] for host in status["hosts"]} == {"a1": "a", "a2": "a", "b1": "b", "c1": "c"}
     assert status["zones"] == {"preferred": "", "warnings": []}
     assert wait_until(lambda: not etcd_processes(a2) and not os.path.exists(f"{a2.data}/meta2"))
+    assert os.path.exists(f"{a2.data}/etcd2.discarded/data")
     a2.tool("down")
     a2.up()
     shows(a2, "The cluster is healthy")
