@@ -16,6 +16,8 @@
  *   (TOOL-RUN-5) A single host that gets peers may be an old copy of a cluster that has grown.
  *       Its storage daemons therefore wait like its SQL daemons. If they ran under its own
  *       controller, the cluster would refuse their directories as those of a rival (R6).
+ *   (TOOL-RUN-6) Such a host accepts only a list of three. In a longer one, two empty peers could
+ *       form an etcd with it while the others still run the real cluster.
  */
 #include <dirent.h>
 #include <fnmatch.h>
@@ -27,6 +29,7 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "io/entropy.h"
 #include "io/ownership.h"
 #include "io/service.h"
 #include "io/topology.h"
@@ -80,7 +83,7 @@ static void PRINTF_LIKE(2, 3) run_wait(struct run *run, const char *format, ...)
         run->pause_us = 0;
     }
     run->pause_us = backoff_next(run->pause_us, PAUSE_US_MIN, PAUSE_US_MAX);
-    usleep((useconds_t)run->pause_us);
+    usleep((useconds_t)backoff_jitter(run->pause_us, entropy_u64()));
 }
 
 /* Works like fork(2), but the child does not outlive this process. */
@@ -293,6 +296,16 @@ static bool has_served_alone(const struct deployment *deployment) {
            !etcd_member_has_placement(deployment);
 }
 
+/* TOOL-RUN-6 */
+static bool run_check_growth(const struct run *run) {
+    if (!run->holds_storage || run->peers.count == HOST_CONTROLLERS_MAX) return true;
+    log_error("%s belongs to a cluster of fewer than three hosts. Start it with three peers, and "
+              "add the others afterwards. If the cluster has already grown, this directory is an "
+              "old copy, so empty it.",
+              run->place.directory);
+    return false;
+}
+
 enum run_phase { RUN_BEFORE_FOUNDING, RUN_AFTER_FOUNDING };
 
 static bool run_start_nodes(struct run *run, enum run_phase phase) {
@@ -358,7 +371,7 @@ static bool run_start(struct run *run) {
         return false;
     if (!run_write_files(run)) return false;
     run->holds_storage = run->peers.count > 1 && has_served_alone(deployment);
-    if (!run_start_nodes(run, RUN_BEFORE_FOUNDING)) return false;
+    if (!run_check_growth(run) || !run_start_nodes(run, RUN_BEFORE_FOUNDING)) return false;
     /* A founder needs its zone before the replicas spread. */
     while (!host_announce(deployment) || (up->is_new && !run_label_zone(up)))
         run_wait(run, "for this host's controller");
@@ -390,6 +403,9 @@ static bool run_check(struct run *run) {
                   "majority after a failure");
     else if (run->peers.count > 0 && (up->deployment.is_embedded || up->gave_hosts))
         log_error("--peers cannot be combined with --embedded or --hosts");
+    else if (run->peers.count > 1 && up->generates_root_password)
+        log_error("--generate-root-password needs a single host, because the others would not "
+                  "learn the password. Set one with ALTER USER when the cluster serves.");
     else
         return run->secret_file == NULL || run_peers_read_secret(&run->peers, run->secret_file);
     return false;

@@ -84,6 +84,19 @@ def test_an_own_volume_becomes_private_but_a_planted_file_is_refused(place):
         assert (place / "volume").stat().st_mode & 0o777 == 0o700
 
 
+@needs_hosts
+def test_a_single_host_grows_only_to_three_peers(place):
+    (place / "volume").mkdir(0o700)
+    os.chown(place / "volume", USER, USER)
+    (place / "secret").write_text("s" * 32)
+    options = ("--address", "127.0.0.1", "--secret-file", place / "secret", "--peers")
+    with serving(place, *options, "127.0.0.1"):
+        pass
+    assert container(place, *options, "127.0.0.1,b,c,d,e").wait(60) == 1
+    assert "Start it with three peers" in (place / "output").read_text()
+    assert "needs a single host" in container(place, *options, "127.0.0.1,b,c", "--generate-root-password").communicate(timeout=60)[1]
+
+
 @pytest.mark.parametrize("peers, secret, message", [
     ("a,b", "s" * 32, "one host or at least three"), ("a,b,a", "s" * 32, "names a twice"), ("a,,b", "s" * 32, "each entry of --peers"),
     ("a,b,c", "short", "at least 32 characters"), ("b,c,d", "s" * 32, "this host's entry in --peers"),
