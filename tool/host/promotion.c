@@ -54,7 +54,7 @@ bool promotion_vote_has_moved(const struct deployment *deployment) {
 }
 
 /* Renames a node's directory, which a later vote must not find. It is not deleted, because a wrong
- * address in cluster.conf looks like a moved vote, and could then cost all copies of the placement. */
+ * address in cluster.conf looks like a moved vote, and could cost all copies of the placement. */
 static bool node_set_aside(const struct deployment *deployment,
                            const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX], aside[sizeof path + sizeof ".discarded"];
@@ -65,7 +65,8 @@ static bool node_set_aside(const struct deployment *deployment,
     return rename(path, aside) == 0;
 }
 
-/* Stops the two nodes and sets their files aside. cluster.conf changes last, so an interrupted demotion is repeated. */
+/* Stops the two nodes and sets their files aside. cluster.conf changes last, so an interrupted
+ * demotion is repeated. */
 static void demotion_look(struct deployment *deployment) {
     struct deployment demoted;
     struct deployment_node nodes[2];
