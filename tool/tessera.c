@@ -22,12 +22,16 @@ static int start_bench(int argument_count, char **arguments) {
 }
 
 /* The help lists the commands by task. It omits the internal ones, which only `tessera` starts. */
-enum command_group { START, OBSERVE, CHANGE, COPY, DAEMON, REPAIR, TRY, INTERNAL };
+enum command_group { START, OBSERVE, CHANGE, COPY, KEYS, DAEMON, REPAIR, TRY, INTERNAL };
 
 static const char *const group_titles[INTERNAL] = {
-    [START] = "Start, connect and stop",   [OBSERVE] = "Observe",
-    [CHANGE] = "Grow, shrink and upgrade", [COPY] = "Back up and move data",
-    [DAEMON] = "Control single daemons",   [REPAIR] = "Repair",
+    [START] = "Start, connect and stop",
+    [OBSERVE] = "Observe",
+    [CHANGE] = "Grow, shrink and upgrade",
+    [COPY] = "Back up and move data",
+    [DAEMON] = "Control single daemons",
+    [REPAIR] = "Repair",
+    [KEYS] = "Replace keys",
     [TRY] = "Measure, and try failures",
 };
 
@@ -63,9 +67,9 @@ static const struct {
     {"repair", tool_repair, CHANGE, "Show, delay or suspend the replacement of dead hosts."},
     {"upgrade", tool_upgrade, CHANGE,
      "Restart the daemons into the installed programs, while the cluster serves."},
-    {"rotate-key", tool_rotate_key, CHANGE,
+    {"rotate-key", tool_rotate_key, KEYS,
      "Change the master key of the encryption, while the cluster serves."},
-    {"rotate-secret", tool_rotate_secret, CHANGE,
+    {"rotate-secret", tool_rotate_secret, KEYS,
      "Replace the secret and the CA, while the cluster serves."},
     {"backup", tool_backup, COPY,
      "Write a consistent backup to a directory or S3, or list or verify backups."},
@@ -107,7 +111,7 @@ static void print_usage(FILE *file) {
         fprintf(file, "\n%s:\n", group_titles[group]);
         for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
             if (commands[i].group == group)
-                fprintf(file, "  %-11s  %s\n", commands[i].name, commands[i].summary);
+                fprintf(file, "  %-13s  %s\n", commands[i].name, commands[i].summary);
     }
     fputs("\n`tessera COMMAND --help` lists the options of a command.\n"
           "`tessera --version` prints the version.\n",
