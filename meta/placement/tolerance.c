@@ -176,7 +176,7 @@ void tolerance_describe(const struct controller *controller, struct json_builder
     struct json_builder tolerance = json_build_object(json->arena);
     json_add_bool(&tolerance, "serves", hosts.serves);
     json_add_number(&tolerance, "hosts", hosts.failure_count);
-    if (has_zones) json_add_number(&tolerance, "zones", zones.failure_count);
+    json_add_number(&tolerance, "zones", zones.failure_count);
     indispensable_describe(&hosts, &tolerance);
     json_add_slice(&tolerance, "summary", buffer_slice(&summary));
     overcrowding_describe(controller, &tolerance);
