@@ -7,6 +7,7 @@ foreach name : [
     'host/etcd_admission',
     'host/etcd_files',
     'host/founding',
+    'host/promotion',
     'host/etcd_turnover',
     'status/redact',
 ]

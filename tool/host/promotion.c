@@ -15,12 +15,11 @@ bool promotion_is_watched_by(const struct deployment *deployment,
     return deployment->host.address[0] != '\0' && node->role == ROLE_STORAGE && node->index == 0;
 }
 
-/* Returns the number of the controller that the cluster expects on this host, or 0. */
-static uint16_t controller_expected(const struct deployment *deployment) {
-    char list[HOST_CONTROLLERS_BYTES], own[HOST_ENDPOINT_BYTES];
+/* Returns the number of the controller that a list of controllers has on this host, or 0. */
+static uint16_t controller_expected(const struct deployment *deployment, const char *list) {
+    char own[HOST_ENDPOINT_BYTES];
     host_endpoint(slice_of_text(deployment->host.address),
                   (uint32_t)deployment->host.port + HOST_PORT_CONTROLLER, own);
-    if (!deployment_controllers(deployment, list)) return 0;
     for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++)
         if (slice_equal(host_controllers_entry(slice_of_text(list), node), slice_of_text(own)))
             return node;
@@ -49,7 +48,8 @@ bool promotion_vote_has_moved(const struct deployment *deployment) {
     struct deployment without = *deployment;
     /* The list of the controller itself does not count, because it will be set aside. */
     without.meta = 0;
-    return controller_expected(&without) != own && deployment_controllers(&without, list) &&
+    /* Both tests must see the same list, because a daemon may write a new one at any moment. */
+    return deployment_controllers(&without, list) && controller_expected(deployment, list) != own &&
            host_controllers_entry(slice_of_text(list), own).size > 0;
 }
 
@@ -100,7 +100,9 @@ void promotion_look(struct deployment *deployment) {
         demotion_look(deployment);
         return;
     }
-    uint16_t controller = controller_expected(deployment);
+    char list[HOST_CONTROLLERS_BYTES];
+    if (!deployment_controllers(deployment, list)) return;
+    uint16_t controller = controller_expected(deployment, list);
     /* `tessera up` may have changed other options since the supervisor has read the file. */
     if (controller == 0 || deployment_read(deployment->directory, &promoted) != STATUS_OK) return;
     promoted.meta = 1;
