@@ -338,7 +338,9 @@ static enum founding_stage run_stage(const struct run *run) {
     if (stage == FOUNDING_AWAITS_REPLICAS) (void)admin_request(deployment, &request, &arena);
     arena_close(&arena);
     heap_close(&heap);
-    return stage;
+    /* The real leader may have answered while this host's controller still leads its old copy. */
+    const bool is_alone = run->holds_storage && has_served_alone(deployment);
+    return stage == FOUNDING_IS_COMPLETE && is_alone ? FOUNDING_AWAITS_ETCD : stage;
 }
 
 static bool run_await_founding(struct run *run) {
