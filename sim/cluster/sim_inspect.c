@@ -65,7 +65,9 @@ bool sim_cluster_can_spare(const struct sim_cluster *sim_cluster, uint32_t store
         const struct store *machine = sim_machine_of(sim_cluster->sim, sim_cluster->stores[i].node);
         bool is_up =
             sim_state(sim_cluster->sim, sim_cluster_process_of_store(sim_cluster, i)) == SIM_UP;
-        are_all_up = are_all_up && is_up && machine != NULL;
+        /* A node that is still recovering, or is damaged, does not show which shards it holds. */
+        struct inspect_store recovered;
+        are_all_up = are_all_up && is_up && machine != NULL && inspect_store(machine, &recovered);
         if (are_all_up) collect_led(&led, machine, &arena);
     }
     arena_close(&arena);

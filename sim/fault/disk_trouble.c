@@ -26,6 +26,7 @@
 #define HANG_LIMIT_US  7000000
 #define SLOW_US        1400000
 #define SKEW_US_MAX    120000 /* Disks that are slow alike begin to stall this far apart. */
+#define IN_FLIGHT_US   200000
 #define POLL_US        50000
 #define RECOVERY_US    700000
 
@@ -138,12 +139,15 @@ static uint64_t buffered_bytes(const struct trouble *trouble) {
 static void hang_flushes(struct trouble *trouble) {
     const struct sim_cluster_options *options = sim_cluster_options(trouble->sim_cluster);
     const uint64_t end_us = sim_now(trouble->sim) + SLOW_US;
+    const uint64_t limit_bytes = 2 * (uint64_t)options->write_buffer_bytes;
     sim_disk_stall_flushes(sim_disk_of(trouble->sim, process_of(trouble, trouble->victim)));
-    while (buffered_bytes(trouble) < 2 * (uint64_t)options->write_buffer_bytes)
+    while (buffered_bytes(trouble) < limit_bytes)
         if (!sim_step(trouble->sim, end_us)) return;
+    /* A primary still applies the PART records that it has logged while there was room (L9). */
+    sim_run_for(trouble->sim, IN_FLIGHT_US);
     const uint64_t full_bytes = buffered_bytes(trouble);
-    sim_run_for(trouble->sim, SLOW_US);
-    if (buffered_bytes(trouble) > 2 * full_bytes) {
+    sim_run_for(trouble->sim, SLOW_US - IN_FLIGHT_US);
+    if (buffered_bytes(trouble) > MAX(full_bytes, limit_bytes) + limit_bytes) {
         report(trouble, "the write buffers grow although they are full");
         return;
     }
