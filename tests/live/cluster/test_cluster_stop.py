@@ -1,5 +1,4 @@
-"""Tests `tessera down --cluster`, after which the cluster starts without any one host (E16)."""
-import contextlib
+"""Tests `tessera down --cluster` on one machine (E16). hosts/test_declared.py has several."""
 import fcntl
 import os
 import subprocess
@@ -8,10 +7,7 @@ import time
 import pytest
 
 import ledger
-from cluster.test_etcd_members import has_whole_etcd
-from cluster.test_join import Machine
 from directories import Directories
-from etcd import needs_etcd
 from live import TOOL, wait_until
 
 
@@ -20,16 +16,12 @@ def commit_again(clients):
     return wait_until(lambda: all(client.last_ok > start for client in clients), 120)
 
 
-def hosts_with_rows(machine):
-    return sorted(node["host"] for node in machine.report()["nodes"] if node["shards"])
-
-
 def is_down(machine):
     return all("is not running" in machine.tool("pid", node, check=False) for node in machine.nodes())
 
 
-def load(port, number=1):
-    client = ledger.Client(port, number, ledger.LOST | {1053, 1105, 3032}, pause=0.02)
+def load(port):
+    client = ledger.Client(port, 1, ledger.LOST | {1053, 1105, 3032}, pause=0.02)
     client.start()
     return client
 
@@ -66,30 +58,3 @@ def test_the_cluster_serves_again_after_an_interrupted_stop(check):
             os.close(end)
         assert commit_again(clients)
         ledger.verify(cluster.port, clients, check)
-
-
-@needs_etcd
-@pytest.mark.slow
-@pytest.mark.parametrize("durability", ["sync", "replicated"])
-def test_the_cluster_starts_without_any_one_host(durability, check):
-    with contextlib.ExitStack() as stack:
-        machines = first, second, third = [stack.enter_context(Machine(name)) for name in "abc"]
-        first.options += ("--durability", durability)
-        first.found()
-        for machine in (second, third):
-            machine.join(first.invite())
-        has_whole_etcd(first)
-        assert wait_until(lambda: hosts_with_rows(first) in (["a", "b"], ["a", "c"]), 120)
-        ledger.create(first.port)
-        clients = {machine: load(machine.port, number) for number, machine in enumerate(machines, 1)}
-        foregrounds = []
-        for missing in machines:
-            assert commit_again(clients.values())
-            assert "does not answer" not in missing.tool("down", "--cluster")
-            assert [process.wait(60) for process in foregrounds] == [0] * len(foregrounds)
-            assert wait_until(lambda: all(map(is_down, machines)))
-            others = [machine for machine in machines if machine is not missing]
-            foregrounds = [subprocess.Popen([TOOL, "up", "--data", machine.data]) for machine in others]
-            assert commit_again([clients[machine] for machine in others])
-            missing.up()
-        ledger.verify(first.port, list(clients.values()), check)

@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-import ledger
 from cluster.test_join import Machine
 from etcd import needs_etcd
 from live import wait_until
@@ -122,40 +121,6 @@ def test_the_first_host_survives_a_lost_controller_directory_and_an_old_member(m
     has_whole_etcd(first)
     assert "term 0" not in first.tool("logs", "meta1", "--lines", "1000")
     assert first.mysql("SELECT a FROM d.t", "-N") == "1\n"
-
-
-def damage(machine, name, pattern, offset):
-    machine.tool("stop", name)
-    [path] = pathlib.Path(machine.data, name, "data/member").glob(pattern)
-    with open(path, "r+b") as file:
-        file.seek(offset)
-        file.write(b"\xa5" * min(path.stat().st_size - offset, 1 << 20))
-
-
-@pytest.mark.slow
-def test_a_damaged_member_is_rebuilt_only_while_the_others_have_a_quorum(machines, check):
-    first, second, third, _ = machines
-    discarded = pathlib.Path(second.data, "etcd2/discarded")
-    ledger.create(first.port)
-    client = ledger.Client(first.port, 1, pause=0.02)
-    client.start()
-    for pattern, offset in (("snap/db", 0), ("snap/db", 8192), ("wal/*.wal", 500)):
-        damage(second, "etcd2", pattern, offset)
-        second.tool("start")
-        assert wait_until(discarded.exists, 60), second.tool("logs", "etcd2")
-        assert wait_until(pathlib.Path(second.data, "etcd2/data/member/wal").exists, 60)
-        has_whole_etcd(first)
-        shutil.rmtree(discarded)
-    ledger.verify(first.port, [client], check)
-
-    third.tool("stop", "etcd3")
-    damage(second, "etcd2", "snap/db", 0)
-    second.tool("start")
-    assert wait_until(lambda: "keeps its data" in second.tool("logs", "etcd2", "--lines", "1000"), 60)
-    assert not discarded.exists()
-    third.tool("start")
-    assert wait_until(discarded.exists, 90)
-    has_whole_etcd(first)
 
 
 def test_a_new_host_replaces_the_member_of_a_dead_one(machines):

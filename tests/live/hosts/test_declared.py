@@ -1,6 +1,7 @@
 """`tessera run` on several hosts: one declaration yields one cluster, whatever the hosts' disks hold (N8, N8a)."""
 import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -12,6 +13,7 @@ from hosts import DISK, SQL_PORT, HostLoad, needs_hosts
 from live import wait_until
 
 pytestmark = needs_hosts
+STOP_ERRORS = {1053, 1105, 3032}  # ER_SERVER_SHUTDOWN, ER_UNKNOWN_ERROR, ER_SERVER_OFFLINE_MODE
 
 
 def daemons(host):
@@ -131,22 +133,98 @@ def test_the_first_host_moves_to_another_address_and_a_fourth_one_is_added(check
             assert load.have_all_committed()
 
 
+def commit_again(clients):
+    counts = [len(client.acknowledged) for client in clients]
+    return wait_until(lambda: all(len(client.acknowledged) > count + 10 for client, count in zip(clients, counts)), 120)
+
+
+def load_through_stops(hosts):
+    """Returns a ledger client for each host number, which tolerates that its host stops or loses power."""
+    with hosts[1].network():
+        ledger.create(SQL_PORT)
+
+    def connect(host):
+        if host.namespaces is None:
+            raise ConnectionRefusedError()
+        return host.connect(database="ledger")
+
+    clients = {host.number: ledger.Client(lambda host=host: connect(host), host.number, ledger.LOST | STOP_ERRORS, pause=0.05)
+               for host in hosts}
+    for client in clients.values():
+        client.start()
+    assert commit_again(clients.values())
+    return clients
+
+
 @pytest.mark.slow
-def test_a_stopped_cluster_starts_without_its_last_host_which_returns_empty(check):
-    with Declared(3, "--durability", "replicated") as hosts:
+@pytest.mark.parametrize("options", [(), ("--durability", "replicated", "--replicas", "3")], ids=["default", "replicated"])
+def test_a_stopped_cluster_starts_without_its_last_host(check, options):
+    with Declared(3, *options) as hosts:
         hosts.form()
-        clients = []
+        clients = load_through_stops(hosts)
+        hosts[1].tool("rotate-secret", "--ca")
+        for last in (1, 2, 3):
+            assert "does not answer" not in hosts[last].tool("down", "--cluster")
+            assert [run.wait(60) for run in hosts.runs.values()] == [0, 0, 0]
+            (hosts.wipe if last == 1 else hosts.crash)(last)
+            others = {1, 2, 3} - {last}
+            hosts.start(*others)
+            assert commit_again([clients[number] for number in others])
+            hosts.start(last)
+            hosts.await_health(last)
         with hosts[1].network():
-            ledger.create(SQL_PORT)
-        with load_on(hosts, 2, clients):
-            hosts[1].tool("rotate-secret", "--ca")
-        hosts[1].tool("down", "--cluster")
-        assert [run.wait(60) for run in hosts.runs.values()] == [0, 0, 0]
-        hosts.wipe(1)
-        hosts.start(2, 3)
-        assert wait_until(lambda: hosts.serves(2), 120)
-        with load_on(hosts, 2, clients):
-            hosts.start(1)
-            hosts.await_health(1)
+            ledger.verify(SQL_PORT, list(clients.values()), check)
+
+
+@pytest.mark.slow
+def test_hosts_that_were_stopped_in_turn_wait_for_the_commits_of_the_last(check):
+    with Declared(3, "--replicas", "3") as hosts:
+        hosts.form()
+        clients = load_through_stops(hosts)
+        for number in (1, 2, 3):
+            assert commit_again([clients[3]])
+            hosts.stop(number)
+        hosts.start(1, 2)
+        assert wait_until(lambda: "tessera recover" in hosts[1].tool("status", check=False), 60), hosts[1].tool("status", check=False)
+        print(hosts[1].tool("status", check=False))
+        hosts.start(3)
+        hosts.await_health(1, 2, 3)
+        assert commit_again(clients.values())
         with hosts[1].network():
-            ledger.verify(SQL_PORT, clients, check)
+            ledger.verify(SQL_PORT, list(clients.values()), check)
+
+
+def damage_etcd(hosts, number, pattern, offset):
+    """Overwrites a file of a stopped host's member, and returns the path at which the host will set its data aside."""
+    [member] = pathlib.Path(hosts.data_of(number)).glob("etcd?")
+    [path] = member.glob(f"data/member/{pattern}")
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        file.write(b"\xa5" * min(path.stat().st_size - offset, 1 << 20))
+    shutil.rmtree(member / "discarded", ignore_errors=True)
+    return member / "discarded"
+
+
+@pytest.mark.slow
+def test_a_damaged_member_of_etcd_is_rebuilt_only_while_the_others_have_a_quorum(check):
+    with Declared(3) as hosts:
+        hosts.form()
+        with HostLoad(hosts, [3], check) as load:
+            for number, pattern, offset in ((1, "snap/db", 0), (2, "snap/db", 8192), (1, "wal/*.wal", 500)):
+                hosts.crash(number)
+                discarded = damage_etcd(hosts, number, pattern, offset)
+                hosts.start(number)
+                assert wait_until(discarded.exists, 90)
+                hosts.await_health(number)
+                assert hosts.await_etcd() and load.have_all_committed()
+
+            hosts.stop(2)
+            hosts[1].tool("stop", "etcd1")
+            discarded = damage_etcd(hosts, 2, "snap/db", 0)
+            hosts.start(2)
+            hosts.await_output(2, "keeps its data")
+            assert not discarded.exists()
+            hosts[1].tool("start")
+            assert wait_until(discarded.exists, 90)
+            hosts.await_health(2)
+            assert hosts.await_etcd() and load.have_all_committed()

@@ -5,8 +5,10 @@ import time
 
 import pytest
 
+import ledger
+from declared import Declared
 from etcd import needs_etcd
-from hosts import DISK, HostLoad, Hosts, needs_hosts
+from hosts import DISK, SQL_PORT, HostLoad, Hosts, needs_hosts
 from live import ROOT, wait_until
 
 pytestmark = [needs_hosts, needs_etcd]
@@ -108,25 +110,36 @@ def expect_voter(host, name):
     expect(host, votes)
 
 
-def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check):
-    with Hosts(4) as hosts:
-        build(hosts, 2)
-        expect_copies(hosts[4], 2, on=[1, 2, 3, 4])
-        assert hosts[4].tool("repair").startswith("repairs are on, with a delay of 600 s")
-        hosts[4].tool("repair", "--delay", "8")
-        with HostLoad(hosts, [3, 4], check) as load:
-            hosts[1].power_off()
-            expect_copies(hosts[4], 2, not_on=[1])
-            expect_voter(hosts[4], "meta1")
-            hosts[2].power_off()
-            check("every client commits after the second death", load.have_all_committed())
-            expect_copies(hosts[4], 2, not_on=[1, 2])
+def voters_of(host):
+    """Returns the name of the controller for the number of each host that has one."""
+    return {int(node["host"].split(".")[2]): node["name"] for node in host.status()["nodes"] if node["name"].startswith("meta")}
 
-            hosts[1].power_on()
-            hosts[1].tool("up", "--background")
-            expect_voter(hosts[1], "meta2")
-            hosts[2].power_on()
-            hosts[2].tool("up", "--background")
-            expect_copies(hosts[4], 2, on=[1, 2, 3, 4])
-            assert hosts.settle(2), hosts[2].tool("status", check=False)
-            assert hosts[1].query("SELECT COUNT(*) > 0 FROM ledger.pair") == ((1,),)
+
+@pytest.mark.parametrize("replicas, founder_dies, disks", [(2, "first", "kept"), (3, "second", "kept"), (2, "second", "lost")])
+def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, replicas, founder_dies, disks):
+    with Declared(4, "--replicas", str(replicas)) as hosts:
+        hosts.form()
+        voters = voters_of(hosts[1])
+        [spare], (_, other, survivor) = {1, 2, 3, 4} - set(voters), sorted(voters)
+        first, second = (1, other) if founder_dies == "first" else (other, 1)
+        end = hosts.crash if disks == "kept" else hosts.wipe
+        assert hosts[spare].tool("repair").startswith("repairs are on, with a delay of 600 s")
+        hosts[spare].tool("repair", "--delay", "8")
+        with HostLoad(hosts, [spare, survivor], check) as load:
+            end(first)
+            expect_copies(hosts[spare], replicas, not_on=[first])
+            expect_voter(hosts[spare], voters[first])
+            end(second)
+            check("every client commits after the second death", load.have_all_committed())
+            expect_copies(hosts[spare], 2, not_on=[first, second])
+
+            hosts.start(first)
+            hosts.await_output(first, "this host has started")
+            expect_voter(hosts[first], voters[second])
+            hosts.start(second)
+            hosts.await_health(second)
+            expect_copies(hosts[spare], replicas, on=[1, 2, 3, 4] if replicas == 2 else [])
+            assert load.have_all_committed()
+        hosts.crash(survivor)  # The hosts that have returned must have the rows and a vote.
+        with hosts[second].network():
+            ledger.verify(SQL_PORT, load.clients, check)
