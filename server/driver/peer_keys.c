@@ -295,10 +295,25 @@ enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls
     return has_node ? LINK_FAILURE_NONE : LINK_FAILURE_OTHER_HOST;
 }
 
+static uint32_t serial_highest(const struct host_record *hosts, uint32_t count) {
+    uint32_t highest = 0;
+    for (uint32_t i = 0; i < count; i++) highest = MAX(highest, hosts[i].serial);
+    return highest;
+}
+
+/* The records of a join have no revision. They must still outrank those of a controller that runs
+ * on an old copy, which lack the hosts that were admitted last. */
+static bool admitted_are_newer(const struct admitted *admitted,
+                               const struct cluster_configuration *configuration) {
+    if (admitted->revision != 0) return admitted->revision > configuration->revision;
+    return serial_highest(admitted->hosts, admitted->count) >
+           serial_highest(configuration->hosts, configuration->host_count);
+}
+
 bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration *configuration) {
     struct admitted *old = keys->admitted;
     if (keys->directory == NULL || configuration->host_count == 0) return false;
-    if (old != NULL && configuration->revision < old->revision) return false;
+    if (old != NULL && admitted_are_newer(old, configuration)) return false;
     struct admitted *new =
         admitted_make(configuration->revision, configuration->hosts, configuration->host_count);
     if (new == NULL) return false;

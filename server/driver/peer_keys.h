@@ -59,8 +59,8 @@ enum link_failure peer_keys_judge(const struct peer_keys *keys, const struct tls
 bool peer_keys_learn(struct peer_keys *keys, const struct cluster_configuration *configuration);
 
 /* Saves the records that a joining host has received, which are encoded one after the other. Any
- * configuration counts as newer. Returns CORRUPT if they are malformed, or a status of
- * file_write. */
+ * configuration that has their latest host counts as newer. Returns CORRUPT if they are malformed,
+ * or a status of file_write. */
 MUST_USE enum status peer_keys_save_first(const char *directory, struct slice records);
 /* Returns whether the folder has saved exactly these records. */
 bool peer_keys_are_saved(const char *directory, struct slice records);

@@ -73,6 +73,21 @@ def copy(source, target):
     subprocess.run(["cp", "-a", source, target], check=True)
 
 
+def meet_the_leader_while_leading_the_old_copy(hosts):
+    """Lets host 1 reach the cluster, but keeps the other controllers from deposing meta1."""
+    cuts, hosts.rules = hosts.rules, []
+    for number in (2, 3):
+        hosts.add_rule(number, 1, "ipproto 6 dport 7400 blackhole")
+    hosts.router.ip(*(f"rule delete {rule}" for rule in cuts))
+    hosts.await_output(1, "hosts have changed without this one")
+    assert wait_until(lambda: hosts.output(1).count("meta1: ready to serve") == 2, 60)
+    records = pathlib.Path(hosts.data_of(1), "certificates/hosts")
+    assert not wait_until(lambda: hosts[2].address.encode() not in records.read_bytes(), 3)
+    hosts[1].tool("pause", "meta1")  # `run` now gets its answers from the real leader.
+    assert not wait_until(lambda: "supervisor of store1" in hosts.output(1), 20)
+    hosts[1].tool("resume", "meta1")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("age", ["single host", "three hosts", "former key"])
 def test_the_first_host_alone_takes_no_writes_and_returns_by_itself(check, age):
@@ -102,6 +117,8 @@ def test_the_first_host_alone_takes_no_writes_and_returns_by_itself(check, age):
             hosts.start(1)
             hosts.await_output(1, "waiting to admit clients")
             assert not wait_until(lambda: hosts.serves(1), 3)
+            if age == "single host":
+                meet_the_leader_while_leading_the_old_copy(hosts)
             hosts.heal()
             hosts.await_health(1)
             assert load.have_all_committed()
