@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/log_file.h"
 #include "server/process/secret.h"
 #include "tool/host/binlog_request.h"
 #include "tool/host/console_node.h"
@@ -182,12 +183,22 @@ static int up_finish(struct up *up) {
     return has_zone && has_binlog && has_archiver ? 0 : 1;
 }
 
+/* A first start that was interrupted has left a cluster.conf, but its cluster is still new. */
+static bool up_has_never_started(const struct up *up) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    for (uint32_t i = 0; i < 2 * up->node_count; i++) {
+        deployment_path(&up->deployment, &up->nodes[i / 2], i % 2 ? "pid" : LOG_FILE_NAME, path);
+        if (file_exists(path)) return false;
+    }
+    return !up->deployment.host.is_joined;
+}
+
 int up_run(struct up *up) {
     const struct start *failed = NULL;
     starts_hold_signals();
     enum status status = deployment_write(&up->deployment);
     if (status == STATUS_OK) status = up_make_secret(&up->deployment);
-    if (status == STATUS_OK && up->is_new && up->generates_root_password)
+    if (status == STATUS_OK && up->generates_root_password && up_has_never_started(up))
         status = root_password_generate(&up->deployment);
     if (status != STATUS_OK) {
         log_error("cannot write to %s: %s", up->deployment.directory, file_status_text(status));

@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import subprocess
 
+import pymysql
 import pytest
 
 import ledger
@@ -67,6 +68,20 @@ def test_no_cluster_is_founded_until_all_peers_have_the_same_declaration():
             assert wait_until(lambda: "10.0.3.1, which has another secret" in hosts.output(1)[-100:])
             hosts.stop(3)
         assert [os.listdir(hosts.data_of(number)) for number in (1, 2, 3)] == [["foreground"]] * 3
+
+
+def test_an_interrupted_first_start_still_generates_the_root_password():
+    with Declared(1, "--generate-root-password") as hosts:
+        hosts.start(1)
+        data = pathlib.Path(hosts.data_of(1))
+        assert wait_until((data / "cluster.conf").exists)
+        hosts.crash(1)
+        # This file is the first that the start writes.
+        subprocess.run(["find", data, "-mindepth", "1", "!", "-name", "cluster.conf", "-delete"], check=True)
+        hosts.start(1)
+        hosts.await_output(1, "root's generated password is in")
+        with pytest.raises(pymysql.err.OperationalError, match="Access denied"):
+            hosts[1].connect()
 
 
 def copy(source, target):
