@@ -20,8 +20,11 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "io/certificate.h"
 #include "io/service.h"
+#include "server/process/secret.h"
 #include "tool/host/foreground.h"
 #include "tool/host/promotion.h"
 #include "tool/host/supervisor.h"
@@ -95,13 +98,20 @@ enum start_need start_need(const struct deployment *deployment,
     return START_NODE;
 }
 
+void start_withdraw_token(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER "/" SECRET_STANDING_TOKEN_FILE, path);
+    if (file_exists(path) && unlink(path) != 0) die_errno("cannot remove %s", path);
+}
+
 bool start_begin(const struct deployment *deployment, struct start *start, enum start_need need,
                  const struct inherited *inherited) {
     start->was_running = need == START_SUPERVISOR;
     if (need == START_NOTHING) return true;
-    int pid = foreground_pid(deployment) != 0
-                  ? foreground_start_supervisor(deployment, &start->node)
-                  : process_start_supervisor(deployment, &start->node, inherited);
+    const bool has_foreground = foreground_pid(deployment) != 0;
+    if (!has_foreground) start_withdraw_token(deployment);
+    int pid = has_foreground ? foreground_start_supervisor(deployment, &start->node)
+                             : process_start_supervisor(deployment, &start->node, inherited);
     start->supervisor_pid = MAX(pid, 0);
     return pid >= 0;
 }

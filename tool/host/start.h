@@ -46,6 +46,8 @@ enum start_outcome starts_await(const struct deployment *deployment, struct star
 bool start_begin_service(const struct deployment *deployment, struct start *start);
 /* Starts the archiver if the host has a backup schedule, and does not wait for it. */
 bool start_archiver(const struct deployment *deployment);
+/* Removes the standing token, which admits hosts only while `tessera run` has its secret (N8). */
+void start_withdraw_token(const struct deployment *deployment);
 /* Kills the nodes that start_begin has started. Daemons that were already running are left alone.
  */
 void starts_undo(const struct deployment *deployment, const struct start *starts, uint32_t count);

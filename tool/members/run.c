@@ -255,7 +255,7 @@ static bool run_store_token(const struct run *run) {
     struct slice stored;
     deployment_path(&run->place, NULL, CERTIFICATE_FOLDER "/" SECRET_STANDING_TOKEN_FILE, path);
     if (run->secret_file == NULL) {
-        if (file_exists(path) && unlink(path) != 0) die_errno("cannot remove %s", path);
+        start_withdraw_token(&run->place);
         return true;
     }
     if (file_read_owned(path, hash.size, &stored) == STATUS_OK) {

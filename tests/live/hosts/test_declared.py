@@ -84,6 +84,16 @@ def test_an_interrupted_first_start_still_generates_the_root_password():
             hosts[1].connect()
 
 
+def test_the_secret_admits_no_host_after_a_start_with_up():
+    with Declared(3) as hosts:
+        hosts.start(1, options=("--peers", hosts[1].address))
+        hosts.await_output(1, "this host has started")
+        hosts.stop(1)
+        hosts[1].tool("up", "--background")
+        hosts.start(2)
+        hosts.await_output(2, "does not know this token")
+
+
 def copy(source, target):
     subprocess.run(["cp", "-a", source, target], check=True)
 
