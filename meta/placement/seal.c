@@ -37,11 +37,23 @@ void seal_on_beat(struct controller *controller, const struct message *message) 
     order->restart.seals = 1;
 }
 
-/* Returns a shard that has fewer live in-sync replicas than the operator wants, or 0. */
+static uint32_t shard_count_sidelined(const struct placement *placement,
+                                      const struct configuration_shard *shard) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        count += node->group == shard->group && node->is_live && node->speed == SPEED_SIDELINED &&
+                 configuration_replica_find(shard, node->node) == NULL;
+    }
+    return count;
+}
+
+/* Returns a shard that has fewer live in-sync replicas than the operator wants, or 0. A sidelined
+ * replica is excused, because it would never get in sync, and two others are (REPAIR-3). */
 static uint16_t shard_find_degraded(const struct placement *placement) {
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         const struct configuration_shard *shard = &placement->shards[i];
-        uint32_t count = 0;
+        uint32_t count = shard_count_sidelined(placement, shard);
         for (uint32_t k = 0; k < shard->replica_count; k++)
             count +=
                 replica_is_live(placement, shard->replicas[k].node, shard->replicas[k].incarnation);

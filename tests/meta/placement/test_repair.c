@@ -111,6 +111,17 @@ Test(repair, a_slow_third_replica_is_sidelined_until_another_one_dies) {
     cr_assert_eq(node_of(A)->speed, SPEED_SLOW);
 }
 
+Test(repair, the_stop_of_the_cluster_does_not_wait_for_a_sidelined_replica) {
+    open_cluster(3, "123");
+    slow_down_first();
+    cr_assert_eq(
+        meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, A, meta_world_incarnation(&world, A)),
+        STATUS_OK);
+    cr_assert_eq(command(ADMIN_SEAL, 0), STATUS_TIMEOUT); /* The logs are being synced. */
+    run_with(C, DEAD, 4);
+    cr_assert_eq(command(ADMIN_SEAL, 0), STATUS_UNAVAILABLE);
+}
+
 Test(repair, a_slow_replica_stays_if_the_others_share_a_host) {
     open_cluster(3, "122");
     slow_down_first();
