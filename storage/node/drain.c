@@ -130,7 +130,9 @@ bool store_is_drained(const struct store *store) {
 }
 
 uint64_t drain_deadline(const struct store *store) {
-    if (store->drain.sealed_us != 0) return store->drain.sealed_us + RESTART_SEALED_US;
+    if (store->drain.sealed_us != 0)
+        return store->drain.sealed_us +
+               timeout_scaled(store->common.options.timeout_scale, RESTART_SEALED_US);
     bool is_active = store->common.is_draining || store_prepares_to_stop(&store->common);
     return is_active ? store->drain.next_us : UINT64_MAX;
 }

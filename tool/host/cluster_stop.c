@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/timeout.h"
 #include "io/log.h"
 #include "io/memory.h"
 #include "tool/link/admin_request.h"
@@ -17,10 +18,13 @@
 
 #define LOOK_US    100000
 #define EXPLAIN_US 5000000
-/* The waits for the seals and for the hosts must both end before the storage daemons restart. */
-#define STEP_US (RESTART_SEALED_US / 3)
 /* A supervisor that has adopted its daemon does not learn the exit status, and restarts it. */
 #define REPEAT_US 5000000
+
+/* The waits for the seals and for the hosts must both end before the storage daemons restart. */
+static uint64_t step_us(const struct deployment *deployment) {
+    return timeout_scaled(deployment->clients.timeout_scale, RESTART_SEALED_US / 3);
+}
 
 /* Repeats ADMIN_SEAL until the logs are sealed. Returns false after printing a message. */
 static bool logs_seal(const struct deployment *deployment,
@@ -33,11 +37,11 @@ static bool logs_seal(const struct deployment *deployment,
         const struct admin_result result = admin_request(deployment, &request, arena);
         const uint64_t now_us = clock_monotonic_us();
         if (result.status == STATUS_OK) return true;
-        if (result.status == STATUS_TIMEOUT && !has_begun) until_us = now_us + STEP_US;
+        if (result.status == STATUS_TIMEOUT && !has_begun) until_us = now_us + step_us(deployment);
         has_begun |= result.status == STATUS_TIMEOUT;
         if (now_us >= until_us || result.status == STATUS_DENIED) {
             log_error("no host was stopped, because %s. %s", result.reason,
-                      has_begun ? "Daemons that have stopped serving restart within a minute."
+                      has_begun ? "Daemons that have stopped serving restart by themselves."
                                 : "See `tessera status`, or add --force.");
             return false;
         }
@@ -63,7 +67,7 @@ static const struct roster_daemon *host_find_running(const struct roster *roster
 /* Returns false after naming a host that still runs. */
 static bool others_stop(struct roster *roster) {
     const struct admin order = {.command = ADMIN_STOP_HOST};
-    const uint64_t until_us = clock_monotonic_us() + STEP_US;
+    const uint64_t until_us = clock_monotonic_us() + step_us(roster->deployment);
     for (uint64_t order_us = 0;; usleep(LOOK_US)) {
         const bool is_due = clock_monotonic_us() >= order_us;
         const char *running = NULL;

@@ -15,6 +15,7 @@ struct status_target {
     struct slice secret; /* Empty if the secret's file is missing. */
     /* The folder with this host's certificates (io/certificate.h), or NULL if it has none. */
     const char *certificates;
+    uint64_t timeout_scale; /* The factor for the timeout of a request (N7). 0 means 1. */
 };
 
 struct daemon_link;

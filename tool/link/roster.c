@@ -73,7 +73,9 @@ static enum status roster_exchange(const struct roster *roster, const struct ros
     const struct status_target target = {.address = daemon->address,
                                          .node = daemon->node,
                                          .secret = secret_read(path),
-                                         .certificates = secret_certificates(path, certificates)};
+                                         .certificates = secret_certificates(path, certificates),
+                                         .timeout_scale =
+                                             roster->deployment->clients.timeout_scale};
     const struct arena_mark mark = arena_mark(roster->arena);
     const struct message *reply = NULL;
     enum status status = request_exchange(&target, query, roster->arena, &reply);

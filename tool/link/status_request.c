@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/timeout.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "server/process/secret.h"
@@ -25,7 +26,8 @@ static enum status request_on(struct daemon_link *link, const struct message *qu
 enum status request_exchange(const struct status_target *target, const struct message *query,
                              struct arena *arena, const struct message **reply_out) {
     struct daemon_link *link = NULL;
-    enum status status = daemon_link_open(target, TIMEOUT_US, &link);
+    enum status status =
+        daemon_link_open(target, timeout_scaled(target->timeout_scale, TIMEOUT_US), &link);
     return status == STATUS_OK ? request_on(link, query, arena, reply_out) : status;
 }
 

@@ -418,6 +418,7 @@ static int run_host(struct run *run) {
     up->directory = tool_data_directory(up->given_directory);
     run->replicas = up->gave_replicas ? up->deployment.replicas : REPLICAS_DEFAULT;
     run->peers.port = up->given_host.port != 0 ? (uint32_t)up->given_host.port : HOST_PORT_DEFAULT;
+    run->peers.timeout_scale = up->clients.options.timeout_scale;
     if (!ownership_adopt_volume(up->directory) || !up_make_directory(&run->place, up->directory))
         return 1;
     /* A mistyped --data must not change the modes of unrelated files. */

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 
 #include "base/codec/digest.h"
+#include "base/timeout.h"
 #include "io/file.h"
 #include "server/process/secret.h"
 #include "tool/link/daemon_link.h"
@@ -125,7 +126,8 @@ enum founding_peer run_peers_probe(const struct run_peers *peers, uint32_t index
     char endpoint[HOST_ENDPOINT_BYTES];
     struct daemon_link *link = NULL;
     host_endpoint(slice_of_text(peers->addresses[index]), peers->port, endpoint);
-    if (daemon_link_open_as_guest(endpoint, NULL, PROBE_US, &link) != STATUS_OK)
+    if (daemon_link_open_as_guest(endpoint, NULL, timeout_scaled(peers->timeout_scale, PROBE_US),
+                                  &link) != STATUS_OK)
         return FOUNDING_PEER_SILENT;
     const enum founding_peer state = probe_exchange(peers, index, link);
     daemon_link_close(link);
@@ -156,7 +158,8 @@ void run_peers_answer(const struct run_peers *peers, int listening_fd) {
         int fd;
         (void)poll(&(struct pollfd){.fd = listening_fd, .events = POLLIN}, 1, -1);
         if (socket_accept(listening_fd, &fd, &from) != STATUS_OK ||
-            daemon_link_accept_guest(fd, context, ANSWER_US, &link) != STATUS_OK)
+            daemon_link_accept_guest(fd, context, timeout_scaled(peers->timeout_scale, ANSWER_US),
+                                     &link) != STATUS_OK)
             continue;
         probe_answer(peers, link);
         daemon_link_close(link);

@@ -9,6 +9,7 @@ struct run_peers {
     const char *list; /* The value of --peers. */
     char addresses[HOSTS_MAX][HOST_ENDPOINT_BYTES];
     uint32_t count, own_index, port;
+    uint64_t timeout_scale;
     struct invite_token token; /* The standing token, which has no CA. */
     uint8_t token_hash[JOIN_TOKEN_HASH_BYTES];
 };

@@ -57,7 +57,7 @@ static void search_ask(struct search *search, const struct node_state *daemon, s
                        enum blocker_action action) {
     struct status_report *report = search->report;
     const struct status_target target = {daemon->peer_address, daemon->node.node, secret,
-                                         report->certificates};
+                                         report->certificates, 1};
     const struct message query = {
         .header.kind = MESSAGE_ADMIN,
         .admin = {.command = action == BLOCKERS_KILL ? ADMIN_KILL_BLOCKERS : ADMIN_FIND_BLOCKERS,

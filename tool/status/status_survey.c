@@ -138,7 +138,7 @@ static void report_ask_all(struct status_report *report, uint32_t first, struct 
         if ((!node->is_remote && !node->is_running) || node->is_paused) continue;
         node->peer_address = node->address;
         inquiries[i] = (struct inquiry){
-            node, {node->address, node->node.node, secret, report->certificates}, 0, 0};
+            node, {node->address, node->node.node, secret, report->certificates, 1}, 0, 0};
         if (pthread_create(&inquiries[i].thread, NULL, inquiry_run, &inquiries[i]) != 0)
             die_no_thread("a status request");
     }
@@ -248,7 +248,7 @@ static void remote_node_finish(struct status_report *report, struct node_state *
 
 static bool remote_ask_controller(struct status_report *report, const char *address,
                                   struct slice secret) {
-    const struct status_target target = {address, NODE_META_FIRST, secret, report->certificates};
+    const struct status_target target = {address, NODE_META_FIRST, secret, report->certificates, 1};
     const struct json *reply = NULL;
     enum status status = request_status(&target, &report->arena, &reply);
     report_adopt_configuration(report, reply);
@@ -333,7 +333,7 @@ static void other_controllers_ask(struct status_report *report, const char *list
         struct slice address = host_controllers_entry(slice_of_text(list), node);
         if (report->newest != NULL || address.size == 0 || node == own) continue;
         const struct status_target target = {arena_text(&report->arena, address), node, secret,
-                                             report->certificates};
+                                             report->certificates, 1};
         const struct json *reply = NULL;
         if (request_status(&target, &report->arena, &reply) == STATUS_OK)
             report_adopt_configuration(report, reply);

@@ -1,12 +1,14 @@
-"""Tests `tessera down --cluster` on one machine (E16). hosts/test_declared.py has several."""
+"""Tests `tessera down --cluster` (E16). hosts/test_declared.py also starts the cluster without one host."""
 import fcntl
 import os
 import subprocess
+import threading
 import time
 
 import pytest
 
 import ledger
+from cluster.test_join import Machine
 from directories import Directories
 from live import TOOL, wait_until
 
@@ -58,3 +60,13 @@ def test_the_cluster_serves_again_after_an_interrupted_stop(check):
             os.close(end)
         assert commit_again(clients)
         ledger.verify(cluster.port, clients, check)
+
+
+@pytest.mark.slow
+def test_the_timeout_scale_lets_the_stop_wait_for_a_stalled_host():
+    with Machine("first") as first, Machine("witness") as witness:
+        first.options += ("--timeout-scale", "20")
+        witness.join(first.found().invite(), "--witness")
+        witness.tool("pause", "meta2")
+        threading.Timer(5, witness.tool, ("resume", "meta2")).start()
+        assert "stopping the host witness" in first.tool("down", "--cluster")

@@ -94,6 +94,14 @@ def test_the_secret_admits_no_host_after_a_start_with_up():
         hosts.await_output(2, "does not know this token")
 
 
+@pytest.mark.slow
+def test_the_timeout_scale_lets_distant_peers_find_each_other():
+    with Declared(3, "--timeout-scale", "10") as hosts:
+        hosts.delay([(1, 2), (2, 1)], 0.7)
+        hosts.start(1, 2, 3)
+        hosts.await_output(1, "creating a cluster")
+
+
 def copy(source, target):
     subprocess.run(["cp", "-a", source, target], check=True)
 

@@ -369,7 +369,7 @@ static void *visit_run(void *argument) {
     struct visit *visit = argument;
     struct daemon_link *link = NULL;
     const struct status_target target = {address, CONTROLLER, slice_of_text(secret),
-                                         visit->certificates};
+                                         visit->certificates, 1};
     visit->open_status =
         visit->authority == NULL
             ? daemon_link_open(&target, TIMEOUT_US, &link)
