@@ -12,6 +12,8 @@
  *   (ROTATE-SECRET-3) If the hosts may have different CAs after such an interruption, the command
  *       gives them all the one of this host.
  *   (ROTATE-SECRET-4) The last step repeats the CA for a host that has missed the second one.
+ *   (ROTATE-SECRET-5) The last step runs twice. A host that joins during the first round may still
+ *       get both secrets from the leader, and only the second round has it on its list.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -130,6 +132,7 @@ static bool steps_run(struct rotation *rotation) {
                     "accept the new secret") &&
            step_run(rotation, arena_printf(arena, "%s" PEER_AUTH_SEPARATOR "%s", new, old),
                     authority, "use the new secret") &&
+           step_run(rotation, new, authority, "give only the new secret to joining hosts") &&
            step_run(rotation, new, authority, "refuse the old secret");
 }
 

@@ -1,6 +1,9 @@
 """Tests `tessera rotate-secret`, which replaces the secret and the CA while the cluster serves (N9)."""
+import fcntl
+import os
 import pathlib
 import shutil
+import subprocess
 
 import pymysql
 import pytest
@@ -62,6 +65,30 @@ def test_an_interrupted_rotation_works_and_is_finished_from_another_host():
         file(second, "certificates/ca-key.pem").write_text(old[2])
         second.up()
         assert credentials(first) == credentials(second)
+
+
+@pytest.mark.slow
+def test_a_host_that_joins_during_the_last_step_is_not_overlooked():
+    with Machine("first") as first, Machine("second") as second, Machine("third") as third:
+        second.join(first.found().invite())
+        old = file(first, "secret").read_text()
+        # The pipe has room for one line, so the command blocks after its second step.
+        reader, writer = os.pipe()
+        filler = os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ) - len("  the daemons accept the new secret\n")))
+        with subprocess.Popen([TOOL, "rotate-secret", "--ca", "--data", first.data], stdout=writer) as rotation:
+            os.close(writer)
+            assert wait_until(lambda: not file(first, "secret").read_text().startswith(old))
+            with open(file(second, "certificates/lock"), "r+") as lock:
+                fcntl.lockf(lock, fcntl.LOCK_EX)  # The last step stalls before it reaches the leader.
+                os.read(reader, filler)
+                assert wait_until(lambda: b"use the new secret" in os.read(reader, filler))
+                third.join(first.invite(), "--no-start", check=False)
+                assert old in file(third, "secret").read_text()
+        os.close(reader)
+        assert rotation.returncode != 0
+        third.up()
+        first.tool("rotate-secret")
+        assert old not in file(third, "secret").read_text()
 
 
 @needs_etcd
