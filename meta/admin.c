@@ -108,6 +108,7 @@ void admin_decide(struct controller *controller, struct decision *decision,
     case ADMIN_BINLOG_ON: binlog_decide_on(controller, decision, pending_request); return;
     case ADMIN_BINLOG_OFF: binlog_decide_off(decision); return;
     case ADMIN_SET_CREDENTIALS:
+    case ADMIN_SET_KEY_FINGERPRINT:
     case ADMIN_STOP_HOST:
     case ADMIN_FIND_BLOCKERS:
     case ADMIN_KILL_BLOCKERS:

@@ -52,6 +52,9 @@ static struct join_access join_access_read(struct daemon *daemon, const struct e
     enum status status = certificate_authority_export(certificates, &access->authority);
     if (status != STATUS_OK)
         die("cannot read the CA in %s: %s", certificates, certificate_status_text(status));
+    const char *master_key = daemon->options.master_key;
+    if (master_key != NULL && !directory_key_fingerprint(master_key, daemon->key_fingerprint))
+        _exit(EXIT_FAILED);
     access->secret = daemon_secret(daemon);
     access->etcd_urls = slice_of_text(etcd->urls);
     access->etcd_prefix = slice_of_text(etcd->prefix);

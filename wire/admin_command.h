@@ -89,6 +89,8 @@ enum admin_command {
      * is empty (N9). The status is BUSY until it uses both. `number` is the same in each
      * repetition. */
     ADMIN_SET_CREDENTIALS = 48,
+    /* To the controller of the same host. `name` is the fingerprint of the new master key. */
+    ADMIN_SET_KEY_FINGERPRINT = 49,
     /* Turns the binlog on, or changes its limits (S6). The payload is empty or a struct
      * binlog_limits, in which 0 keeps a value. */
     ADMIN_BINLOG_ON = 50,

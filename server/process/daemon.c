@@ -303,6 +303,8 @@ static void daemon_describe(void *process, struct json_builder *json) {
     json_add_number(json, "timeout_scale", timeout_scaled(daemon->options.timeout_scale, 1));
     json_add_bool(json, "ready", daemon->is_ready);
     if (data_file_is_encrypted()) json_add_bool(json, "encrypted", true);
+    if (daemon->key_fingerprint[0] != '\0')
+        json_add_text(json, "key_fingerprint", daemon->key_fingerprint);
     if (daemon->may_stop) json_add_bool(json, "may_stop", true);
     json_add_number(json, "uptime_seconds", (clock_monotonic_us() - daemon->started_us) / 1000000);
     json_add_number(json, "resident_bytes", memory_resident_bytes());
@@ -321,6 +323,11 @@ static void daemon_describe(void *process, struct json_builder *json) {
 static enum status daemon_obey(void *process, const struct admin *command) {
     struct daemon *daemon = process;
     if (command->command == ADMIN_SET_CREDENTIALS) return credentials_obey(daemon, command);
+    if (command->command == ADMIN_SET_KEY_FINGERPRINT) {
+        if (command->name.size != sizeof daemon->key_fingerprint - 1) return STATUS_INVALID;
+        memcpy(daemon->key_fingerprint, command->name.data, command->name.size);
+        return STATUS_OK;
+    }
     if (command->command != ADMIN_STOP_HOST) return STATUS_UNSUPPORTED;
     log_info("exiting, because the whole cluster stops");
     daemon->stops_host = true;

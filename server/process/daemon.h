@@ -7,6 +7,7 @@
 #include "server/driver/driver.h"
 #include "server/driver/liveness_monitor.h"
 #include "server/driver/peers.h"
+#include "server/process/directory_key.h"
 #include "server/process/setting.h"
 #include "wire/join.h"
 
@@ -88,6 +89,8 @@ struct daemon {
     struct controller *controller;
     void (*set_join_access)(struct controller *controller, const struct join_access *access);
     struct credentials_job *credentials_job; /* NULL until the credentials first change (N9). */
+    /* A controller shows joining hosts which master key its host has. Otherwise it is empty. */
+    char key_fingerprint[KEY_FINGERPRINT_TEXT_BYTES];
     int lock_fd;
     bool is_ready;
     bool stops_host; /* ADMIN_STOP_HOST has arrived. */

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "base/codec/crc32c.h"
+#include "base/codec/hex.h"
 #include "io/data_file.h"
 #include "io/entropy.h"
 #include "io/file.h"
@@ -203,4 +204,49 @@ bool directory_key_copy(const char *from, const char *to) {
     if (!directory_key_exists(from) || !directory_has_data(to)) return true;
     return record_copy(from, to, KEY_FILE, WRAPPED_BYTES) &&
            record_copy(from, to, MARKER_FILE, DIGEST_SHA256_BYTES);
+}
+
+/* ---- fingerprints ---- */
+
+/* These keys are derived for no other purpose, so a part of one may be shown. */
+static bool fingerprints_read(const char *source, struct master_keys *keys_out) {
+    if (master_keys_read(source, "tessera fingerprint", keys_out)) return true;
+    log_error("%s", keys_out->error);
+    return false;
+}
+
+static void fingerprint_format(const uint8_t *key, char text_out[KEY_FINGERPRINT_TEXT_BYTES]) {
+    hex_encode(slice_of(key, KEY_FINGERPRINT_TEXT_BYTES / 2), HEX_LOWER, text_out);
+    text_out[KEY_FINGERPRINT_TEXT_BYTES - 1] = '\0';
+}
+
+bool directory_key_fingerprint(const char *source, char text_out[KEY_FINGERPRINT_TEXT_BYTES]) {
+    struct master_keys keys;
+    if (!fingerprints_read(source, &keys)) return false;
+    fingerprint_format(keys.keys[0], text_out);
+    master_keys_wipe(&keys);
+    return true;
+}
+
+bool directory_key_has_fingerprint(const char *source, const char *text) {
+    struct master_keys keys;
+    char own[KEY_FINGERPRINT_TEXT_BYTES];
+    bool is_found = false;
+    if (source == NULL) {
+        log_error("the cluster is encrypted. Put its master key on this host, and name it with "
+                  "--master-key.");
+        return false;
+    }
+    if (!fingerprints_read(source, &keys)) return false;
+    for (uint32_t i = 0; i < keys.count && !is_found; i++) {
+        fingerprint_format(keys.keys[i], own);
+        is_found = strcmp(own, text) == 0;
+    }
+    master_keys_wipe(&keys);
+    if (!is_found)
+        log_error(
+            "%s lacks the master key of the other hosts. Copy that key here. If you have a token "
+            "from before a rotation of the key, run `tessera invite` again.",
+            source);
+    return is_found;
 }

@@ -21,4 +21,10 @@ bool directory_key_rewrap(const char *directory, const struct master_keys *maste
 /* Copies the key, if there is one, to a directory into which data files have moved. */
 bool directory_key_copy(const char *from, const char *to);
 
+/* Hosts compare their master keys by fingerprints. The first function writes that of the current
+ * key. The second tests whether any key has the fingerprint `text`, and `source` may be NULL. */
+enum { KEY_FINGERPRINT_TEXT_BYTES = 17 };
+bool directory_key_fingerprint(const char *source, char text_out[KEY_FINGERPRINT_TEXT_BYTES]);
+bool directory_key_has_fingerprint(const char *source, const char *text);
+
 #endif

@@ -31,13 +31,6 @@ bool up_key_choose(struct deployment *deployment, const char *directory, const c
 bool up_key_check(const struct deployment *deployment);
 /* Returns the path of the key's file or program if that does not exist, and otherwise NULL. */
 const char *up_key_missing_path(const struct deployment *deployment);
-/* An invitation to an encrypted cluster has a fingerprint of the current master key. These two
- * write it, and test whether any key of the deployment has it. They return false after printing a
- * message. */
-enum { UP_KEY_FINGERPRINT_TEXT_BYTES = 17 };
-bool up_key_fingerprint(const struct deployment *deployment,
-                        char text_out[UP_KEY_FINGERPRINT_TEXT_BYTES]);
-bool up_key_has_fingerprint(const struct deployment *deployment, const char *text);
 
 /* The values of some options of `tessera up`. */
 struct up_call {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/codec/hex.h"
 #include "io/file.h"
 #include "server/process/daemon.h"
 #include "server/process/directory_key.h"
@@ -80,49 +79,4 @@ const char *up_key_missing_path(const struct deployment *deployment) {
     if (source == NULL || deployment->storage == 0) return NULL;
     const char *path = master_key_path(source);
     return access(path, F_OK) != 0 && errno == ENOENT ? path : NULL;
-}
-
-/* ---- fingerprints ---- */
-
-/* These keys are derived for no other purpose, so a part of one may be shown. */
-static bool fingerprints_read(const struct deployment *deployment, struct master_keys *keys_out) {
-    if (master_keys_read(deployment->master_key, "tessera fingerprint", keys_out)) return true;
-    log_error("%s", keys_out->error);
-    return false;
-}
-
-static void fingerprint_format(const uint8_t *key, char text_out[UP_KEY_FINGERPRINT_TEXT_BYTES]) {
-    hex_encode(slice_of(key, UP_KEY_FINGERPRINT_TEXT_BYTES / 2), HEX_LOWER, text_out);
-    text_out[UP_KEY_FINGERPRINT_TEXT_BYTES - 1] = '\0';
-}
-
-bool up_key_fingerprint(const struct deployment *deployment,
-                        char text_out[UP_KEY_FINGERPRINT_TEXT_BYTES]) {
-    struct master_keys keys;
-    if (!fingerprints_read(deployment, &keys)) return false;
-    fingerprint_format(keys.keys[0], text_out);
-    master_keys_wipe(&keys);
-    return true;
-}
-
-bool up_key_has_fingerprint(const struct deployment *deployment, const char *text) {
-    struct master_keys keys;
-    char own[UP_KEY_FINGERPRINT_TEXT_BYTES];
-    bool is_found = false;
-    if (deployment_master_key(deployment) == NULL) {
-        log_error("the cluster is encrypted. Put its master key on this host, and name it with "
-                  "--master-key.");
-        return false;
-    }
-    if (!fingerprints_read(deployment, &keys)) return false;
-    for (uint32_t i = 0; i < keys.count && !is_found; i++) {
-        fingerprint_format(keys.keys[i], own);
-        is_found = strcmp(own, text) == 0;
-    }
-    master_keys_wipe(&keys);
-    if (!is_found)
-        log_error("%s lacks the master key of the host that has printed the token. Copy that key "
-                  "here, or run `tessera invite` again if it has been rotated since.",
-                  deployment->master_key);
-    return is_found;
 }

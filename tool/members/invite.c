@@ -9,6 +9,7 @@
 #include "io/entropy.h"
 #include "io/log.h"
 #include "io/memory.h"
+#include "server/process/directory_key.h"
 #include "tool/host/host.h"
 #include "tool/host/up.h"
 #include "tool/link/admin_request.h"
@@ -53,8 +54,9 @@ static int invite(const struct deployment *deployment, uint64_t lifetime_s, stru
         log_error("cannot read the CA in %s: %s", directory, certificate_status_text(status));
         return 1;
     }
-    char fingerprint[UP_KEY_FINGERPRINT_TEXT_BYTES] = "";
-    if (deployment_master_key(deployment) != NULL && !up_key_fingerprint(deployment, fingerprint))
+    char fingerprint[KEY_FINGERPRINT_TEXT_BYTES] = "";
+    if (deployment_master_key(deployment) != NULL &&
+        !directory_key_fingerprint(deployment->master_key, fingerprint))
         return 1;
     if (!host_announce(deployment)) return 1;
     struct invite_token token = {.authority = authority.key};

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/timeout.h"
 #include "io/ownership.h"
 #include "io/topology.h"
 #include "server/driver/peer_keys.h"
@@ -27,6 +28,7 @@
 #include "tool/host/etcd_member.h"
 #include "tool/host/start.h"
 #include "tool/host/up.h"
+#include "tool/link/status_request.h"
 #include "tool/members/join_client.h"
 #include "tool/status/etcd_note.h"
 #include "tool/status/status_report.h"
@@ -41,8 +43,9 @@ static const char usage[] =
     "again. A host that is down can also return in this way, with an empty directory or at\n"
     "another address.";
 
-#define ETCD_WAIT_US 20000000
-#define LOOK_US      200000
+#define ETCD_WAIT_US   20000000
+#define STATUS_WAIT_US 5000000
+#define LOOK_US        200000
 
 enum { OWN_SETTING_COUNT = 10 };
 enum {
@@ -193,6 +196,58 @@ static bool join_adopt_etcd(struct join_call *join, const struct join_access *ac
     return etcd_options_update(etcd, join->up.etcd);
 }
 
+/* Returns the status of another host's controller, or NULL. The contact is asked first, because
+ * the others may be down. A standby admits this host's key only once it has the new record. */
+static const struct json *join_fetch_status(struct join_call *join,
+                                            const struct join_grant *grant) {
+    char folder[DEPLOYMENT_PATH_BYTES_MAX];
+    struct status_target target = {.secret = grant->access.secret,
+                                   .certificates = folder,
+                                   .timeout_scale = join->deployment.clients.timeout_scale};
+    const uint64_t until_us = clock_monotonic_us() + STATUS_WAIT_US;
+    const struct slice contact = slice_of_text(join_endpoint(join));
+    const struct json *status;
+    deployment_path(&join->deployment, NULL, CERTIFICATE_FOLDER, folder);
+    for (uint32_t round = 0; clock_monotonic_us() < until_us; round++, usleep(LOOK_US)) {
+        for (target.node = NODE_META_FIRST; target.node <= HOST_CONTROLLERS_MAX; target.node++) {
+            const struct slice address = host_controllers_entry(grant->controllers, target.node);
+            if (address.size == 0 || target.node == grant->host.nodes.controller ||
+                (round == 0 && !slice_equal(address, contact)))
+                continue;
+            target.address = arena_text(&join->arena, address);
+            if (request_status(&target, &join->arena, &status) == STATUS_OK) return status;
+        }
+    }
+    return NULL;
+}
+
+/* Compares the master keys, unless the token has allowed that before (TOOL-JOIN-4). */
+static bool join_check_key(struct join_call *join, const struct json *status) {
+    const char *source = deployment_master_key(&join->deployment);
+    if (source == NULL || join->key_fingerprint != NULL) return true;
+    if (status == NULL) {
+        log_error("cannot compare the master keys, because no controller answers this host");
+        return false;
+    }
+    const struct json *fingerprint = json_get(status, "key_fingerprint"); /* A witness has none. */
+    return fingerprint == NULL ||
+           directory_key_has_fingerprint(source, arena_text(&join->arena, fingerprint->text));
+}
+
+/* Fits an empty host to the facts that the cluster tells only its members. */
+static bool join_adopt_status(struct join_call *join, const struct join_grant *grant) {
+    const struct json *status = join_fetch_status(join, grant), *nodes = json_get(status, "nodes");
+    const uint64_t scale = json_get_number(status, "timeout_scale");
+    if (!join_check_key(join, status)) return false;
+    if (join->deployment.clients.timeout_scale == 0 && scale > 1)
+        join->deployment.clients.timeout_scale = MIN(scale, (uint64_t)TIMEOUT_SCALE_MAX);
+    for (uint32_t i = 0; i < json_array_length(nodes) && !grant->host.is_witness; i++)
+        if (json_get_number(&nodes->items[i], "node") == grant->host.nodes.storage_first)
+            log_warning("this host has lost its directory, and with it any backup schedule. If it "
+                        "had one, run `tessera backup schedule` again.");
+    return true;
+}
+
 static bool join_store(struct join_call *join, const struct join_grant *grant) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     struct deployment_host *host = &join->deployment.host;
@@ -206,7 +261,9 @@ static bool join_store(struct join_call *join, const struct join_grant *grant) {
                   certificate_status_text(status));
         return false;
     }
-    if (!host_sign(&join->deployment)) return false;
+    const bool is_empty = join->deployment.format_level == 0;
+    if (!host_sign(&join->deployment) || (is_empty && !join_adopt_status(join, grant)))
+        return false;
     deployment_path(&join->deployment, NULL, "secret", path);
     status = file_write(path, grant->access.secret);
     if (status == STATUS_OK) status = deployment_write(&join->deployment); /* TOOL-JOIN-1 */
@@ -332,7 +389,7 @@ static bool join_first(struct join_call *join, const char *directory) {
     if (!join_check_ports(join) || !up_key_choose(deployment, directory, join->up.master_key))
         return false;
     if (!join->is_witness && join->key_fingerprint != NULL &&
-        !up_key_has_fingerprint(deployment, join->key_fingerprint))
+        !directory_key_has_fingerprint(deployment_master_key(deployment), join->key_fingerprint))
         return false;
     bool is_directory_new = !file_exists(directory);
     if (!up_make_directory(deployment, directory)) return false;

@@ -8,10 +8,13 @@
 #include <stdio.h>
 
 #include "io/log.h"
+#include "io/memory.h"
 #include "io/ownership.h"
 #include "server/process/directory_key.h"
 #include "tool/backup/schedule.h"
+#include "tool/link/status_request.h"
 #include "tool/tool.h"
+#include "wire/admin_command.h"
 
 static const char usage[] =
     "tessera rotate-key [options]\n"
@@ -64,6 +67,29 @@ static bool rotate_daemon(struct node_call *call, const char *source) {
     return false;
 }
 
+/* A running controller would otherwise go on asking joining hosts for the old key. */
+static bool controller_tell(const struct deployment *deployment) {
+    char fingerprint[KEY_FINGERPRINT_TEXT_BYTES];
+    struct deployment_node node;
+    struct heap heap;
+    struct arena arena;
+    if (deployment->host.address[0] == '\0' ||
+        !deployment_find_role(deployment, ROLE_META, &node) ||
+        deployment_node_pid(deployment, &node) == 0)
+        return true;
+    if (!directory_key_fingerprint(deployment->master_key, fingerprint)) return false;
+    const struct admin command = {.command = ADMIN_SET_KEY_FINGERPRINT,
+                                  .name = slice_of_text(fingerprint)};
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    const enum status status = request_command(deployment, &node, &command, &arena);
+    arena_close(&arena);
+    heap_close(&heap);
+    if (status != STATUS_OK)
+        log_error("cannot tell %s of the new key: %s. Restart it.", node.name, status_text(status));
+    return status == STATUS_OK;
+}
+
 int tool_rotate_key(int argument_count, char **arguments) {
     char *given = NULL;
     struct node_call call = {
@@ -80,7 +106,8 @@ int tool_rotate_key(int argument_count, char **arguments) {
         log_error("this host has no master key. `tessera up --master-key` encrypts a new cluster.");
         return 1;
     }
-    if (rotate(call.deployment.directory, source) && schedule_rotate_key(&call.deployment))
+    if (rotate(call.deployment.directory, source) && controller_tell(&call.deployment) &&
+        schedule_rotate_key(&call.deployment))
         return 0;
     log_error("the rotation is unfinished. Keep the old key, and run this command again.");
     return 1;

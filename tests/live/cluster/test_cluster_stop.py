@@ -67,6 +67,7 @@ def test_the_timeout_scale_lets_the_stop_wait_for_a_stalled_host():
     with Machine("first") as first, Machine("witness") as witness:
         first.options += ("--timeout-scale", "20")
         witness.join(first.found().invite(), "--witness")
+        assert {node["detail"]["timeout_scale"] for node in witness.report()["nodes"]} == {20}
         witness.tool("pause", "meta2")
         threading.Timer(5, witness.tool, ("resume", "meta2")).start()
         assert "stopping the host witness" in first.tool("down", "--cluster")

@@ -40,6 +40,7 @@ def load_on(hosts, number, clients):
 def test_hosts_start_at_once_and_are_rebuilt_in_place(check, wiped, options):
     with Declared(3, *options) as hosts:
         hosts.form()
+        assert "any backup schedule" not in hosts.output(2)
         before, clients = [daemon for daemon in daemons(hosts[1]) if "stream" not in daemon[1]], []
         with hosts[1].network():
             ledger.create(SQL_PORT)
@@ -49,6 +50,7 @@ def test_hosts_start_at_once_and_are_rebuilt_in_place(check, wiped, options):
                 hosts.start(number)
                 hosts.await_health(number)
             assert "creating a cluster" not in hosts.output(number)
+            assert "any backup schedule" in hosts.output(number)
         assert [daemon for daemon in daemons(hosts[1]) if "stream" not in daemon[1]] == before
         hosts.crash(2)  # The rebuilt hosts must have the rows and a vote.
         with hosts[1].network():
@@ -100,6 +102,33 @@ def test_the_timeout_scale_lets_distant_peers_find_each_other():
         hosts.delay([(1, 2), (2, 1)], 0.7)
         hosts.start(1, 2, 3)
         hosts.await_output(1, "creating a cluster")
+
+
+@pytest.mark.slow
+def test_a_host_waits_for_the_present_master_key(check):
+    def give(host, *keys):
+        path = pathlib.Path(host.directory, "key")
+        path.touch(0o600)
+        path.write_text("".join(f"{key}\n" for key in keys))
+
+    old, new = os.urandom(32).hex(), os.urandom(32).hex()
+    with Declared(3, "--master-key", f"{DISK}/key") as hosts:
+        for host, key in zip(hosts, (old, old, new)):
+            give(host, key)
+        hosts.start(1, 2, 3)
+        hosts.await_output(3, "lacks the master key")
+        give(hosts[3], old)
+        hosts.await_health(1, 2, 3)
+        with HostLoad(hosts, [2], check):
+            for host in hosts:
+                give(host, new, old)
+                host.tool("rotate-key")
+            hosts.wipe(1)
+            give(hosts[1], old)
+            hosts.start(1)
+            hosts.await_output(1, "lacks the master key")
+            give(hosts[1], new)
+            hosts.await_health(1)
 
 
 def copy(source, target):
