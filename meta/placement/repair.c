@@ -192,6 +192,17 @@ static const char *storage_obstacle(const struct placement *placement,
                                                   : "too few hosts work to keep the copies apart";
 }
 
+static bool zone_has_other_voter(const struct placement *placement, const struct host_record *host,
+                                 const struct host_record *ignored) {
+    for (uint32_t i = 0; i < placement->host_count; i++) {
+        const struct host_record *other = &placement->hosts[i];
+        if (other != ignored && !other->is_removed && other->nodes.controller != 0 &&
+            hosts_share_zone(other, host))
+            return true;
+    }
+    return false;
+}
+
 /* REPAIR-6 */
 static const char *voter_obstacle(const struct controller *controller,
                                   const struct placement *placement, const struct meta_node *node) {
@@ -199,7 +210,8 @@ static const char *voter_obstacle(const struct controller *controller,
         host_of_node(placement->hosts, placement->host_count, node->node);
     if (host == NULL || host->is_removed || hosts_next_voter(placement) == NULL)
         return "no running host is free to take its vote";
-    if (host->is_witness) return "a witness keeps its vote";
+    if (host->is_witness && zone_has_other_voter(placement, hosts_next_voter(placement), host))
+        return "one zone would then have two votes for good";
     for (uint32_t i = 0; i < placement->node_count; i++)
         if (placement->nodes[i].is_live && host_nodes_have(&host->nodes, placement->nodes[i].node))
             return "its host still runs";
@@ -221,8 +233,9 @@ static const char *repair_obstacle(const struct controller *controller,
 static void vote_move(struct decision *decision, uint16_t number) {
     const struct placement *proposed = &decision->proposed;
     struct host_record promoted = *hosts_next_voter(proposed);
-    promoted.nodes.controller = hosts_take_vote(
-        decision, host_of_node(proposed->hosts, proposed->host_count, number), promoted.name);
+    const struct host_record dead = *host_of_node(proposed->hosts, proposed->host_count, number);
+    promoted.nodes.controller = hosts_take_vote(decision, &dead, promoted.name);
+    if (dead.is_witness) hosts_mark_removed(decision, dead.name);
     hosts_promote(decision, &promoted);
 }
 

@@ -19,7 +19,8 @@
  *   (REPAIR-5) A node is given up only while its shards serve, and while enough other hosts work to
  *       keep the replicas apart. For a slow node these must be in different zones.
  *   (REPAIR-6) The vote of a dead host moves only while the other two members of etcd work. A
- *       witness keeps its vote, because it has no other daemon that could learn of the move.
+ *       witness is then removed, because it has no other daemon. It cannot return by itself, so it
+ *       keeps its vote if the successor's zone already has one.
  *   (REPAIR-7) The timers are in the leader's memory. A new leader starts them again, so a repair
  *       may come late but never early.
  */

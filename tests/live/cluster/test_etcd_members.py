@@ -123,6 +123,27 @@ def test_the_first_host_survives_a_lost_controller_directory_and_an_old_member(m
     assert first.mysql("SELECT a FROM d.t", "-N") == "1\n"
 
 
+@pytest.mark.slow
+def test_the_vote_of_a_dead_witness_moves_unless_a_zone_would_get_two():
+    with Machine("first") as first, Machine("second") as second, Machine("witness") as witness, Machine("fourth") as fourth:
+        invitation = first.found().invite()
+        second.join(invitation, "--zone", "b")
+        witness.join(invitation, "--witness")
+        fourth.join(invitation, "--zone", "b")
+        has_whole_etcd(first)
+        witness.tool("down")
+        first.tool("repair", "--delay", "5")
+        assert wait_until(lambda: "two votes" in first.tool("repair"), 60)
+        fourth.tool("up", "--background", "--zone", "c")
+        assert wait_until(pathlib.Path(fourth.data, "etcd3/data").exists, 90)
+        has_whole_etcd(first)
+        witness.tool("up", "--background", "--timeout", "5", check=False)  # Its return must disturb nothing.
+        assert "witness" not in [host["name"] for host in first.report()["hosts"]]
+        for name in ("meta1", "etcd1"):
+            first.tool("kill", name)
+        assert commits(second, "CREATE DATABASE IF NOT EXISTS afterwards")
+
+
 def test_a_new_host_replaces_the_member_of_a_dead_one(machines):
     first, second, third, fourth = machines
     for name in ("meta2", "etcd2"):
