@@ -42,12 +42,18 @@ static bool shard_spans_hosts(const struct json *shard, const struct json *nodes
     return false;
 }
 
+bool founding_has_sql(const struct json *status) {
+    const struct json *nodes = json_get(status, "nodes");
+    for (uint32_t i = 0; i < json_array_length(nodes); i++)
+        if (node_is_sql(json_get_number(&nodes->items[i], "node"))) return true;
+    return false;
+}
+
 enum founding_stage founding_stage_of(const struct json *leader, uint64_t replicas) {
     const struct json *nodes = json_get(leader, "nodes"), *shards = json_get(leader, "shards");
     if (json_array_length(shards) == 0) return FOUNDING_AWAITS_LEADER;
     if (!json_get_flag(leader, "store_is_shared")) return FOUNDING_AWAITS_ETCD;
-    for (uint32_t i = 0; i < json_array_length(nodes); i++)
-        if (node_is_sql(json_get_number(&nodes->items[i], "node"))) return FOUNDING_IS_COMPLETE;
+    if (founding_has_sql(leader)) return FOUNDING_IS_COMPLETE;
     if (json_get_number(leader, "replicas") != replicas) return FOUNDING_AWAITS_REPLICAS;
     for (uint32_t i = 0; i < json_array_length(shards) && replicas > 1; i++)
         if (!shard_spans_hosts(&shards->items[i], nodes)) return FOUNDING_AWAITS_COPIES;

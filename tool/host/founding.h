@@ -30,6 +30,8 @@ enum founding_stage {
     FOUNDING_IS_COMPLETE, /* The host may start its SQL daemons. */
 };
 
+/* Returns whether a daemon's status lists a SQL daemon, live or not. Only then can rows exist. */
+bool founding_has_sql(const struct json *status);
 /* Judges a cluster of several peers. `leader` is the reply to ADMIN_DESCRIBE, or NULL. */
 enum founding_stage founding_stage_of(const struct json *leader, uint64_t replicas);
 

@@ -365,7 +365,9 @@ static int join_start(struct join_call *join) {
 static bool join_check_ports(const struct join_call *join) {
     const struct deployment *deployment = &join->deployment;
     uint64_t node_count = deployment->storage + deployment->sql;
-    if (!host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
+    const bool is_declared = token_authority(&join->token) == NULL; /* `run` holds the first. */
+    if (!is_declared &&
+        !host_check_ports(&deployment->host, (uint32_t)(HOST_PORT_NODES + node_count)))
         return false;
     uint64_t client_count = join->up.port == 0 ? 0 : deployment->sql + (deployment->sql > 1);
     for (uint64_t i = 0; i < client_count; i++) {

@@ -18,6 +18,8 @@
  *       controller, the cluster would refuse their directories as those of a rival (R6).
  *   (TOOL-RUN-6) Such a host accepts only a list of three. In a longer one, two empty peers could
  *       form an etcd with it while the others still run the real cluster.
+ *   (TOOL-RUN-7) A cluster that has never had a SQL daemon has no rows. If its founder stays empty,
+ *       the other hosts set their files aside and are empty again, so that the founding restarts.
  */
 #include <dirent.h>
 #include <fnmatch.h>
@@ -29,10 +31,12 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "base/timeout.h"
 #include "io/entropy.h"
 #include "io/ownership.h"
 #include "io/service.h"
 #include "io/topology.h"
+#include "row/json/json_build.h"
 #include "server/process/secret.h"
 #include "tool/host/binlog_request.h"
 #include "tool/host/console_node.h"
@@ -40,6 +44,7 @@
 #include "tool/host/foreground.h"
 #include "tool/host/up_state.h"
 #include "tool/link/admin_request.h"
+#include "tool/link/status_request.h"
 #include "tool/members/join.h"
 #include "tool/members/run_peers.h"
 
@@ -54,6 +59,8 @@ static const char usage[] =
 
 #define PAUSE_US_MIN 100000
 #define PAUSE_US_MAX 2000000
+#define ABANDON_US   30000000 /* An empty founder gets this long to return to its old place. */
+#define DISCARDED    "discarded"
 #define RENEW_US     10000000 /* A host that stays cut off asks whether it is out of date. */
 
 enum { REPLICAS_DEFAULT = 2, OWN_SETTING_COUNT = 2, REASON_BYTES_MAX = 512, END_MS = 10000 };
@@ -66,6 +73,9 @@ struct run {
     uint64_t replicas;
     uint32_t survey_count;
     bool holds_storage; /* TOOL-RUN-5 */
+    /* TOOL-RUN-7 */
+    bool began_without_rows, is_abandoned;
+    uint64_t founder_empty_since_us; /* 0 unless the last probe has found it empty. */
     /* The present wait. */
     char reason[REASON_BYTES_MAX];
     uint64_t pause_us;
@@ -157,11 +167,9 @@ static struct founding_step run_await_peers(struct run *run) {
         [FOUNDING_PEER_STRANGER] = "has another secret or other --peers. Make them the same."};
     enum founding_peer states[HOSTS_MAX];
     struct founding_step step;
-    const int pid = run_start_answering(run);
     while ((step = run_survey(run, states)).kind == FOUNDING_WAIT)
         run_wait(run, "for %s, which %s", run->peers.addresses[step.peer_index],
                  reasons[states[step.peer_index]]);
-    if (!process_end(pid, SIGKILL, END_MS)) die("cannot stop process %d", pid);
     return step;
 }
 
@@ -211,9 +219,11 @@ static bool run_enter(struct run *run) {
         return false;
     }
     struct founding_step step;
+    const int pid = run_start_answering(run);
     while ((step = run_await_peers(run)).kind == FOUNDING_JOIN &&
            !run_join(run, step.peer_index, join_prepare))
         run_wait(run, "for the cluster to admit this host");
+    if (!process_end(pid, SIGKILL, END_MS)) die("cannot stop process %d", pid);
     if (step.kind == FOUNDING_FOUND) run_prepare_founding(run);
     return true;
 }
@@ -343,6 +353,72 @@ static enum founding_stage run_stage(const struct run *run) {
     return stage == FOUNDING_IS_COMPLETE && is_alone ? FOUNDING_AWAITS_ETCD : stage;
 }
 
+/* Returns whether this host can tell that it has no client's rows. A daemon that has restarted
+ * without a leader knows nothing, and so proves nothing. */
+static bool run_has_no_rows(const struct run *run) {
+    const struct up *up = &run->up;
+    struct heap heap;
+    struct arena arena;
+    bool has_none = !run_finds(run, "sql[0-9]*");
+    heap_open(&heap);
+    arena_open(&arena, &heap.source, 0);
+    for (uint32_t i = 0; i < up->node_count && has_none; i++) {
+        const struct json *status;
+        if (up->nodes[i].role != ROLE_STORAGE) continue;
+        has_none = request_state(&up->deployment, &up->nodes[i], &arena, &status) == STATUS_OK &&
+                   (json_get(status, "nodes") == NULL ? run->began_without_rows
+                                                      : !founding_has_sql(status));
+    }
+    arena_close(&arena);
+    heap_close(&heap);
+    return has_none;
+}
+
+/* TOOL-RUN-7 */
+static bool run_founder_is_lost(struct run *run) {
+    const uint64_t now_us = clock_monotonic_us();
+    if (run->peers.own_index == 0 || !run_has_no_rows(run) ||
+        run_peers_probe(&run->peers, 0) != FOUNDING_PEER_EMPTY) {
+        run->founder_empty_since_us = 0;
+        return false;
+    }
+    if (run->founder_empty_since_us == 0) run->founder_empty_since_us = now_us;
+    return now_us - run->founder_empty_since_us >=
+           timeout_scaled(run->peers.timeout_scale, ABANDON_US);
+}
+
+static void run_discard(const struct run *run, const char *name) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX], aside[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(&run->place, NULL, name, path);
+    if (!file_exists(path)) return;
+    deployment_path(&run->place, &(struct deployment_node){.name = DISCARDED}, name, aside);
+    up_remove_tree(aside);
+    if (rename(path, aside) != 0) die_errno("cannot move %s to %s", path, aside);
+    directory_sync(run->place.directory);
+}
+
+/* Undoes the join in reverse order, so that a crash leaves a state that a join could leave too. */
+static bool run_abandon(const struct run *run) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    struct deployment deployment;
+    struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    deployment_path(&run->place, NULL, DISCARDED, path);
+    log_warning("%s has lost its directory before the cluster admitted any client. This host "
+                "moves its files to %s, and begins again.",
+                run->peers.addresses[0], path);
+    if (deployment_read(run->place.directory, &deployment) != STATUS_OK ||
+        !tool_end_all(&deployment))
+        return false;
+    const enum status status = directory_make(path);
+    if (status != STATUS_OK) die("cannot create %s: %s", path, file_status_text(status));
+    for (uint32_t i = deployment_nodes_with_etcd(&deployment, nodes); i-- > 0;)
+        run_discard(run, nodes[i].name);
+    run_discard(run, "cluster.conf");
+    run_discard(run, "secret");
+    run_discard(run, CERTIFICATE_FOLDER);
+    return true;
+}
+
 static bool run_await_founding(struct run *run) {
     static const char *const reasons[] = {
         [FOUNDING_AWAITS_LEADER] = "a controller leads, which needs two of the three voting hosts",
@@ -352,6 +428,10 @@ static bool run_await_founding(struct run *run) {
     uint64_t renew_at_us = clock_monotonic_us() + RENEW_US;
     for (enum founding_stage stage; (stage = run_stage(run)) != FOUNDING_IS_COMPLETE;) {
         run_wait(run, "to admit clients until %s", reasons[stage]);
+        if (run_founder_is_lost(run)) {
+            run->is_abandoned = run_abandon(run);
+            return false;
+        }
         if (stage > FOUNDING_AWAITS_ETCD || clock_monotonic_us() < renew_at_us) continue;
         if (run_rejoin(run, join_renew) && !run_start_nodes(run, RUN_BEFORE_FOUNDING)) return false;
         renew_at_us = clock_monotonic_us() + RENEW_US;
@@ -364,13 +444,14 @@ static bool run_label_zone(const struct up *up) {
     return zone[0] == '\0' || host_label_zone(&up->deployment, up->deployment.host.name, zone);
 }
 
-/* The life of the starter (TOOL-RUN-1). Returns false after printing a message. */
+/* Returns false after printing a message. */
 static bool run_start(struct run *run) {
     struct up *up = &run->up;
     const struct deployment *deployment = &up->deployment;
     if (run->peers.count > 0 && !run_choose_address(run)) return false;
     if (run->peers.count > 1 && !(run_finds(run, "cluster.conf") ? run_move(run) : run_enter(run)))
         return false;
+    run->began_without_rows = !run_finds(run, "store[0-9]*");
     if (!run_write_files(run)) return false;
     run->holds_storage = run->peers.count > 1 && has_served_alone(deployment);
     if (!run_check_growth(run) || !run_start_nodes(run, RUN_BEFORE_FOUNDING)) return false;
@@ -390,6 +471,17 @@ static bool run_start(struct run *run) {
     up_clients_print(deployment, up->given_directory, up->is_brief ? UP_NOTES_ONLY : UP_ADDRESSES);
     log_info("this host has started");
     return true;
+}
+
+/* The life of the starter (TOOL-RUN-1). Each attempt begins with the options as they were given. */
+static _Noreturn void run_starter(const struct run *given) {
+    struct run *run = malloc(sizeof *run);
+    if (run == NULL) die_no_memory("the command");
+    do {
+        *run = *given;
+        if (run_start(run)) _exit(0);
+    } while (run->is_abandoned);
+    _exit(1);
 }
 
 /* ---- the main process ---- */
@@ -429,7 +521,7 @@ static int run_host(struct run *run) {
     signal(SIGPIPE, SIG_IGN);
     service_collect_logs();
     const int pid = run_fork();
-    if (pid == 0) _exit(run_start(run) ? 0 : 1);
+    if (pid == 0) run_starter(run);
     return foreground_run(&run->place, pid);
 }
 

@@ -1,5 +1,6 @@
 """`tessera run` on several hosts: one declaration yields one cluster, whatever the hosts' disks hold (N8, N8a)."""
 import contextlib
+import itertools
 import os
 import pathlib
 import shutil
@@ -129,6 +130,32 @@ def test_a_host_waits_for_the_present_master_key(check):
             hosts.await_output(1, "lacks the master key")
             give(hosts[1], new)
             hosts.await_health(1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("moment", ["before etcd", "before the copies", "after a client"])
+def test_the_founding_begins_again_only_if_the_lost_founder_had_no_client(moment):
+    with Declared(3) as hosts:
+        if moment == "after a client":
+            hosts.start(1, options=("--peers", hosts[1].address))
+            hosts.await_output(1, "this host has started")
+            hosts.stop(1)
+        for sender, receiver in itertools.permutations((1, 2, 3), 2):
+            ports = "7403-7410" if moment == "before the copies" else "7401-7402"
+            hosts.add_rule(sender, receiver, f"ipproto 6 dport {ports} blackhole")
+        hosts.start(1, 2, 3)
+        for number in (2, 3):
+            hosts.await_output(number, "in sync on two hosts" if moment == "before the copies" else "the placement is in etcd")
+        assert wait_until(lambda: {"store2", "store3"} <= {node["name"] for node in hosts[1].status()["nodes"]})
+        hosts.wipe(1)
+        hosts.heal()
+        hosts.start(1)
+        if moment == "after a client":
+            assert not wait_until(lambda: "begins again" in hosts.output(2) + hosts.output(3), 100)
+        else:
+            hosts.await_output(1, "creating a cluster")
+            hosts.await_health(1, 2, 3)
+            hosts[2].query("CREATE DATABASE afterwards")
 
 
 def copy(source, target):
