@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 
 import pymysql
 import pytest
@@ -291,8 +292,7 @@ def test_hosts_that_were_stopped_in_turn_wait_for_the_commits_of_the_last(check)
             assert commit_again([clients[3]])
             hosts.stop(number)
         hosts.start(1, 2)
-        assert wait_until(lambda: "tessera recover" in hosts[1].tool("status", check=False), 60), hosts[1].tool("status", check=False)
-        print(hosts[1].tool("status", check=False))
+        assert wait_until(lambda: hosts[1].tool("status", check=False).count("which has the newest rows") == 2 or time.sleep(1), 60)
         hosts.start(3)
         hosts.await_health(1, 2, 3)
         assert commit_again(clients.values())
