@@ -9,6 +9,9 @@
  *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
  *       with the first problem in enum problem. A daemon that only waits for them is not named.
  */
+#include "io/certificate.h"
+#include "io/file.h"
+#include "server/process/secret.h"
 #include "tool/host/foreground.h"
 #include "tool/status/disk_note.h"
 #include "tool/status/etcd_note.h"
@@ -185,6 +188,14 @@ static const char *cause_text(struct status_report *report, const struct cause *
                                           : problems[cause->problem].of_several);
 }
 
+/* Returns the command that starts a host of this cluster, without the word "tessera". */
+static const char *start_command(const struct deployment *deployment) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    deployment_path(deployment, NULL, CERTIFICATE_FOLDER "/" SECRET_STANDING_TOKEN_FILE, path);
+    return file_exists(path) ? "run as before, or tessera start if that still runs"
+                             : "up --background";
+}
+
 static const char *next_of(struct status_report *report, const struct cause *cause,
                            const char *data_option) {
     struct arena *arena = &report->arena;
@@ -195,7 +206,8 @@ static const char *next_of(struct status_report *report, const struct cause *cau
     bool is_for_all = cause->count > 1 && cause->problem != PROBLEM_PAUSED;
     if (cause->nodes[0]->is_remote)
         return arena_printf(arena, "on the host %s, run tessera %s", cause->nodes[0]->host,
-                            cause->problem == PROBLEM_DOWN ? "up --background" : "status");
+                            cause->problem == PROBLEM_DOWN ? start_command(&report->deployment)
+                                                           : "status");
     return arena_printf(arena, "tessera %s%s%s%s", command, is_for_all ? "" : " ",
                         is_for_all ? "" : cause->nodes[0]->name, data_option);
 }
