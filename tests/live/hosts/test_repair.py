@@ -115,30 +115,32 @@ def voters_of(host):
     return {int(node["host"].split(".")[2]): node["name"] for node in host.status()["nodes"] if node["name"].startswith("meta")}
 
 
-@pytest.mark.parametrize("replicas, founder_dies, disks", [(2, "first", "kept"), (3, "second", "kept"), (2, "second", "lost")])
-def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, replicas, founder_dies, disks):
+@pytest.mark.parametrize("replicas, deaths, disks", [
+    (2, "founder voter", "kept"), (3, "voter founder", "kept"), (2, "voter founder", "lost"), (2, "founder successor", "kept")])
+def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, replicas, deaths, disks):
     with Declared(4, "--replicas", str(replicas)) as hosts:
         hosts.form()
         voters = voters_of(hosts[1])
         [spare], (_, other, survivor) = {1, 2, 3, 4} - set(voters), sorted(voters)
-        first, second = (1, other) if founder_dies == "first" else (other, 1)
+        first, second = map({"founder": 1, "voter": other, "successor": spare}.get, deaths.split())
+        voters[spare] = voters[first]
         end = hosts.crash if disks == "kept" else hosts.wipe
-        assert hosts[spare].tool("repair").startswith("repairs are on, with a delay of 600 s")
-        hosts[spare].tool("repair", "--delay", "8")
-        with HostLoad(hosts, [spare, survivor], check) as load:
+        assert hosts[survivor].tool("repair").startswith("repairs are on, with a delay of 600 s")
+        hosts[survivor].tool("repair", "--delay", "8")
+        with HostLoad(hosts, sorted({1, 2, 3, 4} - {first, second}), check) as load:
             end(first)
-            expect_copies(hosts[spare], replicas, not_on=[first])
+            expect_copies(hosts[survivor], replicas, not_on=[first])
             expect_voter(hosts[spare], voters[first])
             end(second)
             check("every client commits after the second death", load.have_all_committed())
-            expect_copies(hosts[spare], 2, not_on=[first, second])
+            expect_copies(hosts[survivor], 2, not_on=[first, second])
 
             hosts.start(first)
             hosts.await_output(first, "this host has started")
             expect_voter(hosts[first], voters[second])
             hosts.start(second)
             hosts.await_health(second)
-            expect_copies(hosts[spare], replicas, on=[1, 2, 3, 4] if replicas == 2 else [])
+            expect_copies(hosts[survivor], replicas, on=[1, 2, 3, 4] if replicas == 2 else [])
             assert load.have_all_committed()
         hosts.crash(survivor)  # The hosts that have returned must have the rows and a vote.
         with hosts[second].network():
