@@ -88,6 +88,7 @@ def test_an_interrupted_first_start_still_generates_the_root_password():
             hosts[1].connect()
 
 
+@pytest.mark.slow
 def test_the_secret_admits_no_host_after_a_start_with_up():
     with Declared(3) as hosts:
         hosts.start(1, options=("--peers", hosts[1].address))
