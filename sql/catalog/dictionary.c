@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "row/table/dictionary_table.h"
 #include "row/text/collation.h"
+#include "sql/catalog/monitor/resources.h"
 #include "sql/catalog/quota.h"
 #include "sql/catalog/system_table.h"
 #include "sql/common/redact.h"
@@ -135,6 +136,16 @@ static enum status change_send(struct session *session, const struct ddl_change 
     return status;
 }
 
+/* The controller's reply does not say which storage daemon has refused, so we ask them all. */
+static void report_full_memory(struct session *session) {
+    const struct slice node = resources_fullest_node(session);
+    (void)!diagnostics_error_text(
+        session->frame->diagnostics, ER_RECORD_FILE_FULL,
+        "A storage daemon has no memory for this change, and %s has the least room; keep less in "
+        "tables with STORAGE MEMORY, drop tables, or add memory",
+        node.size > 0 ? arena_text(session->frame->arena, node) : "`tessera status` shows which");
+}
+
 enum status dictionary_change(struct session *session, struct ddl_change *change) {
     enum status allowed = system_table_check_change(session, change);
     if (allowed == STATUS_OK) allowed = check_writable(session, change);
@@ -162,11 +173,7 @@ enum status dictionary_change(struct session *session, struct ddl_change *change
     session->schema = schema_hold(session_cluster(session));
     change->excess_out = NULL;
     if (excess != DDL_EXCEEDS_NOTHING) return quota_refuse_dictionary(session, excess);
-    if (status == STATUS_FULL)
-        (void)!diagnostics_error_text(
-            session->frame->diagnostics, ER_RECORD_FILE_FULL,
-            "A storage daemon has no memory for this change, and `tessera status` shows the use of "
-            "each; keep less in tables with STORAGE MEMORY, drop tables, or add memory");
+    if (status == STATUS_FULL) report_full_memory(session);
     return note_outcome(session, status);
 }
 

@@ -289,6 +289,33 @@ uint64_t resources_transaction_bytes(struct session *session) {
     return bytes;
 }
 
+static struct slice fullest_node_of(const struct node_statuses *statuses, struct arena *arena) {
+    struct slice name = SLICE_EMPTY;
+    int64_t room_min = INT64_MAX;
+    for (uint32_t i = 0; i < statuses->configuration->node_count; i++) {
+        struct json_reading reading = {0};
+        struct json reply;
+        if (statuses->texts[i].size == 0 ||
+            json_read(statuses->texts[i], arena, &reading, &reply) != STATUS_OK)
+            continue;
+        const struct json *cache = json_get(json_get(&reply, "store"), "row_cache");
+        const int64_t room = (int64_t)(json_get_number(cache, "pinned_limit_bytes") -
+                                       json_get_number(cache, "pinned_bytes"));
+        if (cache == NULL || room >= room_min) continue;
+        room_min = room;
+        name = statuses->configuration->nodes[i].name;
+    }
+    return name;
+}
+
+struct slice resources_fullest_node(struct session *session) {
+    struct arena *arena = session->frame->arena;
+    struct node_statuses statuses;
+    const enum status status = cluster_node_statuses(session_cluster(session), session->waiter,
+                                                     SURVEY_STORAGE, arena, &statuses);
+    return status == STATUS_OK ? fullest_node_of(&statuses, arena) : SLICE_EMPTY;
+}
+
 enum status resources_read_variable(struct session *session, enum ast_scope scope,
                                     enum variable variable, struct value *value_out) {
     if (variable != VARIABLE_innodb_buffer_pool_size)

@@ -13,6 +13,9 @@ MUST_USE enum status resources_read_variable(struct session *session, enum ast_s
 /* Returns a size of a transaction that fits easily into each storage daemon and into the binlog's
  * budget (S4c), or 0 if that is unknown. May suspend the fiber. */
 uint64_t resources_transaction_bytes(struct session *session);
+/* Returns the name of the storage daemon with the least room for data that cannot be evicted, or an
+ * empty slice if none answers. The name is in the frame's arena. May suspend the fiber. */
+struct slice resources_fullest_node(struct session *session);
 
 /* Whether the statement has already waited in vain for a storage daemon. */
 enum storage_health { STORAGE_MAY_ANSWER, STORAGE_IS_SILENT };
