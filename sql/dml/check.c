@@ -11,14 +11,18 @@
  */
 #include "cluster/counters.h"
 #include "sql/dml/copy.h"
+#include "sql/dml/fill.h"
 
 /* Returns the constraint's name for an error message. A generated name contains the table's name,
- * so during ALTER by copy it is built from the name that the new table will finally have. */
+ * so in a copy or a bulk load it is built from the name that the table will finally have. */
 static struct slice shown_name(const struct execution *execution,
                                const struct check_definition *check) {
     const struct exec_copy *copy = execution->context->copy;
-    if (copy == NULL || check->ordinal == 0) return check->name;
-    return table_check_name(copy->shown_table, check->ordinal, execution->eval->arena);
+    const struct dml_fill *fill = execution->context->fill;
+    struct slice table = fill != NULL ? fill->shown_table : SLICE_EMPTY;
+    if (copy != NULL) table = copy->shown_table;
+    if (table.size == 0 || check->ordinal == 0) return check->name;
+    return table_check_name(table, check->ordinal, execution->eval->arena);
 }
 
 static enum status report_violated(struct execution *execution,

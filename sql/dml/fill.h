@@ -27,13 +27,14 @@ struct dml_fill {
     /* Returns the limit of the first piece. It asks other daemons, so it is called on demand. */
     uint64_t (*measure)(struct session *session);
     struct session *session;
-    uint64_t bytes_max;      /* The limit of the open piece, or 0 before that call. */
-    struct txn *txn;         /* The open piece, or NULL before the first. */
-    uint64_t bytes;          /* The memory that it takes in the shards, by a high estimate. */
-    uint64_t floor;          /* The session's floor after the committed pieces (T4). */
-    bool has_committed;      /* DML-FILL-1 */
-    struct bulk_load *bulk;  /* If it is not NULL, it gets all rows, and there are no pieces. */
-    enum status bulk_status; /* The first failure of `bulk`, which its owner reports. */
+    uint64_t bytes_max;       /* The limit of the open piece, or 0 before that call. */
+    struct txn *txn;          /* The open piece, or NULL before the first. */
+    uint64_t bytes;           /* The memory that it takes in the shards, by a high estimate. */
+    uint64_t floor;           /* The session's floor after the committed pieces (T4). */
+    bool has_committed;       /* DML-FILL-1 */
+    struct bulk_load *bulk;   /* If it is not NULL, it gets all rows, and there are no pieces. */
+    enum status bulk_status;  /* The first failure of `bulk`, which its owner reports. */
+    struct slice shown_table; /* The name for error messages, if the filled table is hidden. */
 };
 
 /* A bulk load cannot take rows back, so its statements are never repeated (DML-FILL-1). */

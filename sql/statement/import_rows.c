@@ -27,7 +27,7 @@
 struct import {
     enum status (*run_piece)(struct session *session, const struct import *import,
                              struct slice piece);
-    struct slice head;
+    struct slice head, shown_table;
     struct ast_name hidden;
 };
 
@@ -157,6 +157,7 @@ static enum status pieces_run(struct client_upload *upload, const struct import 
     struct session *session = upload->session;
     struct frame *outer = session->frame, *frame = frame_push_system(session);
     struct dml_fill fill = dml_fill_of_bulk(load);
+    fill.shown_table = import->shown_table;
     struct diagnostics diagnostics;
     struct answer answer = {0};
     frame_take_arena(session);
@@ -212,12 +213,16 @@ enum status import_name_table(struct session *session, struct slice head,
     return STATUS_OK;
 }
 
-enum status import_values(struct session *session, const struct table *table, struct slice head) {
-    const struct import import = {.run_piece = values_run, .head = head};
+static enum status import_run(struct session *session, const struct table *table,
+                              struct import import) {
+    import.shown_table = arena_copy(session->frame->arena, table->definition->name);
     return bulk_table_load(session, table, &(struct bulk_source){table_admit, table_fill, &import});
 }
 
+enum status import_values(struct session *session, const struct table *table, struct slice head) {
+    return import_run(session, table, (struct import){.run_piece = values_run, .head = head});
+}
+
 enum status import_events(struct session *session, const struct table *table) {
-    const struct import import = {.run_piece = events_run};
-    return bulk_table_load(session, table, &(struct bulk_source){table_admit, table_fill, &import});
+    return import_run(session, table, (struct import){.run_piece = events_run});
 }

@@ -248,12 +248,13 @@ def test_a_bulk_load_gives_the_same_tables_as_transactions(sql, load_file):
     assert results[0] == results[1]
 
 
-@pytest.mark.parametrize("value, error", [("7", "Duplicate"), pytest.param("-1", "Check constraint", marks=pytest.mark.slow),
+@pytest.mark.parametrize("value, error", [("7", "Duplicate"), ("-1", "Check constraint 't_chk_1'"),
                                           pytest.param("'99999x'", "Data truncated", marks=pytest.mark.slow)])
 def test_a_failed_bulk_load_names_the_line_and_resumes(sql, load_file, value, error):
     dump = "SET sql_mode = ''; CREATE TABLE t (i INT UNIQUE CHECK (i >= 0));" + "".join(f"INSERT t VALUES ({i});\n" for i in range(BULK_ROWS))
     said = load_file(gzip.compress(dump.replace("(2010)", f"({value})").encode()), status=1)
     assert "in transactions" in said and f"input:2011: {error}" in said and "first 2000 rows" in said
+    assert "#copy" not in said
     load_file(dump)
     assert sql("SELECT COUNT(*) FROM t") == [str(BULK_ROWS)]
 
