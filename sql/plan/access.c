@@ -405,6 +405,35 @@ static bool beats_full_scan(const struct access_path *path, const struct access_
     return input->locks && (access_is_batched(path) || access_part_has_null(&path->parts[0]));
 }
 
+static bool is_plain_secondary(const struct access_path *path) {
+    return path->kind != ACCESS_FULL && path->index > 0 && path->arm_count == 0 &&
+           !access_is_inverted(path);
+}
+
+static bool restricts_column(const struct access_path *path, uint32_t column) {
+    const struct index_part *parts = path->table->definition->indexes[path->index].parts;
+    for (uint32_t i = 0; i < path->part_count; i++)
+        if (parts[i].column == column && parts[i].prefix_chars == 0) return true;
+    return false;
+}
+
+/* Returns whether `path` restricts all columns that the range `other` does, and more. */
+static bool is_narrower(const struct access_path *path, const struct access_path *other) {
+    if (!is_plain_secondary(path) || !is_plain_secondary(other)) return false;
+    const struct index_part *parts = other->table->definition->indexes[other->index].parts;
+    for (uint32_t i = 0; i < other->part_count; i++)
+        if (!restricts_column(path, parts[i].column)) return false;
+    return path->part_count > other->part_count && other->kind == ACCESS_RANGE;
+}
+
+/* A narrower path locks a subset of the other's rows, which coarse estimates may not show. */
+static bool is_better(const struct access_path *path, const struct access_path *best,
+                      const struct access_input *input) {
+    if (input->locks && is_narrower(path, best)) return true;
+    if (input->locks && is_narrower(best, path)) return false;
+    return path_cost(path, input) < path_cost(best, input);
+}
+
 struct access_path *access_best(const struct access_input *input) {
     const struct table_definition *definition = input->base->definition;
     struct access_path *best = NULL, *whole = NULL, *equal = NULL;
@@ -415,7 +444,7 @@ struct access_path *access_best(const struct access_input *input) {
         if (path->kind == ACCESS_FULL && i > 0) continue;
         note_weighed(input, path);
         if (beats_full_scan(path, input)) equal = path;
-        if (best == NULL || path_cost(path, input) < path_cost(best, input)) best = path;
+        if (best == NULL || is_better(path, best, input)) best = path;
     }
     if (equal != NULL && best->kind == ACCESS_FULL) {
         equal->is_broad = 1;

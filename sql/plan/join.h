@@ -158,6 +158,11 @@ MUST_USE enum status join_decorrelate_aggregates(struct planner *planner, struct
  * operand of IN. Only then can the IN become a join without duplicating rows (IN-TO-SEMIJOIN-2). */
 bool join_equals_one(const struct expr *comparison, const struct expr *inner,
                      const struct expr *operand);
+/* Returns the distinct values of those sides of the equalities that read `input`, converted as they
+ * are compared, and adds the equalities to `where`. Returns NULL if no slots are left for them. */
+struct plan_node *join_converted_values(struct planner *planner, struct plan_node *input,
+                                        struct expr *const *comparisons, uint32_t count,
+                                        struct conditions *where);
 /* Returns whether the condition is = or <=>, the two operators that a hash join supports. */
 static inline bool join_is_equality(const struct expr *condition) {
     return condition->kind == EXPR_COMPARE &&

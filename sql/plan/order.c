@@ -191,8 +191,17 @@ bool plan_scan_in_order(struct planner *planner, struct plan_scan *scan,
     return true;
 }
 
+static bool only_removes_rows(const struct plan_node *node) {
+    if (node->kind != PLAN_LOOKUP) return node->kind == PLAN_FILTER || node->kind == PLAN_APPLY;
+    return node->join->kind == JOIN_SEMI || node->join->kind == JOIN_ANTI;
+}
+
 static bool order_by_index(struct planner *planner, struct plan_node *root,
                            const struct bound_query *query, const struct bound_select *select) {
+    /* A sort would make an UPDATE or DELETE lock rows beyond its LIMIT. Its lookups pass on the
+     * order of the scan instead (keep_usual_order). */
+    if (planner->modify != NULL && select == planner->modify->source && query->limit != NULL)
+        while (only_removes_rows(root)) root = root->input;
     struct plan_scan *scan = plan_ordering_scan(root, select);
     return scan != NULL && plan_scan_in_order(planner, scan, query, select);
 }

@@ -183,14 +183,49 @@ static struct bound_item *keys_of(struct planner *planner, const struct material
     return items;
 }
 
-static enum status join_as_values(struct planner *planner, const struct join_outer_side *side,
-                                  const struct materialization *own,
-                                  const struct bound_item *keys) {
+/* Returns whether the condition equates a column of the subquery with an outer string, perhaps
+ * after a conversion, such as that of an ENUM to its name. */
+static bool equates_strings(struct planner *planner, const struct expr *condition,
+                            const uint64_t *inner) {
+    if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) return false;
+    const uint32_t side = slots_are_read_by(planner, condition->args[1], inner);
+    const struct expr *key = condition->args[side], *other = condition->args[1 - side];
+    if (!column_kind_is_string(key->type.kind) || !column_kind_is_string(other->type.kind))
+        return false;
+    while (key->kind == EXPR_CAST) key = key->args[0];
+    return key->kind == EXPR_COLUMN && slots_are_read_by(planner, key, inner) &&
+           !slots_are_read_by(planner, other, inner);
+}
+
+/* Returns the subquery's distinct values after a conversion (IN-TO-SEMIJOIN-2), or NULL. */
+static struct plan_node *converted_values_of(struct planner *planner,
+                                             const struct materialization *own,
+                                             struct conditions *where) {
+    const uint64_t *inner = node_slots(planner, own->rows);
+    struct expr **equalities = arena_array(planner->arena, struct expr *, own->on->count);
+    for (uint32_t i = 0; i < own->on->count; i++) {
+        struct expr *condition = equalities[i] = own->on->items[i].expr;
+        if (key_of(planner, condition, inner) == NULL &&
+            !equates_strings(planner, condition, inner))
+            return NULL;
+    }
+    return join_converted_values(planner, own->rows, equalities, own->on->count, where);
+}
+
+/* Returns the subquery's distinct values, and adds the correlated conditions to `where`. Returns
+ * NULL if several of the values could match one outer row. */
+static struct plan_node *values_of(struct planner *planner, const struct materialization *own,
+                                   struct conditions *where) {
+    const struct bound_item *keys = keys_of(planner, own);
+    if (keys == NULL) return converted_values_of(planner, own, where);
     for (uint32_t i = 0; i < own->on->count; i++)
-        conditions_add(planner, side->where, own->on->items[i].expr);
-    struct join_relation relation = {
-        .node = join_distinct_values(planner, own->rows, keys, own->on->count)};
-    relation.slots = node_slots(planner, relation.node);
+        conditions_add(planner, where, own->on->items[i].expr);
+    return join_distinct_values(planner, own->rows, keys, own->on->count);
+}
+
+static enum status join_as_values(struct planner *planner, const struct join_outer_side *side,
+                                  struct plan_node *values) {
+    const struct join_relation relation = {.node = values, .slots = node_slots(planner, values)};
     return join_relation_add(planner, side->relations, &relation);
 }
 
@@ -262,17 +297,18 @@ enum status join_materialized(struct planner *planner, const struct join_outer_s
     double selectivity = MIN(1.0, wanted / MAX(1.0, MIN(outer.rows, own.rows->rows)));
     double asking = selectivity * outer.rows * (is_batched ? COST_KEY : COST_REQUEST);
     double making = COST_REQUEST + own.rows->cost + own.rows->rows * COST_HASH_BUILD;
-    const struct bound_item *keys = may_lead ? keys_of(planner, &own) : NULL;
     bool is_cheaper =
         COST_MARGIN * (making + own.rows->rows * COST_KEY) < selectivity * outer.cost + asking;
     bool locks_fewer = saves_locks && own.rows->cost < ACCESS_SELECTIVE_MAX * outer.rows;
-    bool leads = keys != NULL && (is_cheaper || locks_fewer);
+    struct plan_node *values =
+        may_lead && (is_cheaper || locks_fewer) ? values_of(planner, &own, side->where) : NULL;
+    const bool leads = values != NULL;
     *is_joined_out = leads || (!locks && !is_batched && making < asking && has_equality(own.on));
     if (!*is_joined_out) {
         planner->rules_used = rules_used;
         return STATUS_OK;
     }
     rule_fired(planner, RULE_MATERIALIZATION);
-    return leads ? join_as_values(planner, side, &own, keys)
+    return leads ? join_as_values(planner, side, values)
                  : join_as_inner_side(planner, side, &own, kind);
 }

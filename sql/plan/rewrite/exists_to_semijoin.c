@@ -17,6 +17,9 @@
  *       side, because it cannot change whether a row exists.
  *   (EXISTS-TO-SEMIJOIN-4) The LIMIT of an EXISTS matters only if it is 0, so it becomes a
  *       condition. Its value is unknown here, because one plan serves all literals.
+ *   (EXISTS-TO-SEMIJOIN-5) An UPDATE or DELETE with ORDER BY and LIMIT stops early if an index has
+ *       the order. A hash join loses that order, and the sort above it would lock all rows. So a
+ *       small subquery that has no index for lookups runs once for each row, as in MySQL.
  */
 #include "cluster/statistics.h"
 #include "sql/plan/cost.h"
@@ -189,6 +192,28 @@ static bool is_worth_reading(struct planner *planner, const struct join_relation
     return join_estimate(planner, relations, where, known).rows * COST_REQUEST > COST_MARGIN * rows;
 }
 
+/* EXISTS-TO-SEMIJOIN-5 */
+static bool would_lock_beyond_limit(struct planner *planner, const struct join_outer_side *side,
+                                    const struct join_relation *relation) {
+    const struct bound_modify *modify = planner->modify;
+    if (modify == NULL || modify->source != side->where->block) return false;
+    if (modify->limit == NULL || modify->order_count == 0) return false;
+    const struct join_relation *first = &side->relations->items[0];
+    struct bound_table *outer = join_relation_table(first), *inner = join_relation_table(relation);
+    if (outer == NULL || inner == NULL) return false;
+    struct scan_goal want;
+    const struct access_path *path =
+        join_access_path(planner, relation->on, inner, first->slots, &want);
+    if (slots_intersect(planner, path->slots, first->slots) || path->rows > COST_REQUEST)
+        return false;
+    const struct bound_query query = {.arms = &(struct bound_arm){.select = modify->source},
+                                      .order = modify->order,
+                                      .order_count = modify->order_count,
+                                      .limit = modify->limit};
+    path = join_access_path(planner, side->where, outer, side->known, &want);
+    return plan_has_ordered_path(planner, &want, path, &query);
+}
+
 static enum status join_first_match(struct planner *planner, const struct join_outer_side *side,
                                     const struct candidate *candidate, bool *is_joined_out) {
     const struct bound_select *select = candidate->subquery->query->arms[0].select;
@@ -201,7 +226,7 @@ static enum status join_first_match(struct planner *planner, const struct join_o
     /* A view that was merged into the subquery has brought subqueries of its own, which a semi-join
      * cannot run. */
     bool has_subqueries = planner->subqueries->count > before.count;
-    if (has_subqueries ||
+    if (has_subqueries || would_lock_beyond_limit(planner, side, &relation) ||
         !is_worth_reading(planner, &relation, side->where, side->known, side->relations)) {
         *planner->subqueries = before;
         return STATUS_OK;

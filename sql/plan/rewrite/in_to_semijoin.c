@@ -93,6 +93,39 @@ struct plan_node *join_distinct_values(struct planner *planner, struct plan_node
     return distinct;
 }
 
+struct plan_node *join_converted_values(struct planner *planner, struct plan_node *input,
+                                        struct expr *const *comparisons, uint32_t count,
+                                        struct conditions *where) {
+    if (planner->slot_count + count > planner->slot_words * 64) return NULL;
+    struct bound_item *computed = arena_array(planner->arena, struct bound_item, 2 * count);
+    struct bound_item *distinct = computed + count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct expr *comparison = expr_copy(planner->arena, comparisons[i]);
+        const uint32_t inner =
+            !slots_are_read_by(planner, comparison->args[0], node_slots(planner, input));
+        const struct column_type real = column_type_double();
+        if (is_floating(comparison->args[1 - inner]))
+            comparison->args[inner] = coerce_cast(planner->arena, comparison->args[inner], &real);
+        struct expr *value = expr_new(planner->arena, EXPR_SLOT, 0);
+        value->slot = planner->slot_count++;
+        value->flags = EXPR_NULLABLE;
+        value->type = comparison->args[inner]->type;
+        value->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
+        value->type.collation = value->collation = comparison->collation;
+        distinct[i] = (struct bound_item){.expr = value, .type = value->type, .slot = value->slot};
+        computed[i] = distinct[i];
+        computed[i].expr = comparison->args[inner];
+        comparison->args[inner] = value;
+        conditions_add(planner, where, comparison);
+    }
+    struct plan_node *project = node_new(planner, PLAN_PROJECT, input);
+    project->project.items = computed;
+    project->project.count = count;
+    struct plan_node *values = join_distinct_values(planner, project, distinct, count);
+    node_set_slots(planner, project, node_slots(planner, values));
+    return values;
+}
+
 /* Returns the distinct values of the subquery, and adds their comparisons to `where`. Returns NULL
  * if the statement has no slots left for converted values. */
 static struct plan_node *values_of(struct planner *planner, const struct bound_subquery *subquery,
@@ -103,32 +136,7 @@ static struct plan_node *values_of(struct planner *planner, const struct bound_s
             conditions_add(planner, where, subquery->comparisons[i]);
         return join_distinct_values(planner, plan->root, plan->items, count);
     }
-    if (planner->slot_count + count > planner->slot_words * 64) return NULL;
-    struct bound_item *computed = arena_array(planner->arena, struct bound_item, 2 * count);
-    struct bound_item *distinct = computed + count;
-    for (uint32_t i = 0; i < count; i++) {
-        struct expr *comparison = expr_copy(planner->arena, subquery->comparisons[i]);
-        const struct column_type real = column_type_double();
-        if (is_floating(comparison->args[0]))
-            comparison->args[1] = coerce_cast(planner->arena, comparison->args[1], &real);
-        struct expr *value = expr_new(planner->arena, EXPR_SLOT, 0);
-        value->slot = planner->slot_count++;
-        value->flags = EXPR_NULLABLE;
-        value->type = comparison->args[1]->type;
-        value->type.flags &= (uint8_t)~COLUMN_NOT_NULL;
-        value->type.collation = value->collation = comparison->collation;
-        distinct[i] = (struct bound_item){.expr = value, .type = value->type, .slot = value->slot};
-        computed[i] = distinct[i];
-        computed[i].expr = comparison->args[1];
-        comparison->args[1] = value;
-        conditions_add(planner, where, comparison);
-    }
-    struct plan_node *project = node_new(planner, PLAN_PROJECT, plan->root);
-    project->project.items = computed;
-    project->project.count = count;
-    struct plan_node *values = join_distinct_values(planner, project, distinct, count);
-    node_set_slots(planner, project, node_slots(planner, values));
-    return values;
+    return join_converted_values(planner, plan->root, subquery->comparisons, count, where);
 }
 
 /* Returns false if the join would replace a cheap ORDER BY .. LIMIT over one table by the lookup of

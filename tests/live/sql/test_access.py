@@ -41,7 +41,7 @@ def test_only_a_contradiction_of_mysql_excuses_a_difference(indexed, unindexed, 
     assert (not observe.faults_of(table, cases, expected, outcomes(tessera))) == is_accepted
 
 
-INT, VARCHAR, VARBINARY, DATE, TIMESTAMP, DOUBLED = 0, 8, 17, 19, 22, 32  # seeds with these column types
+INT, VARCHAR, VARBINARY, DATE, TIMESTAMP, ENUM, DOUBLED = 0, 8, 17, 19, 22, 25, 32  # seeds with these column types
 KEYED = "c INT, PRIMARY KEY (id), KEY (c)"
 EXISTS = "EXISTS (SELECT 1 FROM o WHERE v = c AND k < 4)"
 OUTER_JOIN = "INSERT INTO sink SELECT id, n FROM o LEFT JOIN t ON {} WHERE k < 3"
@@ -62,6 +62,11 @@ RARE_CASES = [
     (VARCHAR, "c VARCHAR(20), PRIMARY KEY (id), UNIQUE (c(3), b)", "DELETE FROM t WHERE c = 'm31' AND b IN (40, 41)", 2, {40, 41}),
     (INT, "c INT, KEY (b), KEY (c)", "UPDATE t SET n = n + 1 WHERE c = 5 OR b IN (5, 9)", 2, {5, 9}),
     (INT, "c INT, KEY (b), KEY (c)", "INSERT INTO sink SELECT a, n FROM t WHERE c = 5 OR b IN (5, 9)", 2, {5, 9}),
+    (ENUM, f"c ENUM({generate.MEMBERS}), PRIMARY KEY (id), KEY (c)", f"DELETE FROM t WHERE {EXISTS}", 3, {1, 2, 3}),
+    (INT, "c INT, PRIMARY KEY (id), KEY (b), UNIQUE (c, b)", "DELETE FROM t WHERE c IN (1, 2, 3, 4, 5, 6, 7, 8, 9) AND b = 20", 0, set()),
+    (INT, KEYED, f"DELETE FROM t WHERE {EXISTS} ORDER BY c LIMIT 2", 2, {1, 2, 30}),
+    (INT, KEYED, "UPDATE t SET c = c + 1 WHERE EXISTS (SELECT 1 FROM o WHERE k = b AND v < 9) ORDER BY c LIMIT 2", 2, {1, 2, 30}),
+    (INT, KEYED, "DELETE FROM t WHERE NOT EXISTS (SELECT 1 FROM o WHERE k = b) ORDER BY id DESC LIMIT 2", 2, {199, 200}),
 ]
 
 
@@ -73,3 +78,10 @@ def test_a_rare_statement_locks_only_its_rows(server, seed, rest, sql, changed, 
     outcome, = server.play(table, [generate.Case([], sql)])
     assert outcome.result == str(changed)
     assert outcome.locked <= locked
+
+
+def test_enum_values_with_one_name_match_a_row_once(server):
+    """An invalid value has the number 0 and an empty name, which a member may have too."""
+    server.play(generate.Table(ENUM), [])
+    server.actor.query("UPDATE t SET c = '' WHERE id = 1; UPDATE IGNORE o SET v = IF(k = 1, '', 'invalid') WHERE k < 3")
+    assert sorted(server.actor.query(f"SELECT id FROM t WHERE {EXISTS} FOR UPDATE")) == [["1"], ["3"]]
