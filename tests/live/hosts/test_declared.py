@@ -172,8 +172,6 @@ def meet_the_leader_while_leading_the_old_copy(hosts):
     hosts.router.ip(*(f"rule delete {rule}" for rule in cuts))
     hosts.await_output(1, "hosts have changed without this one")
     assert wait_until(lambda: hosts.output(1).count("meta1: ready to serve") == 2, 60)
-    records = pathlib.Path(hosts.data_of(1), "certificates/hosts")
-    assert not wait_until(lambda: hosts[2].address.encode() not in records.read_bytes(), 3)
     hosts[1].tool("pause", "meta1")  # `run` now gets its answers from the real leader.
     assert not wait_until(lambda: "supervisor of store1" in hosts.output(1), 20)
     hosts[1].tool("resume", "meta1")

@@ -293,6 +293,21 @@ Test(peers, a_host_that_has_just_joined_refuses_a_removed_one) {
     cr_assert_not(connects(STORE, folders[1]));
 }
 
+Test(peers, the_records_of_a_join_outrank_the_configuration_of_an_old_copy) {
+    struct arena arena;
+    arena_open(&arena, &heap.source, 0);
+    hosts[0].serial = 1;
+    hosts[1].serial = 2;
+    cr_assert_eq(peer_keys_save_first(folders[0], host_encode(&hosts[1], &arena)), STATUS_OK);
+    arena_close(&arena);
+    end_open(&controller, CONTROLLER, folders[0]);
+    controller_learn(7, 1);
+    cr_assert(connects(STORE, folders[1]));
+    hosts[1].is_removed = true;
+    controller_learn(8, 2);
+    cr_assert_not(connects(STORE, folders[1]));
+}
+
 Test(peers, a_host_refuses_a_controller_without_a_certificate) {
     end_open(&controller, CONTROLLER, NULL);
     cr_assert_not(connects(STORE, folders[1]));
