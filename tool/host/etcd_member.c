@@ -388,6 +388,7 @@ int tool_etcd_member(int argument_count, char **arguments) {
     }
     log_set_name(member.node.name);
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGINT, SIG_DFL); /* A script's background job inherits SIG_IGN. */
     deployment_path(&call.deployment, &member.node, "pid", path);
     enum status status = file_lock(path, &member.lock_fd, NULL);
     if (status != STATUS_OK) die("cannot lock %s: %s", path, file_status_text(status));

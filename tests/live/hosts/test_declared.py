@@ -4,6 +4,7 @@ import itertools
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import time
 
@@ -158,6 +159,16 @@ def test_the_founding_begins_again_only_if_the_lost_founder_had_no_client(moment
             hosts.await_output(1, "creating a cluster")
             hosts.await_health(1, 2, 3)
             hosts[2].query("CREATE DATABASE afterwards")
+
+
+def test_a_waiting_member_of_etcd_obeys_sigint_in_a_background_job():
+    with Declared(1) as hosts:
+        handler = signal.signal(signal.SIGINT, signal.SIG_IGN)
+        hosts.start(1)
+        signal.signal(signal.SIGINT, handler)
+        hosts.await_output(1, "etcd1 is waiting")
+        hosts[1].run("sh", "-c", "kill -INT " + hosts[1].tool("pid", "etcd1"))
+        hosts.await_output(1, "etcd1 was killed by signal 2")
 
 
 def copy(source, target):
