@@ -15,9 +15,12 @@
 #define SLOW_FACTOR  5
 #define SLOW_FOR_US  (10 * SECOND_US)
 /* One sync is evidence for at most this long, so a single stall proves little. */
-#define SAMPLE_US_MAX SECOND_US
-#define RECENT_US     (3 * SECOND_US) /* Older syncs of another member are not compared. */
-#define TICK_US       500000
+#define SAMPLE_US_MAX   SECOND_US
+#define RECENT_US       (3 * SECOND_US) /* Older syncs of another member are not compared. */
+#define TICK_US         500000
+#define STALLED_SYNC_US UINT32_MAX /* A heartbeat reports a stalled disk as this duration. */
+/* A slow node has this long to hand its primaries over and to be sidelined (REPAIR-9). */
+#define SIDELINING_US (10 * SECOND_US)
 
 /* A sync that confirms a node's present speed cancels this many that contradict it. */
 enum { CONFIRMING_WEIGHT = 4, DOUBLINGS_MAX = 8 };
@@ -67,6 +70,8 @@ static bool sync_contradicts(struct controller *controller, const struct meta_no
         return 2 * sync_us < SLOW_SYNC_US ||
                2 * sync_us < SLOW_FACTOR * peer_sync_us(controller, node);
     if (sync_us < SLOW_SYNC_US) return false;
+    if (sync_us == STALLED_SYNC_US) /* REPAIR-8 */
+        return node_is_copying(&controller->state.placement, node) || PLANTED(SKIP_COMPARISON);
     const uint64_t peer_us = peer_sync_us(controller, node);
     return (peer_us != 0 && sync_us >= SLOW_FACTOR * peer_us) || PLANTED(SKIP_COMPARISON);
 }
@@ -93,7 +98,10 @@ void repair_on_beat(struct controller *controller, const struct message *message
     }
     const uint64_t span_us = MIN(controller->now_us - known->sampled_us, SAMPLE_US_MAX);
     known->sampled_us = controller->now_us;
-    known->sync_us = known->sync_us == 0 ? sync_us : (3 * known->sync_us + sync_us) / 4;
+    if (sync_us == STALLED_SYNC_US)
+        known->sync_us = 0;
+    else
+        known->sync_us = known->sync_us == 0 ? sync_us : (3 * known->sync_us + sync_us) / 4;
     if (sync_contradicts(controller, node, sync_us))
         known->evidence_us += span_us;
     else
@@ -158,9 +166,21 @@ static bool node_needs_repair(const struct meta_node *node) {
            node->departure == DEPARTURE_NONE;
 }
 
+/* Returns whether commits wait for the node although it is slow (REPAIR-9). */
+static bool node_is_awaited(const struct placement *placement, const struct meta_node *node) {
+    for (uint32_t i = 0; i < placement->shard_count && node->speed == SPEED_SLOW; i++)
+        if (node_is_in_sync(&placement->shards[i], node)) return true;
+    return false;
+}
+
 static uint64_t delay_left_us(const struct controller *controller,
-                              const struct placement *placement, const struct member *member) {
-    const uint64_t delay_us = placement->repair_delay_s * SECOND_US;
+                              const struct placement *placement, const struct meta_node *node) {
+    const struct member *member = map_find(&controller->member_by_node, node->node);
+    uint64_t delay_us = placement->repair_delay_s * SECOND_US;
+    /* A disk that is fast again keeps its mark for a while (REPAIR-2), but delays no commit. */
+    if (member != NULL && member->repair.sync_us >= SLOW_SYNC_US &&
+        node_is_awaited(placement, node))
+        delay_us = MIN(delay_us, SIDELINING_US);
     if (member == NULL || member->repair.failed_us == 0) return delay_us;
     return delay_us - MIN(delay_us, controller->now_us - member->repair.failed_us);
 }
@@ -247,7 +267,7 @@ static void node_decide(struct controller *controller, struct decision *decision
     else if (member->repair.failed_us == 0)
         member->repair.failed_us = controller->now_us;
     const bool is_due = node_needs_repair(node) &&
-                        (node->is_given_up || delay_left_us(controller, proposed, member) == 0) &&
+                        (node->is_given_up || delay_left_us(controller, proposed, node) == 0) &&
                         repair_obstacle(controller, proposed, node) == NULL;
     if (is_due == node->is_given_up || (!is_due && PLANTED(KEEP_GIVEN_UP))) return;
     if (node->role == ROLE_STORAGE) {
@@ -301,8 +321,7 @@ static const char *node_outlook(const struct controller *controller, const struc
     if (node->is_given_up) return "its replicas move to other daemons as far as they have room";
     const char *obstacle = repair_obstacle(controller, placement, node);
     if (obstacle != NULL) return arena_printf(arena, "is not replaced, because %s", obstacle);
-    const uint64_t left_us =
-        delay_left_us(controller, placement, map_find(&controller->member_by_node, node->node));
+    const uint64_t left_us = delay_left_us(controller, placement, node);
     return arena_printf(arena, "is replaced in %u s", (unsigned)(left_us / SECOND_US));
 }
 

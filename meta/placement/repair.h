@@ -23,6 +23,10 @@
  *       keeps its vote if the successor's zone already has one.
  *   (REPAIR-7) The timers are in the leader's memory. A new leader starts them again, so a repair
  *       may come late but never early.
+ *   (REPAIR-8) A stalled disk counts as slow only while its node is out of sync. The other members
+ *       remove it only if their own disks work (R10), which takes the place of the comparison.
+ *   (REPAIR-9) A slow node that has to stay in sync delays every commit of its shards. It is
+ *       therefore given up after SIDELINING_US, even if the repair delay is longer.
  */
 #ifndef META_PLACEMENT_REPAIR_H
 #define META_PLACEMENT_REPAIR_H

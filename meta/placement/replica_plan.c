@@ -190,20 +190,21 @@ static uint64_t group_needs_bytes(const struct group *group) {
 }
 
 /* Ranks a spare for the group, and lower is better. It first avoids the members' hosts and zones,
- * and slow disks. It then prefers the host with the most spares, and then the one that is in
- * the most groups. */
+ * then slow nodes, and then their hosts, whose daemons often share a disk. It then prefers the host
+ * with the most spares, and then the one that is in the most groups. */
 static uint64_t spare_cost(const struct group_planner *planner, const struct group *group,
                            const struct meta_node *spare) {
-    uint64_t spare_count = 0, member_count = 0;
+    uint64_t spare_count = 0, member_count = 0, host_is_slow = 0;
     for (uint32_t i = 0; i < planner->placement->node_count; i++) {
         const struct meta_node *node = &planner->placement->nodes[i];
         if (!slice_equal(node->host, spare->host)) continue;
         spare_count += node_is_spare(node) && !planner->is_taken[i];
         member_count += node->group != 0;
+        host_is_slow |= node->speed != SPEED_NORMAL;
     }
-    return (uint64_t)node_crowding(group, spare) << 33 |
-           (uint64_t)(spare->speed != SPEED_NORMAL) << 32 | (UINT16_MAX - spare_count) << 16 |
-           (UINT16_MAX - member_count);
+    return (uint64_t)node_crowding(group, spare) << 34 |
+           (uint64_t)(spare->speed != SPEED_NORMAL) << 33 | host_is_slow << 32 |
+           (UINT16_MAX - spare_count) << 16 | (UINT16_MAX - member_count);
 }
 
 enum add_purpose { ADD_TO_FILL, ADD_TO_SPREAD, ADD_TO_RELIEVE };

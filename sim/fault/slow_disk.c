@@ -52,6 +52,15 @@ static const char *dependence_on(struct sim_cluster *sim_cluster, uint32_t store
     return NULL;
 }
 
+/* SLOW-DISK-3 */
+static void await_return(struct sim_cluster *sim_cluster, uint32_t store) {
+    for (uint64_t us = 0; us < LIMIT_US && store_is_slow(sim_cluster, store); us += POLL_US)
+        outage_wait(sim_cluster, POLL_US);
+    if (store_is_slow(sim_cluster, store) || !outage_await_in_sync(sim_cluster))
+        history_violation(sim_cluster_history(sim_cluster), FOUND_DISK,
+                          "a node that is fast again does not return");
+}
+
 static void slow_one(struct sim_cluster *sim_cluster, uint32_t store, uint32_t delay_us) {
     struct history *history = sim_cluster_history(sim_cluster);
     delay_set(sim_cluster, store, delay_us);
@@ -62,10 +71,22 @@ static void slow_one(struct sim_cluster *sim_cluster, uint32_t store, uint32_t d
     if (dependence != NULL) history_violation(history, FOUND_DISK, "a slow node %s", dependence);
     sim_cluster_quiet(sim_cluster);
     delay_set(sim_cluster, store, 0);
-    for (uint64_t us = 0; us < LIMIT_US && store_is_slow(sim_cluster, store); us += POLL_US)
+    await_return(sim_cluster, store);
+}
+
+/* SLOW-DISK-4 */
+static void stall_one(struct sim_cluster *sim_cluster, uint32_t store) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint32_t process = sim_cluster_process_of_store(sim_cluster, store);
+    sim_inject_disk_fault(sim, process, SIM_DISK_STALLS);
+    for (uint64_t us = 0; us < LIMIT_US && !store_is_slow(sim_cluster, store); us += POLL_US)
         outage_wait(sim_cluster, POLL_US);
-    if (store_is_slow(sim_cluster, store) || !outage_await_in_sync(sim_cluster)) /* SLOW-DISK-3 */
-        history_violation(history, FOUND_DISK, "a node that is fast again does not return");
+    if (!store_is_slow(sim_cluster, store))
+        history_violation(sim_cluster_history(sim_cluster), FOUND_DISK,
+                          "a stalled node is not marked");
+    sim_cluster_quiet(sim_cluster);
+    sim_inject_disk_fault(sim, process, SIM_DISK_RESUMES);
+    await_return(sim_cluster, store);
 }
 
 static void clients_work(struct sim_cluster *sim_cluster) {
@@ -76,12 +97,15 @@ static void clients_work(struct sim_cluster *sim_cluster) {
 void slow_disk_run(struct sim_cluster *sim_cluster, uint64_t seed) {
     const uint32_t delay_us = 1000u * seed_range(seed, "slow sync", 120, 350);
     const uint32_t store_count = sim_cluster_options(sim_cluster)->store_count;
+    const uint32_t store = seed_range(seed, "slow store", 0, store_count - 1);
     if (!outage_await_in_sync(sim_cluster)) return;
     clients_work(sim_cluster);
     if (seed_chance(seed, "all disks slow", 0.3))
         slow_all(sim_cluster, delay_us);
+    else if (seed_chance(seed, "slow disk stalls", 0.25))
+        stall_one(sim_cluster, store);
     else
-        slow_one(sim_cluster, seed_range(seed, "slow store", 0, store_count - 1), delay_us);
+        slow_one(sim_cluster, store, delay_us);
     clients_work(sim_cluster);
     outage_wait(sim_cluster, 2 * (uint64_t)delay_us); /* The last slow syncs end. */
 }

@@ -4,6 +4,7 @@
  *   (SLOW-DISK-2) A node that alone is slow is marked, and loses its primaries. It leaves the
  *       in-sync sets if two replicas remain on different hosts, and never if only one would.
  *   (SLOW-DISK-3) When its disk is fast again, the node gets back in sync, even in an idle cluster.
+ *   (SLOW-DISK-4) A node whose disk stays stalled is marked too, so that it can be replaced.
  */
 #ifndef SIM_FAULT_SLOW_DISK_H
 #define SIM_FAULT_SLOW_DISK_H

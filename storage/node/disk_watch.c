@@ -192,6 +192,8 @@ static bool own_on_beat(struct store *store, struct effects *out) {
 
 uint32_t disk_watch_take_sync_us(struct store *store) {
     if (!store->common.is_recovered) return 0;
+    /* No sync may ever end, so the controller would otherwise not learn of a stall (R14). */
+    if (store->disk_watch.recovery_probes > 0) return UINT32_MAX;
     const struct redo_progress progress = redo_progress(store->common.redo);
     if (progress.synced_at_us == store->disk_watch.synced_at_us) return 0;
     store->disk_watch.synced_at_us = progress.synced_at_us;

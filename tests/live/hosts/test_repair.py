@@ -10,6 +10,7 @@ from declared import Declared
 from etcd import needs_etcd
 from hosts import DISK, SQL_PORT, HostLoad, Hosts, needs_hosts
 from live import ROOT, wait_until
+from small_disk import SmallDisk
 
 pytestmark = [needs_hosts, needs_etcd]
 
@@ -57,6 +58,15 @@ def build(hosts, replicas):
     assert hosts.settle(), hosts[1].tool("status", check=False)
 
 
+def await_groups(host, count):
+    """Waits until the cluster is healthy, and has that many node groups."""
+    def are_formed():
+        status = host.status()
+        return status["health"] == "healthy" and len({frozenset(node["shards"]) for node in status["nodes"] if node["shards"]}) == count
+
+    expect(host, are_formed)
+
+
 def commits_outrun_slow_disk(load):
     """A client that waited for the slow disk could commit at most seven times in two seconds."""
     start, count = time.monotonic(), len(load.clients[0].acknowledged)
@@ -65,8 +75,8 @@ def commits_outrun_slow_disk(load):
 
 
 def test_a_slow_third_replica_leaves_the_in_sync_sets_and_returns(check, slow_switch):
-    with Hosts(3) as hosts:
-        build(hosts, 3)
+    with Declared(3, "--replicas", "3", "--shards", "2") as hosts:
+        hosts.form()
         with HostLoad(hosts, [1, 2], check) as load:
             for host in hosts:
                 slow_switch(host).touch()
@@ -84,22 +94,41 @@ def test_a_slow_third_replica_leaves_the_in_sync_sets_and_returns(check, slow_sw
             assert hosts.settle(), hosts[1].tool("status", check=False)
 
 
-def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_switch):
-    with Hosts(4) as hosts:
-        build(hosts, 2)
-        expect_copies(hosts[2], 2, on=[1, 2, 3, 4])
-        with HostLoad(hosts, [2, 3], check) as load:
-            slow_switch(hosts[1]).touch()
-            expect(hosts[2], lambda: "store1 is slow, and is replaced in" in hosts[2].tool("repair"))
-            expect(hosts[2], lambda: all(shard[0] != 1 for shard in shards_of(hosts[2])))
-            expect_copies(hosts[2], 2, on=[1])
-            check("the cluster is not healthy", hosts[2].status()["health"] == "degraded")
-            hosts[2].tool("repair", "--delay", "10")
-            expect_copies(hosts[2], 2, not_on=[1])
-            expect(hosts[2], lambda: commits_outrun_slow_disk(load))
-            expect(hosts[2], lambda: "store1 has a slow disk" in hosts[2].status()["reason"])
-            slow_switch(hosts[1]).unlink()
-            expect_copies(hosts[2], 2, on=[1, 2, 3, 4])
+@pytest.mark.parametrize("count, storage, slow", [(3, 1, 1), (3, 2, 2), (4, 1, 1)], ids=["spare", "shared-disk", "no-spare"])
+def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_switch, count, storage, slow):
+    with Declared(count, "--storage", str(storage), "--shards", "2") as hosts:
+        hosts.form()
+        await_groups(hosts[3], count * storage // 2)
+        with HostLoad(hosts, [3], check) as load:
+            slow_switch(hosts[slow]).touch()
+            start = time.monotonic()
+            expect(hosts[3], lambda: "a slow disk" in hosts[3].status()["reason"])
+            print(f"reported after {time.monotonic() - start:.0f} s")
+            check("no shard has lost a copy", all(len(shard) >= 2 for shard in shards_of(hosts[3])))
+            expect_copies(hosts[3], 2, not_on=[slow])
+            print(f"replaced after {time.monotonic() - start:.0f} s")
+            expect(hosts[3], lambda: commits_outrun_slow_disk(load))
+            expect(hosts[3], lambda: "a slow disk" in hosts[3].status()["reason"])
+            slow_switch(hosts[slow]).unlink()
+            await_groups(hosts[3], count * storage // 2)
+
+
+@pytest.mark.parametrize("count", [3, 4], ids=["spare", "no-spare"])
+def test_the_copies_of_a_host_whose_volume_stalls_are_replaced(check, count):
+    with SmallDisk("ext4", 2048) as disk, Declared(count, "--shards", "2") as hosts:
+        hosts.start(1, options=("--data", f"{disk.path}/data"))
+        hosts.start(*range(2, count + 1))
+        hosts.await_health(*range(count, 0, -1))
+        await_groups(hosts[3], count // 2)
+        if count == 4:
+            hosts[3].tool("repair", "--delay", "5")
+        with HostLoad(hosts, [3], check) as load:
+            with disk.stalled():
+                start = time.monotonic()
+                expect_copies(hosts[3], 2, not_on=[1])
+                print(f"replaced after {time.monotonic() - start:.0f} s")
+                load.expect_progress("while a volume is stalled", 15)
+            await_groups(hosts[3], count // 2)
 
 
 def expect_voter(host, name):

@@ -5,7 +5,7 @@
 #include "wire/admin_command.h"
 
 enum { A = NODE_STORAGE_FIRST, B, C, D, NODE_COUNT = 4 };
-enum { DEAD = 0, FAST = 2, SLOW = 300 };
+enum { DEAD = 0, FAST = 2, SLOW = 300, STALLED = INT32_MAX };
 
 static struct meta_world world;
 static uint32_t sync_ms[NODE_COUNT];
@@ -35,6 +35,7 @@ static void run(uint32_t seconds) {
             message.header.from_incarnation = meta_world_incarnation(&world, node);
             message.beat = (struct beat){
                 .answer = 1, .capacity_bytes = MIB, .sync_us = 1000 * sync_ms[node - A]};
+            if (sync_ms[node - A] == STALLED) message.beat.sync_us = UINT32_MAX;
             meta_world_send(&world, &message);
         }
     }
@@ -131,6 +132,32 @@ Test(repair, a_slow_replica_stays_if_the_others_share_a_host) {
 Test(repair, a_spare_replaces_a_slow_replica_without_the_delay) {
     open_cluster(2, "123");
     run_with(A, SLOW, 11);
+    cr_assert_eq(node_of(C)->group, 1);
+}
+
+Test(repair, a_spare_on_the_host_of_the_slow_replica_is_the_last_choice) {
+    open_cluster(2, "1213");
+    run_with(A, SLOW, 11);
+    cr_assert_eq(node_of(D)->group, 1);
+}
+
+Test(repair, a_replica_is_given_up_early_only_while_it_delays_commits) {
+    open_cluster(2, "123");
+    slow_down_first();
+    run_with(A, FAST, 10);
+    cr_assert_not(meta_world_has_noted(&world, "is given up"));
+    run_with(A, SLOW, 2);
+    cr_assert(meta_world_has_noted(&world, "is given up"));
+}
+
+Test(repair, a_stalled_replica_is_replaced_once_its_primary_has_removed_it) {
+    open_cluster(2, "123");
+    run_with(B, STALLED, 30);
+    cr_assert_eq(node_of(B)->speed, SPEED_NORMAL);
+    cr_assert_eq(
+        meta_world_propose(&world, PROPOSAL_REMOVE_IN_SYNC, B, meta_world_incarnation(&world, B)),
+        STATUS_OK);
+    run(11);
     cr_assert_eq(node_of(C)->group, 1);
 }
 
