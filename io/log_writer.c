@@ -8,6 +8,8 @@
  *   (LOG-WRITER-2) Lines that do not fit into the queue are dropped, and a later line counts them.
  *   (LOG-WRITER-3) The file has disk space allocated beyond its end, so that the lines which
  *       explain a full disk can still be written.
+ *   (LOG-WRITER-4) Callers wait for at most about WINDOW_WAIT_US in each second. A failover logs
+ *       many lines, and a disk that takes just under WAIT_MS for each would stop the heartbeats.
  */
 #include "io/log_writer.h"
 
@@ -15,14 +17,17 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "io/log.h"
+#include "io/loop.h"
 
 enum { QUEUE_BYTES = 64 << 10, AHEAD_BYTES = 64 << 10, WAIT_MS = 50, FATAL_WAIT_MS = 2000 };
+enum { WINDOW_US = 1000000, WINDOW_WAIT_US = 100000 };
 
 /* A process has one text log, which any code may use without a handle. */
 static struct {
@@ -31,6 +36,7 @@ static struct {
     bool is_started, is_behind;
     uint64_t queued_count, written_count; /* lines since the start */
     uint64_t dropped_count;               /* lines that did not fit into the filling queue */
+    uint64_t window_end_us, waited_us;    /* LOG-WRITER-4 */
     /* Callers fill one queue while the thread writes the other. Each line follows a byte with its
      * level. */
     char queues[2][QUEUE_BYTES];
@@ -86,18 +92,6 @@ static void *writer_main(void *argument) {
     return argument;
 }
 
-void log_writer_start(void) {
-    pthread_t thread;
-    sigset_t all, before;
-    CHECK(!writer.is_started);
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&thread, NULL, writer_main, NULL) != 0) die_no_thread("the text log");
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_detach(thread);
-    writer.is_started = true;
-}
-
 /* Waits until all queued lines are written, or for `wait_ms` (LOG-WRITER-1). */
 static void writer_await(long wait_ms) {
     struct timespec until;
@@ -110,6 +104,37 @@ static void writer_await(long wait_ms) {
     while (writer.written_count < count && error == 0)
         error = pthread_cond_clockwait(&writer.has_written, &writer.mutex, CLOCK_MONOTONIC, &until);
     if (writer.written_count < count) writer.is_behind = true;
+}
+
+static void writer_on_exit(void) {
+    pthread_mutex_lock(&writer.mutex);
+    writer_await(WAIT_MS);
+    pthread_mutex_unlock(&writer.mutex);
+}
+
+void log_writer_start(void) {
+    pthread_t thread;
+    sigset_t all, before;
+    CHECK(!writer.is_started);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    if (pthread_create(&thread, NULL, writer_main, NULL) != 0) die_no_thread("the text log");
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_detach(thread);
+    atexit(writer_on_exit);
+    writer.is_started = true;
+}
+
+/* LOG-WRITER-4 */
+static void writer_await_within_budget(void) {
+    const uint64_t start_us = clock_monotonic_us();
+    if (start_us >= writer.window_end_us) {
+        writer.window_end_us = start_us + WINDOW_US;
+        writer.waited_us = 0;
+    }
+    if (writer.is_behind || writer.waited_us >= WINDOW_WAIT_US) return;
+    writer_await(WAIT_MS);
+    writer.waited_us += clock_monotonic_us() - start_us;
 }
 
 void log_writer_put(enum log_level level, char *line, size_t size) {
@@ -127,7 +152,9 @@ void log_writer_put(enum log_level level, char *line, size_t size) {
     } else {
         writer.dropped_count++; /* LOG-WRITER-2 */
     }
-    if (level == LOG_LEVEL_FATAL || !writer.is_behind)
-        writer_await(level == LOG_LEVEL_FATAL ? FATAL_WAIT_MS : WAIT_MS);
+    if (level == LOG_LEVEL_FATAL)
+        writer_await(FATAL_WAIT_MS);
+    else
+        writer_await_within_budget();
     pthread_mutex_unlock(&writer.mutex);
 }

@@ -1,6 +1,7 @@
 /* test_log.c: tests for the format of log lines, and for the functions that end the process. */
 #include <criterion/criterion.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -51,6 +52,25 @@ Test(log, a_blocked_log_does_not_block_its_callers) {
     cr_expect_eq(run(warn_more_than_fits), 0);
     cr_expect_not_null(strstr(output, "WARNING store1: line 0\n"));
 }
+
+/* The pipe holds one of these lines, and its reader takes 20 ms for each. Callers that waited for
+ * every line would need 20 s. */
+static void warn_on_slow_disk(void) {
+    int fds[2];
+    log_warning("begin");
+    CHECK(pipe(fds) == 0 && fcntl(fds[1], F_SETPIPE_SZ, 4096) > 0);
+    if (fork() == 0) {
+        close(fds[1]);
+        while (read(fds[0], output, sizeof output) > 0) usleep(20000);
+        return;
+    }
+    dup2(fds[1], STDERR_FILENO);
+    alarm(10);
+    log_writer_start();
+    for (int i = 0; i < 1000; i++) log_warning("%3000d", i);
+}
+
+Test(log, the_waits_for_a_slow_log_do_not_add_up) { cr_expect_eq(run(warn_on_slow_disk), 0); }
 
 static void warn_in_unicode(void) { log_warning("\u00e9 \xc2\x9b \xe2\x80\xa8 \xff \xe2\x80"); }
 
