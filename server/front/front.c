@@ -432,7 +432,8 @@ struct front *front_open(const struct front_options *options) {
     admission_open(&front->admission);
     front->compressor = compressor_open(options->source);
     if (options->data_directory != NULL) {
-        front->spill_files = spill_files_open(options->data_directory, options->loop);
+        front->spill_files =
+            spill_files_open(options->data_directory, options->loop, &front->tasks);
         front->log_files = log_files_open(options->data_directory);
     }
     front->server = front_open_server(front);

@@ -6,9 +6,12 @@
 #include "sql/sql.h"
 
 struct loop;
+struct tasks;
 
-/* Creates the provider of spill files. The string `directory` must outlive it. */
-struct spill_files *spill_files_open(const char *directory, struct loop *loop);
+/* Creates the provider of spill files. The string `directory` must outlive it. Only the fibers of
+ * `tasks` may read and append. They wait for the disk, and get CANCELLED if that is interrupted. */
+struct spill_files *spill_files_open(const char *directory, struct loop *loop,
+                                     const struct tasks *tasks);
 void spill_files_close(struct spill_files *files);
 
 #endif

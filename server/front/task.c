@@ -143,7 +143,9 @@ static void tasks_resume_ready(struct tasks *tasks, uint64_t now_us) {
     for (struct list_link *link; (link = list_pop_first(&batch)) != NULL;) {
         struct waiter *waiter = CONTAINER_OF(link, struct waiter, link);
         waiter->now_us = now_us;
+        tasks->current = waiter;
         if (fiber_is_live(waiter->fiber)) fiber_resume(waiter->fiber);
+        tasks->current = NULL;
         tasks->on_step_end(tasks, waiter);
     }
 }

@@ -22,6 +22,7 @@ struct tasks {
      * parked. */
     struct fiber parked;
     uint32_t idle_count, running_count;
+    struct waiter *current; /* The waiter of the fiber that runs now, or NULL. */
     /* Called when a waiter without a running task (a parked waiter) is woken, usually by a
      * cancellation. */
     void (*on_parked_wake)(struct waiter *waiter);

@@ -1,10 +1,12 @@
 """Tests stalled disks (R10) by freezing small file systems while clients write. No acknowledged commit
 may be lost (lib/ledger.py)."""
+import concurrent.futures
 import contextlib
 import os
 import signal
 import time
 
+import pymysql
 import pytest
 
 import ledger
@@ -71,6 +73,27 @@ def test_a_replica_with_a_stalled_disk_leaves_and_returns(check, durability):
             check("it rejoins", wait_until(lambda: are_in_sync(cluster)) and cluster.pid(victim) == pid)
             if durability == "sync":
                 check("its log explains", "has not completed a write" in log_of(cluster, victim))
+
+
+def test_only_statements_that_spill_wait_for_the_disk_of_a_sql_daemon(check):
+    def sort(connection):
+        with connection.cursor() as cursor:
+            cursor.execute("WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 400) "
+                           "SELECT COUNT(*) FROM (SELECT DISTINCT CONCAT(a.i, REPEAT('x', 500), b.i) FROM n a, n b) d")
+            return cursor.fetchall()
+
+    disk = SmallDisk("ext4", 512)
+    with under_load(check, {"sql1": disk}, "--sql", "1") as (cluster, clients), concurrent.futures.ThreadPoolExecutor() as pool:
+        connections = [ledger.connect(cluster.port) for _ in range(2)]
+        with disk.stalled():
+            patient, killed = (pool.submit(sort, connection) for connection in connections)
+            time.sleep(5)
+            seconds_until_all_commit(clients)
+            ledger.connect(cluster.port).query(f"KILL QUERY {connections[1].thread_id()}")
+            with pytest.raises(pymysql.Error, match="1317"):
+                killed.result()
+            assert not patient.done()
+        assert patient.result() == ((160000,),)
 
 
 @pytest.mark.parametrize("is_shared", [True, False], ids=["one disk", "two disks"])
