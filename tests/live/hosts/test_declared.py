@@ -39,7 +39,11 @@ def load_on(hosts, number, clients):
         client.join()
 
 
-@pytest.mark.parametrize("wiped, options", [([1], ()), pytest.param([2, 1, 3], ("--storage", "2", "--binlog"), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("wiped, options", [
+    ([1], ()),
+    pytest.param([2, 1, 3], ("--storage", "2", "--binlog"), marks=pytest.mark.slow),
+    # Each host has a copy of every row, so the others cannot take the share of the empty one.
+    pytest.param([3, 1], ("--replicas", "3"), marks=pytest.mark.slow, id="no-room")])
 def test_hosts_start_at_once_and_are_rebuilt_in_place(check, wiped, options):
     with Declared(3, *options) as hosts:
         hosts.form()

@@ -6,6 +6,7 @@ import threading
 import pymysql
 import pytest
 
+from declared import Declared
 from etcd import needs_etcd
 from hosts import HostLoad, Hosts, needs_hosts
 from live import ROOT, wait_until
@@ -25,9 +26,10 @@ def hosts(tmp_path, monkeypatch):
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, f"{ROOT}/tests/live/programs/blocking_calls.c"], check=True)
     monkeypatch.setenv("LD_PRELOAD", library)
     monkeypatch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
-    with Hosts(4) as hosts:
+    with Declared(4, "--shards", "2") as hosts:
+        hosts.peers = [name_of(number) for number in (1, 2, 3)]
         yield hosts
-        lines = hosts.log_tails(100000).splitlines()
+        lines = Hosts.log_tails(hosts, 100000).splitlines()  # Only the log files have the standard error.
         assert any("the event loop is watched" in line for line in lines)
         assert not [line for line in lines if "the event loop has blocked" in line]
 
@@ -43,20 +45,22 @@ def await_whole(hosts):
     assert hosts.await_etcd() and hosts.settle(), hosts[1].tool("status", check=False)
 
 
-def form(hosts):
-    hosts[1].found("--shards", "2", "--address", name_of(1))
-    for number in (2, 3):
-        hosts[number].join(hosts[1].invite(), "--address", name_of(number))
-    await_whole(hosts)
-
-
-def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check):
-    form(hosts)
-    hosts[2].query("ALTER INSTANCE RELOAD TLS")
-    with HostLoad(hosts, [2, 3], check) as load:
+@pytest.mark.slow
+@pytest.mark.parametrize("dead", [1, 2])
+def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead):
+    hosts.form()
+    hosts[3].query("ALTER INSTANCE RELOAD TLS")
+    with HostLoad(hosts, [3 - dead, 3], check) as load:
         dns.is_silent = True
-        hosts[1].power_off()
-        load.expect_progress("without the leader's host and without DNS", 3, observe=2)
+        hosts.crash(dead)
+        load.expect_progress("without a host and without DNS", 3, observe=12)
+        hosts[3].tool("health", "ready")
+        hosts[dead].power_on()
+        dns.attach(hosts[dead])
+        hosts.start(dead)
+        load.expect_progress("while the host starts without DNS", 3, observe=3)
+        dns.is_silent = False
+        hosts.await_health(dead)
 
 
 @pytest.mark.slow
@@ -64,14 +68,14 @@ def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, ch
     records = dict(dns.records)
     del dns.records[name_of(1)]
     threading.Timer(8, dns.records.update, [records]).start()
-    form(hosts)
+    hosts.form()
     with HostLoad(hosts, [1, 3], check) as load:
         # After a restart, the name still leads to the previous container for a while.
-        hosts[2].tool("down")
+        hosts.stop(2)
         dns.records[name_of(2)] = ["10.0.2.99"]
         threading.Timer(8, dns.records.update, [records]).start()
-        hosts[2].tool("up", "--background")
-        await_whole(hosts)
+        hosts.start(2)
+        hosts.await_health(2)
         load.expect_progress("while a host returns with a stale name", 5)
         dns.records = {}
         hosts.cut(2, 1, 3)
@@ -89,15 +93,15 @@ def test_late_names_are_awaited_and_the_last_good_address_is_kept(hosts, dns, ch
 
 @pytest.mark.slow
 def test_links_and_etcd_follow_a_name_to_its_new_address(hosts, dns, check):
-    form(hosts)
+    hosts.form()
     hosts[1].tool("binlog", "on")
     with HostLoad(hosts, [2, 3], check) as load:
         hosts[2].namespaces.ip("address flush dev eth0", "address add 10.0.2.7/24 dev eth0", "route replace default via 10.0.2.254")
         dns.records[name_of(2)] = ["10.0.2.7"]
-        assert wait_until(lambda: "has a new address" in hosts[2].log("data/etcd2"))
+        assert wait_until(lambda: "has a new address" in hosts.output(2))
         await_whole(hosts)
         load.expect_progress("after a host has changed its address", 30)
-        hosts[1].power_off()  # The quorum now needs the member that has moved.
+        hosts.crash(1)  # The quorum now needs the member that has moved.
         load.expect_progress("after another host has failed", 5, observe=2)
 
 
@@ -110,8 +114,8 @@ def test_names_with_only_ipv6_addresses(hosts, dns, check):
         hosts.router.ip(f"address add {network}fe/64 dev {host.name} nodad")
         host.namespaces.ip(f"address add {network}1/64 dev eth0 nodad", f"route add ::/0 via {network}fe")
         dns.records[name_of(host.number)] = [f"{network}1"]
-    form(hosts)
+    hosts.form()
     hosts[1].connect(host="::1").close()
     with HostLoad(hosts, [2, 3], check) as load:
-        hosts[1].power_off()
+        hosts.crash(1)
         load.expect_progress("without the leader's host", 3, observe=2)

@@ -7,18 +7,14 @@ import re
 import signal
 import time
 
-from etcd import needs_etcd
-from hosts import HostLoad, Hosts, needs_hosts
+import pytest
+
+from declared import Declared
+from etcd import Etcd, needs_etcd
+from hosts import HostLoad, needs_hosts
 from live import Stopwatch
 
 pytestmark = [needs_hosts, needs_etcd]
-
-
-def form(hosts, *options):
-    hosts[1].found("--shards", "2", *options)
-    for number in (2, 3):
-        hosts[number].join(hosts[1].invite(), *options)
-    assert hosts.await_etcd() and hosts.settle(), hosts[1].tool("status", check=False)
 
 
 def pids_of(host, program):
@@ -54,15 +50,23 @@ def hedged_requests(hosts):
     return [int(count) for count in re.findall(r'"hedged_requests": ?(\d+)', hosts[1].tool("status", "--json", check=False))]
 
 
-def test_a_slow_etcd_gets_few_copies_of_requests(check):
-    with Hosts(3) as hosts:
-        form(hosts)
+@pytest.mark.parametrize("is_external", [False, True], ids=["own", "external"])
+def test_a_slow_etcd_gets_few_copies_of_requests(check, is_external):
+    with Declared(4, "--shards", "2") as hosts, contextlib.ExitStack() as stack:
+        del hosts.peers[3:]
+        if is_external:
+            with hosts[4].network():
+                etcd = stack.enter_context(Etcd(3, address=hosts[4].address))
+            hosts.options += tuple(etcd.options())
+        hosts.form()
+        members = [[process.pid] for process in etcd.processes] if is_external else [pids_of(host, "etcd") for host in hosts.all[:3]]
         with HostLoad(hosts, [1, 2, 3], check) as load:
             start, before = time.monotonic(), hedged_requests(hosts)
-            starve([pids_of(host, "etcd") for host in hosts], 20)
+            starve(members, 20)
             watch = Stopwatch()
             hosts[2].query("CREATE DATABASE afterwards")
             check("a controller leads soon afterwards", load.have_all_committed() and watch.seconds() < 5, watch.seconds())
+            print(f"the cluster serves {watch.seconds():.2f} s after the overload")
             assert hosts.settle()
             counts = [new - old for old, new in zip(before, hedged_requests(hosts), strict=True)]
             # ETCD-GATEWAY-5 allows ten copies at once, and two more each second.
@@ -70,12 +74,13 @@ def test_a_slow_etcd_gets_few_copies_of_requests(check):
 
 
 def test_an_outage_ends_with_the_shortage_of_cpu_time(check):
-    with Hosts(3) as hosts:
-        form(hosts)
+    with Declared(3, "--shards", "2") as hosts:
+        hosts.form()
         with HostLoad(hosts, [1, 2, 3], check) as load:
             starve([pids_of(host, ("tessera", "etcd")) for host in hosts], 20)
             watch = Stopwatch()
             check("all clients commit soon afterwards", load.have_all_committed() and watch.seconds() < 5, watch.seconds())
+            print(f"the cluster serves {watch.seconds():.2f} s after the overload")
             assert hosts.settle()
 
 
@@ -83,8 +88,8 @@ def test_scaled_timeouts_outlast_a_stall_but_not_a_dead_host(check):
     def failovers():
         return re.findall(r".*(?:is declared dead|this controller leads|elected leader|closed the connection).*", hosts.log_tails(100000))
 
-    with Hosts(3) as hosts:
-        form(hosts, "--timeout-scale", "10")
+    with Declared(3, "--shards", "2", "--timeout-scale", "10") as hosts:
+        hosts.form()
         with HostLoad(hosts, [2, 3], check) as load:
             before = failovers()
             for host in hosts:
@@ -94,6 +99,6 @@ def test_scaled_timeouts_outlast_a_stall_but_not_a_dead_host(check):
                 send(pids, signal.SIGCONT)
                 assert load.have_all_committed()
             check("no stall causes a failover", failovers() == before, set(failovers()) - set(before))
-            hosts[1].power_off()
+            hosts.crash(1)
             load.expect_progress("after a host has lost power", 15, observe=1)
             check("a dead host causes one", any("declared dead" in line for line in set(failovers()) - set(before)))

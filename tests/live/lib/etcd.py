@@ -29,9 +29,9 @@ def make_certificates(directory):
 class Etcd:
     """`with Etcd(count) as etcd:` runs that many members. With `tls`, clients need a certificate."""
 
-    def __init__(self, count=1, tls=False):
+    def __init__(self, count=1, tls=False, address="127.0.0.1"):
         self.directory, self.port = tempfile.mkdtemp(prefix="tessera-etcd-"), free_port()
-        self.urls = [f"http{'s' * tls}://127.0.0.1:{self.port + 2 * i}" for i in range(count)]
+        self.urls = [f"http{'s' * tls}://{address}:{self.port + 2 * i}" for i in range(count)]
         self.peers = [f"http://127.0.0.1:{self.port + 2 * i + 1}" for i in range(count)]
         self.files = make_certificates(self.directory) if tls else ()
         self.processes = [None] * count
