@@ -53,6 +53,7 @@ struct member_repair {
     uint64_t evidence_us; /* For how long its syncs have contradicted that. */
     uint32_t slow_count;  /* How often it has become slow. */
     uint64_t failed_us;   /* Since when it has been dead or slow, or 0. */
+    bool was_given_up;    /* It has been given up since then. */
 };
 
 /* The controller's volatile knowledge about a node. It is not stored, so a controller that restarts

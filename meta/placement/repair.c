@@ -266,9 +266,13 @@ static void node_decide(struct controller *controller, struct decision *decision
         member->repair.failed_us = 0;
     else if (member->repair.failed_us == 0)
         member->repair.failed_us = controller->now_us;
-    const bool is_due = node_needs_repair(node) &&
-                        (node->is_given_up || delay_left_us(controller, proposed, node) == 0) &&
-                        repair_obstacle(controller, proposed, node) == NULL;
+    /* An obstacle may interrupt a repair that an earlier leader has begun (REPAIR-7). */
+    member->repair.was_given_up =
+        node_needs_repair(node) && (node->is_given_up || member->repair.was_given_up);
+    const bool is_due =
+        node_needs_repair(node) &&
+        (member->repair.was_given_up || delay_left_us(controller, proposed, node) == 0) &&
+        repair_obstacle(controller, proposed, node) == NULL;
     if (is_due == node->is_given_up || (!is_due && PLANTED(KEEP_GIVEN_UP))) return;
     if (node->role == ROLE_STORAGE) {
         node->is_given_up = is_due;

@@ -22,7 +22,7 @@
  *       witness is then removed, because it has no other daemon. It cannot return by itself, so it
  *       keeps its vote if the successor's zone already has one.
  *   (REPAIR-7) The timers are in the leader's memory. A new leader starts them again, so a repair
- *       may come late but never early.
+ *       may come late but never early. A node that it finds given up gets no second delay.
  *   (REPAIR-8) A stalled disk counts as slow only while its node is out of sync. The other members
  *       remove it only if their own disks work (R10), which takes the place of the comparison.
  *   (REPAIR-9) A slow node that has to stay in sync delays every commit of its shards. It is

@@ -1,6 +1,7 @@
 /* test_repair.c: tests for the detection of slow nodes, and for giving up on nodes. */
 #include <criterion/criterion.h>
 
+#include "meta/core/context.h"
 #include "tests/meta/meta_world.h"
 #include "wire/admin_command.h"
 
@@ -190,6 +191,20 @@ Test(repair, the_settings_survive_the_controller) {
     cr_assert_not(meta_world_has_noted(&world, "is given up"));
     cr_assert_eq(command(ADMIN_RESUME_REPAIRS, 0), STATUS_OK);
     cr_assert(meta_world_has_noted(&world, "is given up"));
+}
+
+Test(repair, an_interrupted_repair_of_an_earlier_leader_gets_no_second_delay) {
+    open_cluster(2, "1234");
+    cr_assert_eq(command(ADMIN_REPAIR_DELAY, 60), STATUS_OK);
+    run_with(B, DEAD, 65);
+    meta_world_restart(&world);
+    for (uint16_t i = 0; i < NODE_COUNT; i++)
+        if (A + i != B) meta_world_register(&world, A + i, 100u + i, 0);
+    run(5);
+    cr_assert_eq(command(ADMIN_SUSPEND_REPAIRS, 0), STATUS_OK);
+    cr_assert_not(placement_node(&world.controller->state.placement, B)->is_given_up);
+    cr_assert_eq(command(ADMIN_RESUME_REPAIRS, 0), STATUS_OK);
+    cr_assert(placement_node(&world.controller->state.placement, B)->is_given_up);
 }
 
 Test(repair, the_last_copy_is_never_given_up) {
