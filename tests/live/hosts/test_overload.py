@@ -11,21 +11,22 @@ import pytest
 
 from declared import Declared
 from etcd import Etcd, needs_etcd
-from hosts import HostLoad, needs_hosts
+from hosts import HostLoad, children_of, needs_hosts
 from live import Stopwatch
 
 pytestmark = [needs_hosts, needs_etcd]
 
 
 def pids_of(host, program):
-    """Returns the host's processes whose name begins with `program`, which may be a tuple."""
+    """Returns the host's processes whose name begins with `program`, which may be a tuple. It omits `tessera run` itself,
+    because its parent nsenter would stop with it, and not continue."""
     namespace, found = os.readlink(f"/proc/{host.namespaces.pid}/ns/pid"), []
     for path in glob.glob("/proc/[0-9]*"):
         with contextlib.suppress(OSError):
             if os.readlink(f"{path}/ns/pid") == namespace and pathlib.Path(path, "comm").read_text().startswith(program):
                 found.append(int(os.path.basename(path)))
     assert found
-    return found
+    return list(set(found) - set(children_of(host.hosts.runs[host.number].pid)))
 
 
 def send(pids, number):
