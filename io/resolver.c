@@ -10,9 +10,14 @@
  *       exists. Container platforms withdraw the name of a host that is merely not ready.
  *   (RESOLVER-3) A new name replaces the one whose last lookup is oldest, but never one with a
  *       lookup in progress, because the thread points to that entry.
+ *   (RESOLVER-4) Daemons keep the addresses of each name in a file, one on each line, for processes
+ *       that start while the name server fails. Those use the file only after their first lookup
+ *       has failed or has taken REFRESH_WAIT_US. Each good lookup repairs a wrong or missing file.
  */
 #include "io/resolver.h"
 
+#include <inttypes.h>
+#include <limits.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <signal.h>
@@ -21,6 +26,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hash.h"
+#include "io/file.h"
 #include "io/loop.h"
 
 #define FRESH_US        1000000
@@ -29,17 +36,20 @@
 #define LOOK_US         2000
 
 enum { NAMES_MAX = 512 }; /* This is twice the number of hosts that a cluster can have. */
+enum { FILE_BYTES_MAX = RESOLVER_ADDRESSES_MAX * RESOLVER_NUMERIC_BYTES, FILE_NAME_BYTES = 32 };
 
 struct entry {
     char name[RESOLVER_NAME_BYTES_MAX + 1];
     struct resolved resolved;
-    bool is_in_progress;
+    bool is_in_progress, is_writing;
     uint64_t begun_us, ended_us; /* The times of the last lookup. Each is 0 if there is none. */
 };
 
 static struct {
     pthread_once_t once;
     pthread_mutex_t mutex;
+    char folder[PATH_MAX - FILE_NAME_BYTES]; /* It is empty if no addresses are shared. */
+    enum resolver_sharing sharing;
     uint32_t count;
     struct entry entries[NAMES_MAX];
 } cache = {.once = PTHREAD_ONCE_INIT, .mutex = PTHREAD_MUTEX_INITIALIZER};
@@ -77,14 +87,74 @@ static struct resolved addresses_of(const char *name, int flags) {
     return resolved;
 }
 
+/* ---- the shared files (RESOLVER-4) ---- */
+
+void resolver_share(const char *folder, enum resolver_sharing sharing) {
+    cache_lock();
+    if (cache.folder[0] == '\0') {
+        snprintf(cache.folder, sizeof cache.folder, "%s", folder);
+        cache.sharing = sharing;
+    }
+    cache_unlock();
+}
+
+/* Returns false if no addresses are shared. A host name may be too long for a file's name. */
+static bool shared_path(const char *name, char path_out[PATH_MAX]) {
+    cache_lock();
+    const bool is_shared = cache.folder[0] != '\0';
+    snprintf(path_out, PATH_MAX, "%s/%016" PRIx64 ".addresses", cache.folder,
+             hash_bytes(slice_of_text(name)));
+    cache_unlock();
+    return is_shared;
+}
+
+static struct resolved shared_read(const char *path) {
+    struct resolved resolved = {0};
+    struct slice bytes;
+    if (file_read(path, FILE_BYTES_MAX, &bytes) != STATUS_OK) return resolved;
+    char *text = (char *)(uintptr_t)bytes.data;
+    for (char *rest = text; rest != NULL && resolved.count < RESOLVER_ADDRESSES_MAX;) {
+        const char *line = strsep(&rest, "\n");
+        if (rest != NULL && resolver_is_numeric(line))
+            snprintf(resolved.addresses[resolved.count++], RESOLVER_NUMERIC_BYTES, "%s", line);
+    }
+    free(text);
+    return resolved;
+}
+
+static void shared_write(const char *path, const struct resolved *resolved) {
+    char text[FILE_BYTES_MAX + 1], *end = text;
+    for (uint32_t i = 0; i < resolved->count; i++)
+        end = stpcpy(stpcpy(end, resolved->addresses[i]), "\n");
+    (void)!file_write(path, slice_of(text, (size_t)(end - text)));
+}
+
+/* ---- lookups ---- */
+
 /* The main function of a lookup's thread. Shape fixed by pthread. */
 static void *lookup_main(void *argument) {
     struct entry *entry = argument;
+    char path[PATH_MAX];
+    const bool is_shared = shared_path(entry->name, path);
+    const struct resolved shared = is_shared ? shared_read(path) : (struct resolved){0};
+    cache_lock();
+    if (entry->resolved.count == 0) entry->resolved = shared;
+    cache_unlock();
     const struct resolved resolved = addresses_of(entry->name, 0);
     cache_lock();
     if (resolved.count > 0) entry->resolved = resolved; /* RESOLVER-2 */
+    /* A name has one writer, so that threads cannot pile up on a stalled disk. */
+    const bool writes = is_shared && cache.sharing == RESOLVER_READS_AND_WRITES &&
+                        resolved.count > 0 && memcmp(&resolved, &shared, sizeof shared) != 0 &&
+                        !entry->is_writing;
+    entry->is_writing |= writes;
     entry->ended_us = clock_monotonic_us();
     entry->is_in_progress = false;
+    cache_unlock();
+    if (!writes) return NULL;
+    shared_write(path, &resolved);
+    cache_lock();
+    entry->is_writing = false;
     cache_unlock();
     return NULL;
 }
@@ -112,7 +182,8 @@ static struct entry *entry_of(const char *name) {
     struct entry *victim = NULL;
     for (struct entry *entry = cache.entries; entry < cache.entries + cache.count; entry++) {
         if (strcmp(entry->name, name) == 0) return entry;
-        if (!entry->is_in_progress && (victim == NULL || entry->begun_us < victim->begun_us))
+        if (!entry->is_in_progress && !entry->is_writing &&
+            (victim == NULL || entry->begun_us < victim->begun_us))
             victim = entry;
     }
     if (cache.count < NAMES_MAX) victim = &cache.entries[cache.count++];
@@ -134,6 +205,8 @@ static struct entry cache_read(const char *name) {
         copy = *entry;
     }
     cache_unlock();
+    if (copy.ended_us == 0 && clock_monotonic_us() < copy.begun_us + REFRESH_WAIT_US)
+        copy.resolved.count = 0; /* RESOLVER-4 */
     return copy;
 }
 
@@ -151,9 +224,10 @@ enum status resolver_peek(const char *name, struct resolved *resolved_out) {
 enum status resolver_wait(const char *name, struct resolved *resolved_out) {
     struct entry entry = cache_read(name);
     /* The time counts from the start of the lookup, so that all callers share one wait. */
-    const uint64_t until_us =
-        entry.begun_us + (entry.resolved.count > 0 ? REFRESH_WAIT_US : FIRST_WAIT_US);
-    while (entry.is_in_progress && clock_monotonic_us() < until_us) {
+    const uint64_t begun_us = entry.begun_us;
+    while (entry.is_in_progress &&
+           clock_monotonic_us() <
+               begun_us + (entry.resolved.count > 0 ? REFRESH_WAIT_US : FIRST_WAIT_US)) {
         usleep(LOOK_US);
         entry = cache_read(name);
     }

@@ -19,6 +19,11 @@ struct resolved {
     char addresses[RESOLVER_ADDRESSES_MAX][RESOLVER_NUMERIC_BYTES];
 };
 
+enum resolver_sharing { RESOLVER_READS, RESOLVER_READS_AND_WRITES };
+/* Shares the last good addresses with the host's other processes, through files in `folder`. Only
+ * the first call has an effect. */
+void resolver_share(const char *folder, enum resolver_sharing sharing);
+
 /* Returns the last good addresses of a name without waiting, and starts a lookup if the last one
  * is more than a second old. If the name has never resolved, it returns STATUS_BUSY during the
  * first lookup and STATUS_NOT_FOUND afterwards. */

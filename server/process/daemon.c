@@ -38,6 +38,7 @@
 #include "io/log_writer.h"
 #include "io/ownership.h"
 #include "io/reserve.h"
+#include "io/resolver.h"
 #include "io/service.h"
 #include "io/tls.h"
 #include "io/topology.h"
@@ -357,6 +358,8 @@ void daemon_open(struct daemon *daemon, const struct daemon_options *options, ui
     if (role != ROLE_META) daemon_claim_key(daemon); /* A controller stores no user data. */
     log_file_rotate_in(options->data);
     log_writer_start();
+    if (options->certificates != NULL)
+        resolver_share(options->certificates, RESOLVER_READS_AND_WRITES);
     daemon->loop = loop_open();
     loop_catch_signals(daemon->loop);
     heap_open(&daemon->heap);

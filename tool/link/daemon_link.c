@@ -6,6 +6,7 @@
 
 #include "io/log.h"
 #include "io/loop.h"
+#include "io/resolver.h"
 #include "io/socket.h"
 #include "server/driver/link_stream.h"
 #include "server/driver/peer_auth.h"
@@ -162,6 +163,7 @@ static enum status link_finish(struct daemon_link *link, enum status status,
 
 enum status daemon_link_open(const struct status_target *target, uint64_t timeout_us,
                              struct daemon_link **link_out) {
+    if (target->certificates != NULL) resolver_share(target->certificates, RESOLVER_READS);
     struct daemon_link *link = link_make(timeout_us);
     enum status status = link_connect(link, target->address);
     if (status == STATUS_OK && target->secret.size == 0) status = STATUS_NOT_FOUND;

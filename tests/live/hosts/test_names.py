@@ -55,12 +55,23 @@ def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead):
         hosts.crash(dead)
         load.expect_progress("without a host and without DNS", 3, observe=12)
         hosts[3].tool("health", "ready")
+        assert wait_until(lambda: hosts[3].status()["health"] == "degraded"), hosts[3].tool("status", check=False)
         hosts[dead].power_on()
         dns.attach(hosts[dead])
         hosts.start(dead)
         load.expect_progress("while the host starts without DNS", 3, observe=3)
         dns.is_silent = False
         hosts.await_health(dead)
+
+
+@pytest.mark.slow
+def test_a_daemon_restarts_while_the_name_server_is_silent(hosts, dns, check):
+    hosts.form()
+    with HostLoad(hosts, [2], check):
+        dns.is_silent = True
+        hosts[1].tool("stop", "store1")
+        hosts[1].tool("start", "store1")
+        await_whole(hosts)
 
 
 @pytest.mark.slow
