@@ -70,6 +70,7 @@ int main(int argument_count, char **arguments) {
     int exit_status = daemon_run(&daemon, NULL, NULL);
     if (exit_status == 0 || exit_status == EXIT_RESTART)
         machines_flush_meta(&daemon, controller, driven);
+    daemon_finish(&daemon);
     setting_close(&program);
     return exit_status;
 }

@@ -404,6 +404,7 @@ static int sqld_serve(struct sqld *sqld) {
     int exit_status = daemon_run(&sqld->daemon, sqld_is_ready, sqld);
     front_stop(sqld->front);
     if (!sqld->is_embedded && !loop_is_interrupted(sqld->daemon.loop)) front_retire(sqld->front);
+    daemon_finish(&sqld->daemon);
     return exit_status;
 }
 

@@ -71,6 +71,7 @@ int main(int argument_count, char **arguments) {
     stored.daemon.drain = stored_drain;
     daemon_connect_controllers(&stored.daemon);
     int exit_status = daemon_run(&stored.daemon, stored_is_ready, &stored);
+    daemon_finish(&stored.daemon);
     enum stop_kind kind = driver_stop_kind(stored.daemon.driver);
     if (exit_status != 0 && (kind == STOP_REBUILD || kind == STOP_ERASE))
         stored_rebuild(&stored, arguments);

@@ -78,6 +78,7 @@ int main(int argument_count, char **arguments) {
     streamd.daemon.on_turn = streamd_on_turn;
     daemon_connect_controllers(&streamd.daemon);
     int exit_status = daemon_run(&streamd.daemon, NULL, &streamd); /* STREAMD-1 */
+    daemon_finish(&streamd.daemon);
     setting_close(&program);
     return exit_status;
 }

@@ -487,10 +487,10 @@ static int daemon_serve(struct daemon *daemon, struct daemon_notes *notes,
 }
 
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context) {
-    struct daemon_notes *notes = daemon_notes_open(daemon);
+    daemon->notes = daemon_notes_open(daemon);
     daemon_bind(daemon);
     slow_steps_begin(driver_slow_steps(daemon->driver));
-    const int exit_status = daemon_serve(daemon, notes, is_ready, context);
-    daemon_notes_close(notes);
-    return exit_status;
+    return daemon_serve(daemon, daemon->notes, is_ready, context);
 }
+
+void daemon_finish(struct daemon *daemon) { daemon_notes_close(daemon->notes); }

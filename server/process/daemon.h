@@ -80,6 +80,7 @@ struct daemon {
     struct loop *loop;
     struct heap heap;
     struct driver *driver;
+    struct daemon_notes *notes;
     char listen_address[SOCKET_ADDRESS_BYTES_MAX];
     const char *client_address; /* The TCP address of a SQL daemon for clients, or NULL. */
     uint64_t started_us, started_wall_us;
@@ -113,6 +114,9 @@ void daemon_connect_controllers(struct daemon *daemon);
  * and the daemon then reports that it serves. If `is_ready` is NULL, it does so after the first
  * iteration. `context` is also passed to the daemon's callbacks. */
 int daemon_run(struct daemon *daemon, bool (*is_ready)(void *context), void *context);
+/* Waits until the daemon's notes are on disk. Call it after the last turn of the loop, so that a
+ * slow disk does not delay the messages with which the daemon leaves (N7). */
+void daemon_finish(struct daemon *daemon);
 /* Reads the cluster's secret like secret_read, and first creates its file if that is missing. */
 struct slice daemon_secret(const struct daemon *daemon);
 /* Returns the address at which peers connect to this daemon. */
