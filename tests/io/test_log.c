@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "io/log.h"
@@ -61,7 +62,8 @@ static void warn_on_slow_disk(void) {
     CHECK(pipe(fds) == 0 && fcntl(fds[1], F_SETPIPE_SZ, 4096) > 0);
     if (fork() == 0) {
         close(fds[1]);
-        while (read(fds[0], output, sizeof output) > 0) usleep(20000);
+        while (read(fds[0], output, sizeof output) > 0)
+            for (const clock_t end = clock() + CLOCKS_PER_SEC / 50; clock() < end;) continue;
         return;
     }
     dup2(fds[1], STDERR_FILENO);

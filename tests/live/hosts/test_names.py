@@ -49,7 +49,6 @@ def await_whole(hosts):
 @pytest.mark.parametrize("dead", [1, 2])
 def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead):
     hosts.form()
-    hosts[3].query("ALTER INSTANCE RELOAD TLS")
     with HostLoad(hosts, [3 - dead, 3], check) as load:
         dns.is_silent = True
         hosts.crash(dead)
@@ -64,9 +63,9 @@ def test_a_host_dies_while_the_name_server_is_silent(hosts, dns, check, dead):
         hosts.await_health(dead)
 
 
-@pytest.mark.slow
 def test_a_daemon_restarts_while_the_name_server_is_silent(hosts, dns, check):
     hosts.form()
+    hosts[3].query("ALTER INSTANCE RELOAD TLS")
     with HostLoad(hosts, [2], check):
         dns.is_silent = True
         hosts[1].tool("stop", "store1")

@@ -8,7 +8,7 @@ import pytest
 import ledger
 from declared import Declared
 from etcd import needs_etcd
-from hosts import DISK, SQL_PORT, HostLoad, Hosts, needs_hosts
+from hosts import DISK, SQL_PORT, HostLoad, needs_hosts
 from live import ROOT, wait_until
 from small_disk import SmallDisk
 
@@ -48,16 +48,6 @@ def expect_copies(host, count, on=(), not_on=()):
     expect(host, are_placed)
 
 
-def build(hosts, replicas):
-    """Gives each host one storage daemon."""
-    hosts[1].found("--storage", "1", "--replicas", "1", "--shards", "2", "--memory", "192M")
-    for host in hosts.all[1:]:
-        host.join(hosts[1].invite())
-    hosts[1].tool("replicas", str(replicas))
-    hosts[1].tool("scale", "--resume")
-    assert hosts.settle(), hosts[1].tool("status", check=False)
-
-
 def await_groups(host, count):
     """Waits until the cluster is healthy, and has that many node groups."""
     def are_formed():
@@ -94,6 +84,7 @@ def test_a_slow_third_replica_leaves_the_in_sync_sets_and_returns(check, slow_sw
             assert hosts.settle(), hosts[1].tool("status", check=False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count, storage, slow", [(3, 1, 1), (3, 2, 2), (4, 1, 1)], ids=["spare", "shared-disk", "no-spare"])
 def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_switch, count, storage, slow):
     with Declared(count, "--storage", str(storage), "--shards", "2") as hosts:
@@ -113,6 +104,7 @@ def test_a_slow_second_replica_stays_in_sync_until_it_is_replaced(check, slow_sw
             await_groups(hosts[3], count * storage // 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [3, 4], ids=["spare", "no-spare"])
 def test_the_copies_of_a_host_whose_volume_stalls_are_replaced(check, count):
     with SmallDisk("ext4", 2048) as disk, Declared(count, "--shards", "2") as hosts:

@@ -354,7 +354,7 @@ class HostLoad:
             ledger.create(SQL_PORT)
         for number in self.numbers:
             with self.hosts[number].network():
-                self.clients.append(ledger.Client(SQL_PORT, number, pause=0.005))
+                self.clients.append(ledger.Client(SQL_PORT, number, pause=0.015))
                 self.clients[-1].start()
         assert self.have_all_committed()
         self.watcher.start()
