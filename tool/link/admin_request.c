@@ -32,19 +32,23 @@ static void contacts_add(struct contacts *contacts, struct contact contact) {
 }
 
 static struct contacts contacts_of_host(const struct deployment *deployment, struct arena *arena) {
+    char list[HOST_CONTROLLERS_BYTES];
+    const bool has_list = deployment_controllers(deployment, list);
     struct contacts contacts = {0};
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
     uint32_t count = deployment_nodes(deployment, nodes);
     for (uint32_t i = 0; i < count; i++) {
         if (nodes[i].role != ROLE_META && !deployment->is_embedded) continue;
         char path[DEPLOYMENT_PATH_BYTES_MAX];
+        /* The vote may have moved since the caller has read cluster.conf (E15). */
+        deployment_path(deployment, NULL, nodes[i].name, path);
+        if (has_list && !file_exists(path)) continue;
         deployment_socket(deployment, &nodes[i], "peer.sock", path);
         uint16_t controller = deployment->is_embedded ? NODE_META_FIRST : nodes[i].node;
         contacts_add(&contacts, (struct contact){controller, nodes[i].node,
                                                  arena_printf(arena, "unix:%s", path)});
     }
-    char list[HOST_CONTROLLERS_BYTES];
-    if (!deployment_controllers(deployment, list)) return contacts;
+    if (!has_list) return contacts;
     for (uint16_t node = NODE_META_FIRST; node <= HOST_CONTROLLERS_MAX; node++) {
         struct slice address = host_controllers_entry(slice_of_text(list), node);
         if (address.size > 0)

@@ -156,8 +156,11 @@ def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, rep
             check("every client commits after the second death", load.have_all_committed())
             expect_copies(hosts[survivor], 2, not_on=[first, second])
 
+            if second != spare:  # The leader then has the number that the returning host takes for its own.
+                hosts[survivor].tool("stop", voters[survivor])
             hosts.start(first)
             hosts.await_output(first, "this host has started")
+            hosts[survivor].tool("start")
             expect_voter(hosts[first], voters[second])
             hosts.start(second)
             hosts.await_health(second)
