@@ -160,10 +160,11 @@ static void log_host_record(const struct report *report, const struct host_recor
     bool stays = before != NULL && before->is_removed == host->is_removed;
     if (stays && before->nodes.controller == host->nodes.controller) return;
     const char *change = host->is_removed ? "is removed from" : "is admitted to";
+    if (stays) change = host->nodes.controller != 0 ? "becomes a voter of" : "loses its vote in";
     struct buffer text = line_begin(report);
     buffer_printf(&text, "host %.*s at %.*s %s the cluster", (int)host->name.size,
                   (const char *)host->name.data, (int)host->address.size,
-                  (const char *)host->address.data, stays ? "becomes a voter of" : change);
+                  (const char *)host->address.data, change);
     line_end(report, CLUSTER_EVENT_HOST, LOG_LEVEL_INFO, &text);
 }
 

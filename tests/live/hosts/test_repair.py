@@ -152,6 +152,7 @@ def test_four_hosts_survive_two_deaths_in_turn_and_take_the_dead_back(check, rep
             end(first)
             expect_copies(hosts[survivor], replicas, not_on=[first])
             expect_voter(hosts[spare], voters[first])
+            assert any(f"{hosts[first].address} loses its vote" in hosts.output(number) for number in hosts.runs)
             end(second)
             check("every client commits after the second death", load.have_all_committed())
             expect_copies(hosts[survivor], 2, not_on=[first, second])
