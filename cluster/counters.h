@@ -10,6 +10,7 @@
 
 struct cluster;
 struct table;
+struct table_definition;
 struct txn;
 
 enum sequence_kind { SEQUENCE_AUTO_INCREMENT, SEQUENCE_ROW_ID, SEQUENCE_VIOLATION };
@@ -37,6 +38,13 @@ MUST_USE enum status cluster_sequence_peek(struct cluster *cluster, struct waite
  * *next_io to the counter's value in the system shard. */
 MUST_USE enum status cluster_row_ids_raise(struct cluster *cluster, struct waiter *waiter,
                                            const struct table *table, uint64_t *next_io);
+/* Returns a public index that is ordered by the column, or -1. The AUTO_INCREMENT column of an NDB
+ * table need not have one. */
+int32_t index_ordered_by(const struct table_definition *definition, uint32_t column);
+/* Sets *largest_out to the largest value of an integer column, or to 0 if no value is positive.
+ * Expired rows count too. Without an index that is ordered by the column, it reads all rows. */
+MUST_USE enum status txn_read_largest(struct txn *txn, const struct table *table, uint32_t column,
+                                      uint64_t *largest_out);
 /* Reports that the transaction violates a unique index or constraint that ALTER TABLE is still
  * adding to `table` (V12). The write may proceed only if this returns OK. */
 MUST_USE enum status txn_report_violation(struct txn *txn, const struct table *table);

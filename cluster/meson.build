@@ -61,6 +61,7 @@ cluster_sources = files(
     'scan/scan_merge.c',
     'scan/scan_unique.c',
     'txn/sequence.c',
+    'txn/sequence_scan.c',
     'txn/snapshot.c',
     'scan/split.c',
     'rpc/follower_read.c',

@@ -60,12 +60,24 @@ static void restart_decide(struct controller *controller, struct pending_request
 
 static void give_up_decide(struct controller *controller, struct decision *decision,
                            struct pending_request *pending_request) {
-    if (!lost_group_check(controller, &decision->proposed, pending_request)) return;
-    if (dictionary_store_is_loaded(controller))
-        lost_group_decide(controller, decision, pending_request);
-    else
+    const struct placement *proposed = &decision->proposed;
+    const uint16_t group = lost_group_check(controller, proposed, pending_request);
+    if (group == 0) return;
+    const bool has_system_shard = group == placement_shard(proposed, SHARD_SYSTEM)->group;
+    if (has_system_shard && !dictionary_store_salvage(controller))
         admin_refuse(pending_request, STATUS_UNAVAILABLE,
-                     "shard 1, which holds the definitions of the tables, does not serve");
+                     "no running node group has a copy of the definitions of the tables. Start "
+                     "all remaining hosts, or restore a backup");
+    else if (!has_system_shard && !dictionary_store_is_loaded(controller))
+        admin_refuse(pending_request, STATUS_UNAVAILABLE,
+                     "shard 1, which holds the definitions of the tables, does not serve. If its "
+                     "group is lost too, give that one up first");
+    else
+        lost_group_decide(controller, decision, pending_request,
+                          controller->dictionary_store->copies.is_salvaged &&
+                                  proposed->has_lagging_copy
+                              ? DEFINITIONS_MAY_LAG
+                              : DEFINITIONS_CURRENT);
 }
 
 void admin_decide(struct controller *controller, struct decision *decision,

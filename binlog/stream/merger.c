@@ -12,6 +12,7 @@
 #include "base/grow.h"
 #include "base/planted.h"
 #include "binlog/stream/private.h"
+#include "wire/configuration.h"
 
 /* Readings of the clock alone do not ask for a closed timestamp, because closing one moves the
  * counter and so causes another reading. Only one in so many does, which bounds their memory. */
@@ -230,7 +231,11 @@ static enum status on_commit(struct merger *merger, struct merger_shard *shard,
     txn->is_decided = true;
     txn->shares = share_of_record(merger, shard, commit->ops, commit->op_count);
     txn->shares->end = shard->position;
-    merger_enter(merger, txn);
+    /* The other shards only repeat the system shard's changes of the dictionary (R16). */
+    if (commit->incarnation == RECORD_DICTIONARY_INCARNATION && shard->id != SHARD_SYSTEM)
+        merger_free(merger, txn);
+    else
+        merger_enter(merger, txn);
     shard_note_timestamp(shard, commit->timestamp);
     return STATUS_OK;
 }

@@ -23,6 +23,9 @@
  *       The new daemon may receive the configuration first, so it announces itself before its first
  *       allocation. Only the order depends on that announcement, and never uniqueness, so the new
  *       daemon waits at most ANNOUNCE_TIMEOUT_MS for a reply.
+ *   (SEQUENCE-6) The counters of a table that predates the loss of a node group may be lost too
+ *       (R16). Before a daemon first uses one, it reads it, and raises it above the table's rows if
+ *       it is still 1. Nothing else changes it before that, so any other value is above the rows.
  */
 #include "cluster/txn/sequence.h"
 
@@ -40,11 +43,14 @@
 #define RETRY_US            20000
 #define ANNOUNCE_TIMEOUT_MS 1000
 /* This many counters are examined for reuse before a new one is allocated. */
-#define SWEEP_COUNT   4
-#define SEQUENCE_LAST UINT64_MAX
+#define SWEEP_COUNT     4
+#define PREPARE_WAIT_MS 50000 /* The scan for SEQUENCE-6 may meet prepared rows (T7). */
+#define SEQUENCE_LAST   UINT64_MAX
 
 struct counter {
     uint32_t name;
+    /* The intact_table_id_min under which the counter was last found above the rows. */
+    uint32_t checked_for;
     uint32_t user_count; /* The number of fibers that wait for the counter. */
     /* The table's AUTO_ID_CACHE option when the cached range was requested. */
     uint32_t auto_id_cache;
@@ -307,6 +313,7 @@ void sequences_forget(struct cluster *cluster) {
     struct counter *counter;
     while ((counter = map_next(&sequences->counters, &cursor, NULL)) != NULL) {
         counter_drop_range(counter);
+        counter->next = counter->end = 0; /* The system shard may have lost the counter. */
         rpc_forget(cluster, &counter->rpc);
         allocations_return(&counter->requested);
         allocations_return(&counter->waiting);
@@ -346,16 +353,23 @@ static enum status allocation_suspend(struct allocation *allocation, uint64_t un
     return status;
 }
 
+static uint32_t intact_table_id_min(const struct cluster *cluster) {
+    const struct cluster_configuration *configuration = cluster->route.configuration;
+    return configuration == NULL ? 0 : configuration->intact_table_id_min;
+}
+
 /* Queues the allocation and suspends the fiber until it is granted or fails. It retries lost
- * requests for up to its timeout, or else REQUEST_TIMEOUT_US. */
-static enum status allocation_await(struct cluster *cluster, struct counter *counter,
-                                    struct allocation *allocation) {
-    counter->user_count++;
+ * requests for up to its timeout, or else REQUEST_TIMEOUT_US. Returns ABORTED if a node group is
+ * given up meanwhile (SEQUENCE-6). */
+static enum status allocation_run(struct cluster *cluster, struct counter *counter,
+                                  struct allocation *allocation) {
+    const uint32_t intact = intact_table_id_min(cluster);
     enum status status = announce(cluster, allocation->waiter);
     const bool is_brief = allocation->timeout_us != 0;
     uint64_t until_us = cluster->now_us + (is_brief ? allocation->timeout_us
                                                     : cluster_scaled(cluster, REQUEST_TIMEOUT_US));
     while (status == STATUS_OK && allocation->state != ALLOCATION_GRANTED) {
+        if (intact != intact_table_id_min(cluster)) return STATUS_ABORTED;
         allocation_queue(cluster, counter, allocation);
         status = allocation_suspend(allocation, is_brief ? until_us : UINT64_MAX);
         if (allocation->state == ALLOCATION_REFUSED) status = allocation->refusal;
@@ -366,6 +380,60 @@ static enum status allocation_await(struct cluster *cluster, struct counter *cou
                                            cluster->now_us + RETRY_US);
     }
     if (list_holds(&allocation->link)) list_remove(&allocation->link);
+    return status;
+}
+
+/* Reads the largest value of the counter that a row has, in a transaction of its own. */
+static enum status counter_read_used(struct cluster *cluster, const struct counter *counter,
+                                     struct waiter *waiter, uint64_t *used_out) {
+    struct schema *schema = schema_hold(cluster);
+    const struct table *table = schema_table_by_id(schema, counter->name & ~SEQUENCE_KIND_BITS);
+    const int32_t column = table == NULL ? -1
+                           : (counter->name & SEQUENCE_ROW_ID_BIT) != 0
+                               ? table_row_id_column(table->definition)
+                               : table_auto_increment_column(table->definition);
+    const struct txn_options options = {.isolation = ISOLATION_REPEATABLE_READ,
+                                        .kind = TXN_EXPLICIT,
+                                        .access = TXN_READ_ONLY,
+                                        .lock_wait_ms = PREPARE_WAIT_MS};
+    struct txn *txn = txn_open(cluster, waiter, &options);
+    uint64_t floor;
+    txn_begin_statement(txn);
+    *used_out = 0;
+    const enum status status =
+        column < 0 ? STATUS_OK : txn_read_largest(txn, table, (uint32_t)column, used_out);
+    txn_rollback(txn, &floor);
+    schema_release(cluster, schema);
+    return status;
+}
+
+/* SEQUENCE-6 */
+static enum status counter_restore(struct cluster *cluster, struct counter *counter,
+                                   struct waiter *waiter) {
+    const uint32_t intact = intact_table_id_min(cluster);
+    if (counter->checked_for == intact || (counter->name & ~SEQUENCE_KIND_BITS) >= intact ||
+        (counter->name & SEQUENCE_VIOLATION_BIT) != 0 || PLANTED(RESTART_COUNTERS))
+        return STATUS_OK;
+    struct allocation peek = {.waiter = waiter};
+    uint64_t used = 0;
+    enum status status = allocation_run(cluster, counter, &peek);
+    if (status == STATUS_OK && peek.first <= 1)
+        status = counter_read_used(cluster, counter, waiter, &used);
+    struct allocation raise = {.waiter = waiter,
+                               .at_least = used == SEQUENCE_LAST ? used : used + 1};
+    if (status == STATUS_OK && used > 0) status = allocation_run(cluster, counter, &raise);
+    if (status == STATUS_OK) counter->checked_for = intact;
+    return status;
+}
+
+static enum status allocation_await(struct cluster *cluster, struct counter *counter,
+                                    struct allocation *allocation) {
+    counter->user_count++;
+    /* An allocation with a timeout only reads the counter for a monitoring table. */
+    enum status status = allocation->timeout_us != 0
+                             ? STATUS_OK
+                             : counter_restore(cluster, counter, allocation->waiter);
+    if (status == STATUS_OK) status = allocation_run(cluster, counter, allocation);
     counter->user_count--;
     return status;
 }

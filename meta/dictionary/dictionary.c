@@ -543,8 +543,14 @@ void dictionary_on_load(struct controller *controller) {
     shard_load_reset(controller);
     claims_forget_changes(ddl_state, controller->state.dictionary.version);
     if (controller->state.placement.ended_count > 0) dictionary_on_daemon_ended(controller);
-    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++)
+    for (uint32_t slot = 0; slot < META_JOBS_MAX; slot++) {
+        struct schema_run *run = &ddl_state->jobs[slot].run;
+        /* A new system shard lacks the step that the lost one has accepted (R16). */
+        if (placement_replaces_system_shard(&controller->state.placement) && run->is_active &&
+            run->shard_count > 0)
+            run->shards[0] = (struct run_shard){.shard = run->shards[0].shard};
         job_settle(controller, &ddl_state->jobs[slot]);
+    }
     queue_settle(controller);
     dictionary_push_to_all(controller);
 }

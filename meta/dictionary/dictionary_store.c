@@ -1,15 +1,16 @@
 /* dictionary_store.c: loads the data dictionary from the system shard, and writes decisions to it.
  *
- *     waiting -> claiming -> reading -> marking -> ready <-> writing -> fencing -> ready
+ *     waiting -> claiming -> reading -> marking -> ready -> writing -> copying or fencing -> ready
  *                             ^   |
- *                            creating           a write that finds another revision: to claiming
+ *                            creating      another revision, or a lost system shard: to claiming
  *
  *     waiting    for the configuration store to commit this controller's epoch
  *     claiming   writes the epoch into the dictionary, which ends the writes of earlier controllers
  *     reading    loads the rows in pieces
- *     creating   writes the empty dictionary of a new cluster
- *     marking    waits for the configuration store to record that the system shard has it
+ *     creating   writes the empty dictionary of a new cluster, or a copy into a new system shard
+ *     marking    waits for the configuration store to record that, and for the copies (R16)
  *     writing    commits a decision
+ *     copying    waits until the other node groups have the decision
  *     fencing    commits an empty write after a refused one
  *
  * This state machine is independent of the one in controller.c. The dictionary needs a primary of
@@ -30,28 +31,27 @@
 #include "meta/core/mediator.h"
 #include "meta/core/placement_store.h"
 #include "meta/dictionary/dictionary.h"
+#include "meta/dictionary/pair_set.h"
 #include "meta/job/ddl_state.h"
-#include "row/table/dictionary_table.h"
 
-#define BUSY_US  2000
-#define AGAIN_US 1000000
-#define FULL_US  100000
+#define FULL_US 100000
 /* DDL requests wait this long for a system shard that does not answer. */
-#define STALL_US       10000000
-#define STALL_AGAIN_US 1000000
-/* The most rows and bytes in one message of a dictionary write, to bound the shard's work. */
-#define PART_PIECES_MAX (STEP_ROWS_MAX / 4)
-#define PART_BYTES_MAX  (256 * KIB)
+#define STALL_US         10000000
+#define STALL_AGAIN_US   1000000
+#define SALVAGE_AGAIN_US 100000
+/* SQL daemons and shards may know later dictionary versions than a lagging copy does. */
+#define VERSION_GAP (1u << 20)
 
-enum { WAITING, CLAIMING, READING, CREATING, MARKING, READY, WRITING, FENCING };
+enum { WAITING, CLAIMING, READING, CREATING, MARKING, READY, WRITING, COPYING, FENCING };
 static const struct machine_state states[] = {
     [WAITING] = {"waiting", TO(CLAIMING)},
     [CLAIMING] = {"claiming", TO(READING)},
     [READING] = {"reading", TO(CREATING) | TO(MARKING) | TO(CLAIMING)},
     [CREATING] = {"creating", TO(READING) | TO(CLAIMING)},
-    [MARKING] = {"marking", TO(READY)},
-    [READY] = {"ready", TO(WRITING)},
-    [WRITING] = {"writing", TO(READY) | TO(FENCING) | TO(CLAIMING)},
+    [MARKING] = {"marking", TO(READY) | TO(CLAIMING)},
+    [READY] = {"ready", TO(WRITING) | TO(CLAIMING)},
+    [WRITING] = {"writing", TO(COPYING) | TO(FENCING) | TO(CLAIMING)},
+    [COPYING] = {"copying", TO(READY) | TO(CLAIMING)},
     [FENCING] = {"fencing", TO(READY) | TO(CLAIMING)},
 };
 
@@ -59,10 +59,17 @@ void dictionary_store_open(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     machine_open(&store->machine, states, WAITING);
     arena_open(&store->decision_arena, controller->options.source, 0);
+    slice_map_open(&store->read, controller->options.source, 0);
+    store->link.shard = SHARD_SYSTEM;
+    dictionary_copies_open(controller);
+    dictionary_salvage_open(controller);
     dictionary_store_on_claim(controller);
 }
 
 void dictionary_store_close(struct controller *controller) {
+    dictionary_salvage_close(controller);
+    dictionary_copies_close(controller);
+    pair_set_clear(&controller->dictionary_store->read);
     arena_close(&controller->dictionary_store->decision_arena);
 }
 
@@ -85,97 +92,14 @@ static void store_log(struct controller *controller, enum log_level level, const
     effects_log(controller->out, level, slice_of_text(text));
 }
 
-/* ---- requests to the system shard ---- */
-
-static const struct configuration_shard *system_shard(const struct controller *controller) {
-    const struct configuration_shard *shard =
-        placement_shard(&controller->state.placement, SHARD_SYSTEM);
-    return shard == NULL || shard->primary == 0 ? NULL : shard;
-}
-
-static bool has_request(const struct dictionary_store *store) {
-    uint8_t state = store->machine.state;
-    return state != WAITING && state != MARKING && state != READY;
-}
-
-/* Enters `state`, and schedules its request to the system shard to be sent at once. */
-static void request_begin(struct controller *controller, uint8_t state) {
-    struct dictionary_store *store = controller->dictionary_store;
-    if (store->machine.state != state) machine_move(&store->machine, state);
-    store->request_id = 0;
-    store->again_us = controller->now_us;
-}
-
-static void write_begin(struct controller *controller, uint8_t state, struct store_write write) {
-    struct dictionary_store *store = controller->dictionary_store;
-    store->write = write;
-    store->write.revision = ++store->revision_last;
-    request_begin(controller, state);
-}
-
-/* Encodes the next message of a write, from write->sent on, and stores its end in write->next. */
-static struct slice write_pack_part(struct store_write *write, struct arena *arena) {
-    struct buffer pieces = buffer_of(arena);
-    struct write_cursor at = write->sent;
-    for (uint32_t count = 0; count < PART_PIECES_MAX; count++) {
-        if (at.pair == write->pair_count || pieces.size >= PART_BYTES_MAX) break;
-        const struct config_store_pair *pair = &write->pairs[at.pair];
-        size_t offset = (size_t)at.piece * DICTIONARY_PIECE_BYTES;
-        struct slice bytes = slice_part(pair->value, offset, DICTIONARY_PIECE_BYTES);
-        pack_piece(&pieces, &(struct pack_piece){pair->key, at.piece++, bytes});
-        if (bytes.size < DICTIONARY_PIECE_BYTES)
-            at = (struct write_cursor){at.part, at.pair + 1, 0};
-    }
-    at.part++;
-    write->next = at;
-    return buffer_slice(&pieces);
-}
-
-static struct dictionary_write write_message(struct controller *controller) {
-    struct dictionary_store *store = controller->dictionary_store;
-    struct store_write *write = &store->write;
-    struct arena *arena = controller->out->arena;
-    struct slice pieces = write_pack_part(write, arena);
-    bool has_more = write->next.pair < write->pair_count;
-    return (struct dictionary_write){
-        .dictionary_id = controller->state.placement.dictionary_id,
-        .epoch = store->epoch,
-        .revision = write->revision,
-        .based_on = store->machine.state == CLAIMING ? 0 : store->revision,
-        .part = write->sent.part,
-        .has_more = has_more,
-        .is_growth = write->is_growth,
-        .pieces = pieces,
-        .history = has_more ? SLICE_EMPTY : arena_copy(arena, write->history)};
-}
-
-static void request_send(struct controller *controller) {
-    struct dictionary_store *store = controller->dictionary_store;
-    const struct configuration_shard *shard = system_shard(controller);
-    if (!has_request(store) || shard == NULL) return;
-    if (store->again_us > controller->now_us && store->term == shard->term) return;
-    bool is_read = store->machine.state == READING;
-    struct message *message = controller_message_to_shard(
-        controller, is_read ? MESSAGE_DICTIONARY_READ : MESSAGE_DICTIONARY_WRITE, shard);
-    /* Include our election term, so a reply to an earlier controller is not taken for ours. */
-    store->request_id = BIT(63) | (uint64_t)store->epoch << 31 |
-                        (++controller->ddl_state->request_sequence & INT32_MAX);
-    store->term = shard->term;
-    store->again_us = controller->now_us + AGAIN_US;
-    message->header.request_id = store->request_id;
-    if (is_read)
-        message->dictionary_read = (struct dictionary_read){
-            store->epoch, store->revision,
-            arena_copy(controller->out->arena, buffer_slice(&store->read.resume))};
-    else
-        message->dictionary_write = write_message(controller);
+static void write_begin(struct controller *controller, uint8_t state, struct link_write write) {
+    machine_move(&controller->dictionary_store->machine, state);
+    dictionary_link_write(&controller->dictionary_store->link, write);
 }
 
 void dictionary_store_on_peer(struct controller *controller, const struct peer *peer) {
-    struct dictionary_store *store = controller->dictionary_store;
-    const struct configuration_shard *shard = system_shard(controller);
-    if (peer->peer_state == PEER_OPEN && shard != NULL && shard->primary == peer->node)
-        store->again_us = controller->now_us;
+    dictionary_link_on_peer(controller, &controller->dictionary_store->link, peer);
+    dictionary_copies_on_peer(controller, peer);
 }
 
 /* ---- a new cluster ---- */
@@ -187,7 +111,7 @@ static void create_begin(struct controller *controller) {
         arena_new(&controller->dictionary_store->decision_arena, struct config_store_pair);
     *pair = (struct config_store_pair){STATE_KEY_DICTIONARY, slice_of(counters, sizeof counters),
                                        REVISION_ANY};
-    write_begin(controller, CREATING, (struct store_write){.pairs = pair, .pair_count = 1});
+    write_begin(controller, CREATING, (struct link_write){.pairs = pair, .pair_count = 1});
 }
 
 void dictionary_store_decide_placement(struct controller *controller, struct decision *decision) {
@@ -197,6 +121,7 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
         proposed->dictionary_id = MAX(controller->options.registration_nonce, (uint64_t)1);
         decision->is_placement_changed = true;
     }
+    if (store->machine.state >= MARKING) dictionary_copies_decide_placement(controller, decision);
     if (store->machine.state != MARKING || proposed->has_dictionary) return;
     proposed->has_dictionary = decision->is_placement_changed = true;
 }
@@ -204,39 +129,72 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
 /* ---- loading ---- */
 
 static void claim_begin(struct controller *controller) {
+    struct dictionary_store *store = controller->dictionary_store;
     uint64_t cursor = 0;
     for (struct sql_daemon *daemon;
          (daemon = map_next(&controller->ddl_state->daemons, &cursor, NULL)) != NULL;)
         transfer_end(&daemon->transfer);
-    write_begin(controller, CLAIMING, (struct store_write){0});
+    if (store->machine.state != CLAIMING) machine_move(&store->machine, CLAIMING);
+    dictionary_link_claim(controller, &store->link);
+}
+
+static enum status read_visit(struct controller *controller, struct dictionary_link *link,
+                              const struct config_store_pair *pair) {
+    (void)pair_set_put(&CONTAINER_OF(link, struct dictionary_store, link)->read, pair->key,
+                       pair->value);
+    return state_apply(&controller->state, pair);
 }
 
 static void read_begin(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
-    struct arena *arena = &store->decision_arena;
-    arena_reset(arena);
-    store->read = (struct store_read){buffer_of(arena), buffer_of(arena), buffer_of(arena), false};
     state_clear_dictionary(&controller->state);
-    request_begin(controller, READING);
+    pair_set_clear(&store->read);
+    machine_move(&store->machine, READING);
+    dictionary_link_read(&store->link, &store->decision_arena, read_visit);
 }
 
-/* Applies the key-value pair that has been reassembled from the shard's replies, if any. */
-static enum status read_apply(struct controller *controller) {
-    struct store_read *read = &controller->dictionary_store->read;
-    const struct config_store_pair pair = {buffer_slice(&read->name), buffer_slice(&read->value),
-                                           0};
-    read->name.size = read->value.size = 0;
-    if (pair.value.size == 0) return STATUS_OK;
-    read->is_complete |= slice_equal(pair.key, STATE_KEY_DICTIONARY);
-    if (state_key_is_placement(pair.key)) return STATUS_CORRUPT;
-    return state_apply(&controller->state, &pair);
+bool dictionary_store_salvage(struct controller *controller) {
+    struct dictionary_store *store = controller->dictionary_store;
+    if (store->machine.state == WAITING) return false;
+    claim_begin(controller);
+    state_clear_dictionary(&controller->state);
+    uint32_t at = 0;
+    for (const void *pair; (pair = slice_map_next(&store->copies.image, &at, NULL)) != NULL;)
+        if (state_apply(&controller->state, pair) != STATUS_OK) return false;
+    if (store->copies.image.count > 0) return true;
+    dictionary_salvage_begin(controller);
+    return false;
+}
+
+/* Writes the salvaged dictionary into a new system shard (R16). */
+static void seed_begin(struct controller *controller) {
+    struct dictionary_store *store = controller->dictionary_store;
+    struct slice_map *image = &store->copies.image;
+    if (image->count == 0) {
+        dictionary_salvage_begin(controller);
+        claim_begin(controller);
+        store->link.again_us = controller->now_us + SALVAGE_AGAIN_US;
+        return;
+    }
+    struct reader old = reader_of(pair_set_value(image, STATE_KEY_DICTIONARY));
+    struct buffer counters = buffer_of(&store->decision_arena);
+    pack_u32(&counters, reader_u32(&old) + VERSION_GAP);
+    const uint32_t next_table_id = reader_u32(&old);
+    pack_u32(&counters, MAX(next_table_id, controller->state.placement.table_id_floor + 1));
+    (void)pair_set_put(image, STATE_KEY_DICTIONARY, buffer_slice(&counters));
+    write_begin(controller, CREATING,
+                (struct link_write){.pairs = pair_set_list(image, &store->decision_arena),
+                                    .pair_count = image->count});
 }
 
 static void read_end(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
-    if (store->read.is_complete) {
+    if (slice_map_find(&store->read, STATE_KEY_DICTIONARY) != NULL) {
+        dictionary_copies_on_load(controller, &store->read);
         machine_move(&store->machine, MARKING);
         controller->is_decision_wanted = true;
+    } else if (placement_replaces_system_shard(&controller->state.placement)) {
+        seed_begin(controller);
     } else if (controller->state.placement.has_dictionary) {
         effects_stop_as(
             controller->out, STOP_REFUSED,
@@ -246,26 +204,6 @@ static void read_end(struct controller *controller) {
     } else {
         create_begin(controller);
     }
-}
-
-static void on_dictionary_rows(struct controller *controller, const struct dictionary_rows *rows) {
-    struct store_read *read = &controller->dictionary_store->read;
-    struct reader pieces = reader_of(rows->pieces);
-    enum status status = STATUS_OK;
-    for (struct pack_piece piece; status == STATUS_OK && unpack_piece(&pieces, &piece);) {
-        if (piece.number == 0) status = read_apply(controller);
-        if (piece.number == 0) buffer_append(&read->name, piece.name);
-        buffer_append(&read->value, piece.bytes);
-    }
-    read->resume.size = 0;
-    buffer_append(&read->resume, rows->resume);
-    if (status == STATUS_OK && !rows->has_more) status = read_apply(controller);
-    if (status != STATUS_OK || pieces.failed)
-        effects_stop_as(controller->out, STOP_REFUSED,
-                        "the data dictionary is damaged, or a newer release wrote it. Run that "
-                        "release, or restore the cluster from a backup.");
-    else if (!rows->has_more)
-        read_end(controller);
 }
 
 /* Starts serving DDL, once the placement records that the system shard has the dictionary. */
@@ -299,10 +237,10 @@ static void decision_begin(struct controller *controller) {
     if (!decision_finish(decision)) return;
     store->stalled_at_us = controller->now_us + controller_scaled(controller, STALL_US);
     write_begin(controller, WRITING,
-                (struct store_write){.pairs = decision->pairs,
-                                     .pair_count = decision->pair_count,
-                                     .history = buffer_slice(&decision->history),
-                                     .is_growth = decision->is_growth});
+                (struct link_write){.pairs = decision->pairs,
+                                    .pair_count = decision->pair_count,
+                                    .history = buffer_slice(&decision->history),
+                                    .is_growth = decision->is_growth});
 }
 
 /* Logs when the system shard runs out of memory for the dictionary, and when it has some again. */
@@ -344,16 +282,19 @@ static void decision_discard(struct controller *controller) {
 
 /* ---- replies of the system shard ---- */
 
-static void on_committed(struct controller *controller) {
+static void on_complete(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
-    store->revision = store->write.revision;
     uint8_t state = store->machine.state;
-    if (state == WRITING)
-        decision_apply(controller);
-    else if (state == FENCING)
+    if (state == WRITING) {
+        dictionary_copies_on_commit(controller, &store->decision);
+        machine_move(&store->machine, COPYING);
+    } else if (state == FENCING) {
         decision_discard(controller);
-    else
+    } else if (state == READING) {
+        read_end(controller);
+    } else {
         read_begin(controller);
+    }
 }
 
 /* Handles a refusal that a repetition of the same request would get again. */
@@ -364,9 +305,13 @@ static void on_refused(struct controller *controller, enum status status) {
         store->refusal = status;
         /* Commit an empty write first, so that a delayed copy of the refused one can never
          * commit. */
-        write_begin(controller, FENCING, (struct store_write){0});
+        write_begin(controller, FENCING, (struct link_write){0});
     } else if (status == STATUS_FULL) {
-        store->again_us = controller->now_us + FULL_US;
+        store->link.again_us = controller->now_us + FULL_US;
+    } else if (store->machine.state == READING) {
+        effects_stop_as(controller->out, STOP_REFUSED,
+                        "the data dictionary is damaged, or a newer release wrote it. Run that "
+                        "release, or restore the cluster from a backup.");
     } else {
         effects_stop_as(controller->out, STOP_REFUSED,
                         "the system shard refuses the first write of the data dictionary, so its "
@@ -375,11 +320,8 @@ static void on_refused(struct controller *controller, enum status status) {
 }
 
 static void on_done(struct controller *controller, enum status status) {
-    struct dictionary_store *store = controller->dictionary_store;
-    /* STATUS_END asks for the write's next message. After any other reply, start from its first. */
-    store->write.sent = status == STATUS_END ? store->write.next : (struct write_cursor){0};
     if (status == STATUS_OK)
-        on_committed(controller);
+        on_complete(controller);
     else if (status == STATUS_OLD_SCHEMA)
         claim_begin(controller);
     else if (status == STATUS_DENIED) /* The shard's dictionary has another cluster's id. */
@@ -397,23 +339,17 @@ static void on_done(struct controller *controller, enum status status) {
                         "controller runs, and that meta.sqlite was not restored from an old copy.");
     else if (status == STATUS_FULL || status == STATUS_TOO_LARGE || status == STATUS_CORRUPT)
         on_refused(controller, status);
-    else if (status != STATUS_END)
-        store->again_us = controller->now_us + BUSY_US;
 }
 
 bool dictionary_store_on_reply(struct controller *controller, const struct message *message) {
     struct dictionary_store *store = controller->dictionary_store;
-    if (store->request_id == 0 || message->header.request_id != store->request_id) return false;
-    store->request_id = 0;
-    store->again_us = controller->now_us;
-    bool is_rows = message->header.kind == MESSAGE_DICTIONARY_ROWS;
-    enum status status = is_rows ? STATUS_END : (enum status)message->done.status;
+    const enum status status = dictionary_link_on_reply(controller, &store->link, message);
+    if (status == STATUS_NOT_FOUND)
+        return dictionary_copies_on_reply(controller, message) ||
+               dictionary_salvage_on_reply(controller, message);
     if (status == STATUS_OK || status == STATUS_END)
         store->stalled_at_us = controller->now_us + controller_scaled(controller, STALL_US);
-    if (is_rows)
-        on_dictionary_rows(controller, &message->dictionary_rows);
-    else
-        on_done(controller, status);
+    on_done(controller, status);
     return true;
 }
 
@@ -421,14 +357,16 @@ bool dictionary_store_on_reply(struct controller *controller, const struct messa
 
 static void epoch_await(struct controller *controller) {
     if (controller_epoch(controller) == 0 || controller->state.placement.dictionary_id == 0) return;
-    controller->dictionary_store->epoch = controller_epoch(controller);
     claim_begin(controller);
 }
 
 void dictionary_store_work(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state == WAITING) epoch_await(controller);
-    if (store->machine.state == MARKING && controller->state.placement.has_dictionary)
+    dictionary_salvage_work(controller);
+    const bool is_copied = store->machine.state >= MARKING && dictionary_copies_work(controller);
+    if (is_copied && store->machine.state == COPYING) decision_apply(controller);
+    if (is_copied && store->machine.state == MARKING && controller->state.placement.has_dictionary)
         load_finish(controller);
     if (store->machine.state == READY) dictionary_work(controller);
     controller_schedule_decisions(controller);
@@ -438,7 +376,7 @@ void dictionary_store_work(struct controller *controller) {
         /* Even if nothing was written, there may be schema changes or replies to send. */
         if (store->machine.state == READY) dictionary_work(controller);
     }
-    request_send(controller);
+    dictionary_link_work(controller, &store->link);
     if (store->machine.state == READY || controller->now_us < store->stalled_at_us) return;
     store->stalled_at_us = controller->now_us + STALL_AGAIN_US;
     dictionary_on_stalled(controller, controller->now_us - controller_scaled(controller, STALL_US));
@@ -446,9 +384,10 @@ void dictionary_store_work(struct controller *controller) {
 
 uint64_t dictionary_store_deadline(const struct controller *controller) {
     const struct dictionary_store *store = controller->dictionary_store;
-    if (store->machine.state == READY)
-        return MIN(dictionary_deadline(controller),
-                   controller->is_dictionary_due ? store->again_us : UINT64_MAX);
-    bool may_send = has_request(store) && system_shard(controller) != NULL;
-    return MIN(store->stalled_at_us, may_send ? store->again_us : UINT64_MAX);
+    uint64_t at_us = MIN(dictionary_link_deadline(controller, &store->link),
+                         dictionary_link_deadline(controller, &store->salvage.link));
+    if (store->machine.state >= MARKING) at_us = MIN(at_us, dictionary_copies_deadline(controller));
+    if (store->machine.state != READY) return MIN(at_us, store->stalled_at_us);
+    if (controller->is_dictionary_due) at_us = MIN(at_us, store->again_us);
+    return MIN(at_us, dictionary_deadline(controller));
 }

@@ -82,7 +82,9 @@ static void table_enter(struct controller *controller, uint32_t id) {
     if (table == NULL) return;
     struct table_definition definition =
         physical_for_shards(meta_table_definition(table, arena), arena);
-    if (job_scope_of(&definition) == RUN_TO_SYSTEM) return;
+    if (job_scope_of(&definition) == RUN_TO_SYSTEM &&
+        !placement_replaces_system_shard(&controller->state.placement))
+        return;
     definition.shadow = NULL; /* Shards need no link to the new table of an online rebuild. */
     physical_enter(controller, &load->run,
                    &(struct physical_change){.definition = &definition, .make = SCHEMA_CREATE});

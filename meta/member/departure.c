@@ -38,6 +38,15 @@ void departure_on_register(struct controller *controller, struct decision *decis
     if (left_group == 0) log_floors_forget_node(controller, node->node);
 }
 
+/* Returns whether a directory has a shard that no longer exists. A system shard exists again after
+ * its loss, but then never as the only shard of its group (LOST-GROUP-6). */
+static bool directory_has_lost_shard(const struct placement *placement,
+                                     const struct member_directory *directory) {
+    if (directory->store_count == 0) return false;
+    const uint16_t last = directory->stores[directory->store_count - 1].shard;
+    return last == SHARD_SYSTEM || placement_shard(placement, last) == NULL;
+}
+
 enum node_action departure_action(struct controller *controller, const struct meta_node *node,
                                   const char **reason_out) {
     const struct member *member = member_of(controller, node->node);
@@ -47,8 +56,8 @@ enum node_action departure_action(struct controller *controller, const struct me
     if (member->directory.store_count == 0 && state != DIRECTORY_DAMAGED) return NODE_ACTION_WAIT;
     /* These may be the only rows of a group that was given up (LOST-GROUP-4). */
     const struct placement *placement = &controller->state.placement;
-    if (placement->intact_table_id_min != 0 && member->directory.store_count > 0 &&
-        placement_shard(placement, member->directory.stores[0].shard) == NULL) {
+    if (placement->intact_table_id_min != 0 &&
+        directory_has_lost_shard(placement, &member->directory)) {
         *reason_out = "this daemon's node group no longer exists. It sets its files aside.";
         return NODE_ACTION_REBUILD;
     }

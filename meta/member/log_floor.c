@@ -63,6 +63,8 @@ void log_floors_on_beat(struct controller *controller, const struct message *mes
 
 enum status log_floors_on_load(struct controller *controller,
                                const struct config_store_done *done) {
+    /* A standby may have read floors that the leader has deleted since. */
+    if (controller_epoch(controller) == 0) log_floors_forget(controller);
     /* This may be a reload after a failed write, so store the positions in memory again. */
     for (uint32_t i = 0; i < controller->member_count; i++)
         if (controller->members[i].directory.floor_count > 0)
@@ -117,6 +119,17 @@ void log_floors_forget_node(struct controller *controller, uint16_t node) {
     if (member == NULL) return;
     member->directory.floor_count = 0;
     floors_mark_unstored(controller, member);
+}
+
+void log_floors_forget_shard(struct controller *controller, uint16_t shard) {
+    for (uint32_t i = 0; i < controller->member_count; i++) {
+        struct member_directory *directory = &controller->members[i].directory;
+        struct log_floor *floor = floor_find(directory, shard);
+        if (floor == NULL) continue;
+        *floor = directory->floors[--directory->floor_count];
+        floors_mark_unstored(controller, &controller->members[i]);
+    }
+    controller->log_floors->store_at_us = 0;
 }
 
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,

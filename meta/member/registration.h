@@ -110,6 +110,8 @@ uint64_t log_floors_deadline(const struct controller *controller);
 void log_floors_forget(struct controller *controller);
 /* Forgets the known log positions of a node that has erased its files. */
 void log_floors_forget_node(struct controller *controller, uint16_t node);
+/* Deletes the floors of a shard whose log begins again, in the decision that is being built. */
+void log_floors_forget_shard(struct controller *controller, uint16_t shard);
 /* Returns a position that the log of this in-sync replica must have reached. */
 uint64_t log_floor_of(struct controller *controller, const struct configuration_shard *shard,
                       const struct configuration_replica *replica);

@@ -15,6 +15,10 @@ const struct shard_report *bucket_map_report(const struct controller *controller
     return reports == NULL || shard > SHARDS_TOTAL_MAX ? NULL : reports[shard];
 }
 
+void bucket_map_forget_report(struct controller *controller, uint16_t shard) {
+    if (controller->bucket_map->reports != NULL) controller->bucket_map->reports[shard] = NULL;
+}
+
 static struct shard_report *report_take(struct controller *controller, uint16_t shard) {
     struct bucket_map *map = controller->bucket_map;
     struct arena *arena = &controller->controller_arena;

@@ -69,6 +69,7 @@ struct bucket_orders {
 
 /* ---- tracking which shard owns each bucket (bucket_map.c) ---- */
 
+void bucket_map_forget_report(struct controller *controller, uint16_t shard);
 void bucket_map_on_report(struct controller *controller, const struct message *message);
 /* On a node's heartbeat, periodically asks its primaries which buckets they own. */
 void bucket_map_on_beat(struct controller *controller, const struct message *message);

@@ -13,6 +13,8 @@
 
 /* The list of tables ends here, so that the plan fits into a message. */
 #define PLAN_BYTES_MAX (4 * MIB)
+/* The shards may have tables that a lagging copy of the dictionary lacks. */
+#define TABLE_ID_GAP 65536
 
 static const struct meta_node *node_named(const struct placement *placement, struct slice name) {
     for (uint32_t i = 0; i < placement->node_count; i++)
@@ -46,8 +48,30 @@ static const struct meta_node *group_find_survivor(struct controller *controller
     return NULL;
 }
 
-bool lost_group_check(struct controller *controller, const struct placement *placement,
-                      struct pending_request *pending_request) {
+static bool group_has_system_shard(const struct placement *placement, uint16_t group) {
+    return placement_shard(placement, SHARD_SYSTEM)->group == group;
+}
+
+static uint32_t group_shard_count(const struct placement *placement, uint16_t group) {
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < placement->shard_count; i++)
+        count += placement->shards[i].group == group;
+    return count;
+}
+
+/* Returns a serving shard whose replicas can also hold a new system shard, or NULL. */
+static const struct configuration_shard *system_neighbor_find(const struct placement *placement) {
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        if (!shard->is_loading && !shard->is_retiring && shard_has_live_primary(placement, shard) &&
+            group_shard_count(placement, shard->group) < SHARDS_MAX)
+            return shard;
+    }
+    return NULL;
+}
+
+uint16_t lost_group_check(struct controller *controller, const struct placement *placement,
+                          struct pending_request *pending_request) {
     const struct admin *request = &pending_request->message->admin;
     const struct meta_node *node = node_named(placement, request->name);
     if (node == NULL || node->group == 0) {
@@ -55,12 +79,12 @@ bool lost_group_check(struct controller *controller, const struct placement *pla
         if (node == NULL || request->number == 0)
             admin_refuse(pending_request, STATUS_NOT_FOUND,
                          "no node group has a daemon of that name. `tessera status` lists them");
-        return false;
+        return 0;
     }
     const struct meta_node *survivor = group_find_survivor(controller, placement, node->group);
-    if (node->group == placement_shard(placement, SHARD_SYSTEM)->group)
+    if (group_shard_count(placement, node->group) == placement->shard_count)
         admin_refuse(pending_request, STATUS_INVALID,
-                     "this group holds shard 1 with the definitions of all tables. Put back a "
+                     "this is the only node group. Put back a "
                      "directory of one of its daemons, even an old copy, and run `tessera recover` "
                      "without --give-up. Otherwise restore a backup");
     else if (survivor != NULL)
@@ -73,9 +97,14 @@ bool lost_group_check(struct controller *controller, const struct placement *pla
     else if (controller->bucket_orders->count > 0)
         admin_refuse(pending_request, STATUS_UNAVAILABLE,
                      "buckets are moving between other groups. `tessera scale --pause` stops that");
+    else if (group_has_system_shard(placement, node->group) &&
+             system_neighbor_find(placement) == NULL)
+        admin_refuse(pending_request, STATUS_UNAVAILABLE,
+                     "no running node group can take shard 1 as a further shard. Start all "
+                     "remaining hosts, or restore a backup");
     else
-        return true;
-    return false;
+        return node->group;
+    return 0;
 }
 
 /* ---- the plan ---- */
@@ -91,20 +120,25 @@ static void name_append(struct buffer *text, struct slice name) {
         buffer_append_byte(text, name.data[i] < ' ' ? '?' : name.data[i]);
 }
 
-static void plan_add_table(const struct table_definition *table, struct buffer *text) {
-    if ((table->options & TABLE_HIDDEN) != 0 || table_is_in_system_shard(table)) return;
+static void plan_add_table(const struct table_definition *table, uint32_t map,
+                           struct buffer *text) {
+    if ((table->options & TABLE_HIDDEN) != 0 ||
+        table_is_in_system_shard(table) != (map == MAP_SYSTEM))
+        return;
     bool has_index_table = false;
-    for (uint32_t i = 1; i < table->index_count; i++)
+    for (uint32_t i = 1; i < table->index_count && map == MAP_DEFAULT; i++)
         has_index_table |= index_has_table(&table->indexes[i]);
     buffer_printf(text, "  ");
     name_append(text, table->database);
     buffer_append_byte(text, '.');
     name_append(text, table->name);
-    buffer_printf(text, "%s%s\n", has_index_table ? " (needs REPAIR TABLE)" : "",
-                  table->foreign_key_count > 0 ? " (rows may lose their parents)" : "");
+    buffer_printf(
+        text, "%s%s\n", has_index_table ? " (needs REPAIR TABLE)" : "",
+        table->foreign_key_count > 0 && map == MAP_DEFAULT ? " (rows may lose their parents)" : "");
 }
 
-static void plan_add_tables(const struct meta_state *state, struct buffer *text) {
+/* Lists the tables that use this bucket map. */
+static void plan_add_tables(const struct meta_state *state, uint32_t map, struct buffer *text) {
     const struct map *by_id = &state->dictionary.tables;
     const struct meta_table **tables =
         arena_array(text->arena, const struct meta_table *, by_id->count + 1);
@@ -115,14 +149,29 @@ static void plan_add_tables(const struct meta_state *state, struct buffer *text)
     struct arena scratch;
     arena_open(&scratch, state->source, 0);
     for (; listed < count && text->size < PLAN_BYTES_MAX; listed++) {
-        plan_add_table(meta_table_definition(tables[listed], &scratch), text);
+        plan_add_table(meta_table_definition(tables[listed], &scratch), map, text);
         arena_reset(&scratch);
     }
     arena_close(&scratch);
     if (listed < count) buffer_printf(text, "  and up to %u more\n", count - listed);
 }
 
-static struct slice plan_text(const struct decision *decision, uint16_t group) {
+static void plan_add_system_shard(const struct meta_state *state, enum definitions_age age,
+                                  struct buffer *text) {
+    buffer_printf(text,
+                  "The group holds shard 1, so fully replicated tables and the stored tables of "
+                  "`mysql` lose ALL their rows.\n");
+    plan_add_tables(state, MAP_SYSTEM, text);
+    buffer_printf(
+        text, "AUTO_INCREMENT continues after the largest surviving value of each table.\n%s\n",
+        age == DEFINITIONS_CURRENT
+            ? "Definitions and accounts lose nothing."
+            : "WARNING: definitions, passwords and privileges lack any change that was made "
+              "while the surviving groups were down. Check them before clients connect.");
+}
+
+static struct slice plan_text(const struct decision *decision, uint16_t group,
+                              enum definitions_age age) {
     const struct placement *placement = &decision->proposed;
     const uint16_t *counts = bucket_map_counts(placement, decision->arena);
     struct buffer text = buffer_of(decision->arena);
@@ -136,10 +185,13 @@ static struct slice plan_text(const struct decision *decision, uint16_t group) {
     buffer_printf(
         &text, ".\nThese tables lose their rows in %u of %u buckets, about %u%% of each:\n",
         bucket_count, BUCKET_COUNT, (bucket_count * 100 + BUCKET_COUNT / 2) / BUCKET_COUNT);
-    plan_add_tables(decision->state, &text);
+    plan_add_tables(decision->state, MAP_DEFAULT, &text);
+    if (group_has_system_shard(placement, group))
+        plan_add_system_shard(decision->state, age, &text);
+    else
+        buffer_printf(&text, "Definitions, accounts and fully replicated tables lose nothing.\n");
     buffer_printf(
         &text,
-        "Definitions, accounts and fully replicated tables lose nothing.\n"
         "A table that needs REPAIR TABLE can be read, but refuses new rows until then.\n"
         "Open transactions are rolled back, as may be prepared ones that used the group.\n"
         "The daemons become spares. Their files are not used, even if they turn up later.\n");
@@ -150,7 +202,12 @@ static struct slice plan_text(const struct decision *decision, uint16_t group) {
 
 /* ---- the decision ---- */
 
-/* Divides the buckets of removed shards among the others, in runs that keep the map short. */
+static bool shard_may_own(const struct placement *placement, uint16_t id) {
+    const struct configuration_shard *shard = placement_shard(placement, id);
+    return shard != NULL && !shard->is_loading;
+}
+
+/* Divides the buckets of lost shards among the others, in runs that keep the map short. */
 static void buckets_reassign(struct decision *decision) {
     struct placement *proposed = &decision->proposed;
     struct configuration_map *map = &proposed->maps[MAP_DEFAULT];
@@ -160,19 +217,20 @@ static void buckets_reassign(struct decision *decision) {
     uint32_t heir_count = 0, lost_count = 0;
     for (uint32_t i = 0; i < proposed->shard_count; i++) {
         const struct configuration_shard *shard = &proposed->shards[i];
-        if (shard->shard == SHARD_SYSTEM ||
-            (configuration_shard_stage(shard) == 0 && shard_has_live_primary(proposed, shard)))
+        if (configuration_shard_stage(shard) == 0 &&
+            (group_has_system_shard(proposed, shard->group) ||
+             shard_has_live_primary(proposed, shard)))
             heirs[heir_count++] = shard->shard;
     }
     for (uint32_t bucket = 0; bucket < BUCKET_COUNT; bucket++)
-        lost_count += placement_shard(proposed, map->shard_of_bucket[bucket]) == NULL;
+        lost_count += !shard_may_own(proposed, map->shard_of_bucket[bucket]);
     for (uint32_t bucket = 0, given = 0; bucket < BUCKET_COUNT; bucket++) {
         owners[bucket] = map->shard_of_bucket[bucket];
-        if (placement_shard(proposed, owners[bucket]) == NULL)
+        if (!shard_may_own(proposed, owners[bucket]))
             owners[bucket] = heirs[given++ * heir_count / MAX(lost_count, 1u)];
         /* A rebuilt placement may know of a shard that still has old rows of the bucket. */
         const bool has_claim = proposed->is_repair_due && proposed->wanted != NULL &&
-                               placement_shard(proposed, proposed->wanted[bucket]) != NULL;
+                               shard_may_own(proposed, proposed->wanted[bucket]);
         wanted[bucket] = has_claim ? proposed->wanted[bucket] : owners[bucket];
     }
     for (uint32_t i = 0; i < heir_count; i++) {
@@ -199,14 +257,37 @@ static void member_release(struct controller *controller, struct decision *decis
     log_floors_forget_node(controller, node->node);
 }
 
+/* LOST-GROUP-6 */
+static void system_shard_replace(struct controller *controller, struct decision *decision) {
+    struct placement *proposed = &decision->proposed;
+    struct configuration_shard *system = proposed_shard(decision, SHARD_SYSTEM);
+    const uint32_t term = system->term + 1;
+    *system = *system_neighbor_find(proposed);
+    system->shard = SHARD_SYSTEM;
+    system->term = term;
+    system->ownership_version = OWNERSHIP_UNSURE;
+    system->is_loading = 1;
+    for (uint32_t i = 0; i < proposed->shard_count; i++) {
+        if (proposed->shards[i].group != system->group) continue;
+        proposed->shards[i].is_draining = 0; /* The system shard's group is never dissolved. */
+        decision_put_shard(decision, &proposed->shards[i]);
+    }
+    log_floors_forget_shard(controller, SHARD_SYSTEM);
+    bucket_map_forget_report(controller, SHARD_SYSTEM);
+    proposed->table_id_floor =
+        MAX(proposed->table_id_floor, proposed->intact_table_id_min) + TABLE_ID_GAP;
+    proposed->intact_table_id_min = proposed->table_id_floor + 1;
+}
+
 static void group_give_up(struct controller *controller, struct decision *decision,
                           uint16_t group) {
     struct placement *proposed = &decision->proposed;
+    proposed->intact_table_id_min = controller->state.dictionary.next_table_id; /* LOST-GROUP-2 */
+    if (group_has_system_shard(proposed, group)) system_shard_replace(controller, decision);
     for (uint32_t i = proposed->shard_count; i-- > 0;)
         if (proposed->shards[i].group == group)
             decision_remove_shard(decision, proposed->shards[i].shard);
     buckets_reassign(decision);
-    proposed->intact_table_id_min = decision->next_table_id; /* LOST-GROUP-2 */
     decision_put_rebalance(decision);
     for (uint32_t i = 0; i < proposed->node_count; i++) {
         struct meta_node *node = &proposed->nodes[i];
@@ -220,10 +301,10 @@ static void group_give_up(struct controller *controller, struct decision *decisi
 }
 
 void lost_group_decide(struct controller *controller, struct decision *decision,
-                       struct pending_request *pending_request) {
+                       struct pending_request *pending_request, enum definitions_age age) {
     const struct admin *request = &pending_request->message->admin;
     const uint16_t group = node_named(&decision->proposed, request->name)->group;
-    const struct slice text = plan_text(decision, group);
+    const struct slice text = plan_text(decision, group, age);
     const uint64_t id = hash_bytes(text) | 1; /* RECOVER-PLAN-2 */
     if (request->number == 0) {
         struct buffer payload = buffer_of(&pending_request->pending_request_arena);

@@ -11,6 +11,8 @@
  *   (LOST-GROUP-4) The members become spares. Their files count as an old copy if they turn up, so
  *       they are set aside and not erased (N4a).
  *   (LOST-GROUP-5) The binlog begins anew, because it has no events for the lost rows.
+ *   (LOST-GROUP-6) A lost system shard is not removed. It begins again in a surviving group, as a
+ *       loading shard without buckets and with a higher term (R16).
  */
 #ifndef META_PLACEMENT_LOST_GROUP_H
 #define META_PLACEMENT_LOST_GROUP_H
@@ -19,12 +21,15 @@
 
 struct pending_request;
 
-/* Returns whether an ADMIN_GIVE_UP names a group that can be given up. Otherwise the request has
- * its reply. */
-bool lost_group_check(struct controller *controller, const struct placement *placement,
-                      struct pending_request *pending_request);
-/* Answers such a request with the plan, or carries the plan out. The dictionary must be loaded. */
+enum definitions_age { DEFINITIONS_CURRENT, DEFINITIONS_MAY_LAG };
+
+/* Returns the group that an ADMIN_GIVE_UP names. If that cannot be given up, it returns 0, and the
+ * request has its reply. */
+uint16_t lost_group_check(struct controller *controller, const struct placement *placement,
+                          struct pending_request *pending_request);
+/* Answers such a request with the plan, or carries the plan out. The dictionary must be loaded or
+ * salvaged. */
 void lost_group_decide(struct controller *controller, struct decision *decision,
-                       struct pending_request *pending_request);
+                       struct pending_request *pending_request, enum definitions_age age);
 
 #endif

@@ -276,6 +276,8 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     /* Assume that a dictionary existed, so that its loss is an error and no empty one is
      * created. */
     proposed->has_dictionary |= !inventory->is_placement_current;
+    proposed->has_lagging_copy |= !inventory->is_placement_current;
+    decision_put_copies(decision);
     proposed->dictionary_id = inventory->cluster_id;
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */
     proposed->timestamp_floor = inventory->timestamp_max + TIMESTAMP_GAP;

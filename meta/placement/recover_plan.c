@@ -281,6 +281,12 @@ static void shard_plan_removal(struct recover_planner *planner,
         shard->shard);
 }
 
+static bool has_other_group(const struct cluster_configuration *configuration, uint16_t group) {
+    for (uint32_t i = 0; i < configuration->shard_count; i++)
+        if (configuration->shards[i].group != group) return true;
+    return false;
+}
+
 /* Tells the operator what can be done about a shard that has buckets, but no replica. */
 static void shard_plan_lost(struct recover_planner *planner,
                             const struct configuration_shard *shard) {
@@ -288,7 +294,7 @@ static void shard_plan_lost(struct recover_planner *planner,
                   "No replica of shard %u is left. Put back a directory of one of its storage "
                   "daemons, even an old copy, or restore a backup.\n",
                   shard->shard);
-    if (shard->group == planner->inventory->newest->shards[0].group) return;
+    if (!has_other_group(planner->inventory->newest, shard->group)) return;
     buffer_printf(&planner->text, "  To go on without its rows, run `tessera recover --give-up ");
     name_append(planner, shard->replicas[0].node, &planner->text);
     buffer_printf(&planner->text, "` next.\n");
@@ -312,7 +318,7 @@ static bool shards_plan(struct recover_planner *planner) {
         }
         if (chosen == 0) {
             shard_plan_lost(planner, shard);
-            if (shard->group == newest->shards[0].group) return false;
+            if (!has_other_group(newest, shard->group)) return false;
             is_any_lost = true;
             continue;
         }

@@ -172,6 +172,13 @@ void decision_put_wanted(struct decision *decision) {
     decision->is_placement_changed = true;
 }
 
+void decision_put_copies(struct decision *decision) {
+    struct buffer value = buffer_of(decision->arena);
+    put_u8(&value, decision->proposed.has_lagging_copy);
+    decision_put(decision, SLICE_LITERAL("copies"), buffer_slice(&value));
+    decision->is_placement_changed = true;
+}
+
 void decision_put_rebalance(struct decision *decision) {
     const struct placement *proposed = &decision->proposed;
     struct buffer value = buffer_of(decision->arena);

@@ -330,6 +330,11 @@ static enum status apply_rebalance(struct meta_state *state, struct reader *read
     return read_end(reader);
 }
 
+static enum status apply_copies(struct meta_state *state, struct reader *reader) {
+    state->placement.has_lagging_copy = reader_u8(reader) != 0;
+    return read_end(reader);
+}
+
 static enum status apply_ended(struct meta_state *state, struct reader *reader) {
     struct placement *placement = &state->placement;
     placement->ended_count = 0;
@@ -550,7 +555,8 @@ bool state_key_is_placement(struct slice key) {
            slice_equal(key, SLICE_LITERAL("leader")) || slice_equal(key, STATE_KEY_LEVEL) ||
            slice_equal(key, SLICE_LITERAL("wanted")) || slice_equal(key, SLICE_LITERAL("shape")) ||
            slice_equal(key, SLICE_LITERAL("restarts")) || slice_equal(key, SLICE_LITERAL("zone")) ||
-           slice_equal(key, SLICE_LITERAL("binlog")) || slice_equal(key, SLICE_LITERAL("repair"));
+           slice_equal(key, SLICE_LITERAL("binlog")) || slice_equal(key, SLICE_LITERAL("repair")) ||
+           slice_equal(key, SLICE_LITERAL("copies"));
 }
 
 bool state_key_is_floor(struct slice key, uint16_t *node_out) {
@@ -571,6 +577,7 @@ enum status state_apply(struct meta_state *state, const struct config_store_pair
     if (slice_equal(pair->key, SLICE_LITERAL("zone"))) return apply_primary_zone(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("repair"))) return apply_repair(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("binlog"))) return apply_binlog(state, &reader);
+    if (slice_equal(pair->key, SLICE_LITERAL("copies"))) return apply_copies(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("wanted"))) return apply_wanted(state, &reader);
     if (slice_equal(pair->key, SLICE_LITERAL("shape"))) return apply_rebalance(state, &reader);
     if (slice_equal(pair->key, STATE_KEY_DICTIONARY)) {

@@ -29,12 +29,14 @@
  *     restarts            u64 id of the command that restarts the nodes, its description
  *     zone                the zone that primaries prefer (E8)
  *     repair              u32 delay in seconds, u8 whether repairs are suspended (E15)
+ *     copies              u8 whether a copy of the dictionary may lack a change (R16)
  *     binlog              the stream and its nodes (wire/binlog_state.c)
  *     floor/00011         how far the node's logs have been (meta/member/log_floor.c)
  *
  * The dictionary is a table of the system shard (V7).
  *
  *     epoch               written by the shard (storage/txn/dictionary.c)
+ *     copied              the age of a copy in another shard (meta/dictionary/dictionary_copy.h)
  *     statement/NONCE     the database and text of a running job's statement, for the history
  *     logged/NONCE        what that statement adds to the binlog (binlog_statement.c)
  *     stream/statement, stream/tables    for the stream nodes (row/table/dictionary_table.h)
@@ -149,7 +151,8 @@ struct placement {
     uint64_t revision;
     /* A random number that ties this placement to its dictionary in the system shard, or 0. */
     uint64_t dictionary_id;
-    bool has_dictionary; /* The system shard has the whole dictionary. */
+    bool has_dictionary;   /* The system shard has the whole dictionary. */
+    bool has_lagging_copy; /* Another group's copy of the dictionary may lack a change (R16). */
     /* After `tessera recover`, new timestamps and table ids must exceed these, to avoid reuse. */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;
@@ -315,6 +318,7 @@ void decision_put_wanted(struct decision *decision);
 void decision_put_rebalance(struct decision *decision);
 /* Replaces the host's record in the proposed placement, or appends it if the host is new. */
 void decision_put_host(struct decision *decision, const struct host_record *host);
+void decision_put_copies(struct decision *decision);
 void decision_put_tokens(struct decision *decision);
 /* Removes all nodes, shards and log positions from the proposed placement and from the store. The
  * caller must reload the store afterwards, because state_apply cannot remove nodes. */
@@ -364,6 +368,10 @@ struct slice placement_encode(const struct placement *placement, struct arena *a
 const struct meta_node *placement_node(const struct placement *placement, uint16_t node);
 const struct configuration_shard *placement_shard(const struct placement *placement,
                                                   uint16_t shard);
+/* Returns whether a new system shard is still getting the tables of a lost one (R16). */
+static inline bool placement_replaces_system_shard(const struct placement *placement) {
+    return placement->shard_count > 0 && placement->shards[0].is_loading;
+}
 void placement_remove_shard(struct placement *placement, uint16_t shard);
 /* Returns whether this registration (incarnation) of a SQL daemon was declared dead or has been
  * replaced by a later one. */

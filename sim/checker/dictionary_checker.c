@@ -1,6 +1,8 @@
 /* dictionary_checker.c: compares the SQL daemons' copies of the dictionary by their hashes. */
 #include "sim/checker/dictionary_checker.h"
 
+#include "wire/configuration.h"
+
 #include "base/hash.h"
 #include "cluster/dictionary.h"
 #include "cluster/table.h"
@@ -41,7 +43,7 @@ void dictionary_checker_observe(struct dictionary_checker *checker, struct histo
     for (uint32_t i = 0; i < effects->count; i++) {
         if (effects->list[i].kind != EFFECT_SEND) continue;
         const struct message *sent = effects->list[i].message;
-        if (sent->header.kind == MESSAGE_DICTIONARY_WRITE) {
+        if (sent->header.kind == MESSAGE_DICTIONARY_WRITE && sent->header.shard == SHARD_SYSTEM) {
             checker->write_count++;
             checker->written_to = sent->header.to_node;
         }

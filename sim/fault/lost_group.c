@@ -1,4 +1,4 @@
-/* lost_group.c: loses the second node group in the middle of a commit, and gives it up.
+/* lost_group.c: loses either node group in the middle of a commit or of DDL, and gives it up.
  *
  * sim/workload/survivor_client.h checks the remaining rows. The lost nodes then return with their
  * old files, and the client checks the rows again.
@@ -40,21 +40,32 @@ static bool group_give_up(struct sim_cluster *sim_cluster, uint64_t stores, uint
     return outage_command(sim_cluster, command, us);
 }
 
+static void process_may_restart(struct sim *sim, uint32_t process, struct random *random) {
+    if (random_chance(random, 0.5)) return;
+    sim_kill(sim, process);
+    sim_start(sim, process);
+}
+
 /* Only one of the remaining shards learns the outcome of the last commit in time. */
-static void group_lose(struct sim_cluster *sim_cluster, uint64_t stores, struct random *random) {
+static void group_lose(struct sim_cluster *sim_cluster, uint32_t group, struct random *random) {
+    const uint64_t stores = sim_cluster_group(sim_cluster, group);
     const struct sim_cluster_options *options = sim_cluster_options(sim_cluster);
     struct sim *sim = sim_cluster_sim(sim_cluster);
-    sim_delay_outcomes(sim, (uint16_t)random_range(random, 1, options->shards_per_group),
+    sim_delay_outcomes(sim,
+                       (uint16_t)((1 - group) * options->shards_per_group +
+                                  random_range(random, 1, options->shards_per_group)),
                        sim_now(sim) + DELAY_US);
-    outage_wait(sim_cluster, random_below(random, COMMIT_US));
+    if (random_chance(random, 0.8)) outage_wait(sim_cluster, random_below(random, COMMIT_US));
     for (uint32_t i = 0; i < options->store_count; i++) {
         if ((stores & BIT(i)) == 0) continue;
         sim_crash(sim, sim_cluster_process_of_store(sim_cluster, i));
         sim_cluster_allow_stop(sim_cluster, sim_cluster_process_of_store(sim_cluster, i));
     }
-    if (random_chance(random, 0.5)) return;
-    sim_kill(sim, sim_cluster_process_of_sql_node(sim_cluster, 0));
-    sim_start(sim, sim_cluster_process_of_sql_node(sim_cluster, 0));
+    process_may_restart(sim, sim_cluster_process_of_sql_node(sim_cluster, 0), random);
+    process_may_restart(sim, sim_cluster_process_of_leader(sim_cluster), random);
+    for (uint32_t i = 0; i < options->store_count && group == 0; i++)
+        if ((stores & BIT(i)) == 0 && options->durability == DURABILITY_SYNC)
+            process_may_restart(sim, sim_cluster_process_of_store(sim_cluster, i), random);
 }
 
 void lost_group_run(struct sim_cluster *sim_cluster) {
@@ -62,14 +73,18 @@ void lost_group_run(struct sim_cluster *sim_cluster) {
     struct random random = seed_stream(sim_cluster_options(sim_cluster)->seed, "lost group");
     sim_cluster_quiet(sim_cluster);
     if (!outage_await_in_sync(sim_cluster) || !client_run(sim_cluster, SURVIVOR_WRITES, 3)) return;
-    const uint64_t stores = sim_cluster_group(sim_cluster, 1);
+    const uint32_t group = random_chance(&random, 0.6) ? 0 : 1;
+    const uint64_t stores = sim_cluster_group(sim_cluster, group);
     if (group_give_up(sim_cluster, stores, 1))
         history_violation(history, FOUND_COPIES, "a running node group was given up");
-    group_lose(sim_cluster, stores, &random);
+    if (random_chance(&random, 0.5) && !client_run(sim_cluster, SURVIVOR_DEFINES, 3)) return;
+    group_lose(sim_cluster, group, &random);
     if (!group_give_up(sim_cluster, stores, TIMEOUT_US)) {
         history_violation(history, FOUND_PROGRESS, "the lost node group was not given up");
         return;
     }
+    process_may_restart(sim_cluster_sim(sim_cluster), sim_cluster_process_of_leader(sim_cluster),
+                        &random);
     if (!client_run(sim_cluster, SURVIVOR_CHECKS, 1) ||
         !client_run(sim_cluster, SURVIVOR_REPAIRS, 1))
         return;

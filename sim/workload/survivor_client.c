@@ -16,7 +16,58 @@ static bool table_make(struct sql_client_answer *answer) {
     return sql_run(answer, "CREATE DATABASE IF NOT EXISTS survivors") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS survivors.t "
                            "(id INT PRIMARY KEY, code INT UNIQUE, n INT)") &&
-           rows_fill(answer, 0);
+           sql_run(answer, "CREATE TABLE IF NOT EXISTS survivors.numbered (id INT AUTO_INCREMENT, "
+                           "n INT, KEY (id))") &&
+           rows_fill(answer, 0) &&
+           sql_run(answer, "INSERT INTO survivors.numbered (n) SELECT 7 FROM survivors.t");
+}
+
+static bool dictionary_change(struct sql_client_answer *answer, struct survivor_history *history) {
+    static const char *const changes[] = {"ADD COLUMN extra INT FIRST",
+                                          "DROP COLUMN extra",
+                                          "ADD KEY n (n)",
+                                          "DROP KEY n",
+                                          "MODIFY n BIGINT",
+                                          "MODIFY n INT, ALGORITHM = COPY"};
+    (void)sql_run(
+        answer, "ALTER TABLE survivors.numbered %s",
+        changes[random_below(&answer->sql_client->random, sizeof changes / sizeof *changes)]);
+    if (!sql_run(answer, "CREATE DATABASE IF NOT EXISTS kept%u", history->database_count + 1))
+        return false;
+    history->database_count++;
+    return true;
+}
+
+/* SURVIVOR-CLIENT-4 */
+static bool dictionary_check(struct sql_client_answer *answer,
+                             const struct survivor_history *history) {
+    if (!sql_run(answer,
+                 "SELECT 1 FROM information_schema.schemata WHERE schema_name LIKE 'kept%%'"))
+        return false;
+    if (answer->row_count < history->database_count)
+        history_violation(sql_history(answer->sql_client), FOUND_DICTIONARY,
+                          "an acknowledged database is gone");
+    return true;
+}
+
+/* SURVIVOR-CLIENT-5 */
+static bool counters_check(struct sql_client_answer *answer) {
+    static const char query[] =
+        "SELECT COUNT(*), IFNULL(MAX(id), 0) FROM survivors.numbered WHERE n = 7";
+    struct history *violations = sql_history(answer->sql_client);
+    if (!sql_run(answer, query)) return false;
+    const int64_t count = answer->numbers[0], largest = answer->numbers[1];
+    if (count == 0) history_violation(violations, FOUND_LOST, "a snapshot sees no surviving row");
+    if (!sql_run(answer, "INSERT INTO survivors.numbered (n) VALUES (7)")) {
+        if (answer->error == ER_DUP_ENTRY)
+            history_violation(violations, FOUND_INDEX, "a row id was used again");
+        return false;
+    }
+    if (!sql_run(answer, query)) return false;
+    if (answer->numbers[0] <= count || answer->numbers[1] <= largest)
+        history_violation(violations, FOUND_INDEX, "a new row is not numbered above %ld",
+                          (long)largest);
+    return true;
 }
 
 /* The name of an XA branch chooses the shard that decides it, which may thus be a lost one. */
@@ -90,8 +141,11 @@ static void survivor_turn(struct sql_client *client) {
         branch_end(&answer, history);
     else if (stage == SURVIVOR_WRITES)
         history->acknowledged_count += is_done = rows_update(&answer, history);
+    else if (stage == SURVIVOR_DEFINES)
+        is_done = dictionary_change(&answer, history);
     else if (stage == SURVIVOR_CHECKS)
-        is_done = rows_check(&answer, history);
+        is_done = counters_check(&answer) && dictionary_check(&answer, history) &&
+                  rows_check(&answer, history);
     else
         is_done = history->is_repaired = table_repair(&answer);
     history->turn_count += is_done && stage == history->stage;

@@ -6,13 +6,16 @@
  *       acknowledged transaction, which a lost shard may have left undecided.
  *   (SURVIVOR-CLIENT-2) The index finds exactly those rows, and accepts none of their keys again.
  *   (SURVIVOR-CLIENT-3) After a rebuild, the lost rows can be inserted again.
+ *   (SURVIVOR-CLIENT-4) Every acknowledged dictionary change is left, and a table whose ALTER
+ *       was interrupted can be used (R16).
+ *   (SURVIVOR-CLIENT-5) New AUTO_INCREMENT values and row ids exceed those of the surviving rows.
  */
 #ifndef SIM_WORKLOAD_SURVIVOR_CLIENT_H
 #define SIM_WORKLOAD_SURVIVOR_CLIENT_H
 
 #include "sim/workload/sql_client.h"
 
-enum survivor_stage { SURVIVOR_WRITES, SURVIVOR_CHECKS, SURVIVOR_REPAIRS };
+enum survivor_stage { SURVIVOR_WRITES, SURVIVOR_DEFINES, SURVIVOR_CHECKS, SURVIVOR_REPAIRS };
 
 /* sim/fault/lost_group.c directs the client through the first three fields. */
 struct survivor_history {
@@ -20,7 +23,8 @@ struct survivor_history {
     enum survivor_stage stage;
     uint32_t turn_count; /* The turns of this stage that have succeeded. */
     bool has_table, is_repaired;
-    uint32_t open_xid; /* The name of an XA branch that may still be prepared, or 0. */
+    uint32_t open_xid;       /* The name of an XA branch that may still be prepared, or 0. */
+    uint32_t database_count; /* The databases kept1, kept2 and so on have been created. */
     int64_t acknowledged_count;
 };
 

@@ -75,16 +75,6 @@ bool alter_rebuild_keeps_order(const struct ddl_alter *alter,
            image_key_is_number(key_layout_of_index(alter->old, 0, layout, KEY_INDEX_PARTS, arena));
 }
 
-/* Returns an index that is ordered by the column, or -1. The AUTO_INCREMENT column of an NDB table
- * need not have one. */
-static int32_t index_ordered_by(const struct table_definition *definition, uint32_t column) {
-    for (int32_t i = 0; i < definition->index_count; i++)
-        if (definition->indexes[i].parts[0].column == column &&
-            !index_has_key_list(&definition->indexes[i]))
-            return i;
-    return -1;
-}
-
 /* Returns whether the cut-over would have to read all rows to find the largest AUTO_INCREMENT
  * value, which DDL-REBUILD-2 forbids. A counter that is carried over is above all values. */
 static bool counter_needs_scan(const struct ddl_alter *alter,
@@ -172,35 +162,9 @@ struct table_definition alter_rebuild_request(const struct ddl_alter *alter,
 /* Sets *largest_out to the largest value of a column that leads an index of the shadow table. It is
  * 0 if no value is positive, or if no index is ordered by the column (counter_needs_scan). */
 static enum status largest_of(struct backfill *backfill, uint32_t column, uint64_t *largest_out) {
-    const struct index_definition *indexes = backfill->target->definition->indexes;
-    const int32_t index = index_ordered_by(backfill->target->definition, column);
     *largest_out = 0;
-    if (index < 0) return STATUS_OK;
-    struct buffer range = buffer_of(backfill->arena);
-    scan_add_range(&range, &(struct pack_range){.flags = RANGE_LOWER_NONE | RANGE_UPPER_NONE});
-    struct scan_spec spec = {.table = backfill->target,
-                             .index = (uint16_t)index,
-                             .position_kind = POSITION_RANGES,
-                             .positions = buffer_slice(&range),
-                             .position_count = 1,
-                             .order = SCAN_INDEX_ORDER,
-                             .row_limit = 1,
-                             .takes_stubs = 1};
-    if ((indexes[spec.index].parts[0].flags & INDEX_PART_DESCENDING) == 0)
-        spec.flags = READ_DESCENDING;
-    struct scan *scan;
-    struct scan_batch batch;
-    enum status status = scan_open(backfill->txn, &spec, backfill->arena, &scan);
-    if (status != STATUS_OK) return status;
-    status = scan_next(scan, &batch);
-    if (status == STATUS_OK) {
-        struct value value =
-            row_value(backfill->target->layout, batch.rows[0].bytes, column, backfill->arena);
-        if (value.kind == VALUE_UINT || (value.kind == VALUE_INT && value.i > 0))
-            *largest_out = value.u;
-    }
-    scan_close(scan);
-    return status == STATUS_END ? STATUS_OK : status;
+    if (index_ordered_by(backfill->target->definition, column) < 0) return STATUS_OK;
+    return txn_read_largest(backfill->txn, backfill->target, column, largest_out);
 }
 
 struct cut_over {

@@ -227,6 +227,12 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
     for (; at > 0 && store->shards[at - 1]->id > id; at--)
         store->shards[at] = store->shards[at - 1];
     store->shards[at] = shard;
+    /* A new system shard moves the others (R16), and a running checkpoint must follow them. */
+    struct checkpoint_scan *scan = store->checkpoint_scan;
+    if (scan->is_open && at + 1 < store->shard_count) {
+        scan->shard_index += at <= scan->shard_index;
+        scan->copy_index += at <= scan->copy_index;
+    }
     store->common.even_rows = MAX(1u, store->common.options.step_rows / store->shard_count);
     store->common.tail_bytes = store->common.options.tail_bytes;
     if (store->common.tail_bytes == 0)
@@ -234,6 +240,19 @@ struct shard *store_shard_take(struct store *store, uint16_t id) {
             MIN(store->common.budget.tail_bytes / store->shard_count, TAIL_BYTES_MAX);
     schedule_enter(store, shard);
     return shard;
+}
+
+/* Lets a new system shard start above all timestamps of the lost one (R16). The gap is nine years
+ * at a million snapshots per second, so it does not matter that these shards may have been idle. */
+static void store_raise_timestamp_floor(struct store *store) {
+    const uint64_t gap = BIT(48);
+    const struct shard *system = store_shard(store, SHARD_SYSTEM);
+    if (system == NULL || system->times.max_commit_timestamp != 0 || PLANTED(REUSE_TIMESTAMPS))
+        return;
+    for (uint32_t i = 0; i < store->shard_count; i++)
+        store->common.timestamp_floor =
+            MAX(store->common.timestamp_floor,
+                MIN(store->shards[i]->times.max_commit_timestamp + gap, TIMESTAMP_MAX / 2));
 }
 
 void store_on_configuration(struct store *store, const struct cluster_configuration *configuration,
@@ -249,6 +268,8 @@ void store_on_configuration(struct store *store, const struct cluster_configurat
             store->common.stop_reason = "this node cannot hold all shards of its node group. "
                                         "Create the cluster with a smaller --shards.";
     }
+    if (configuration->shard_count > 0 && configuration->shards[0].is_loading)
+        store_raise_timestamp_floor(store);
     schedule_enter_all(store);
     for (uint32_t i = 0; i < store->shard_count; i++)
         shard_on_configuration(store->shards[i], configuration, out);

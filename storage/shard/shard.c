@@ -213,6 +213,7 @@ static bool shard_serves(const struct shard *shard, uint8_t kind) {
     if (shard_is_primary(shard)) return true;
     switch (kind) {
     case MESSAGE_LOCK_WAITS: return true; /* it reports requests that wait for the failover */
+    case MESSAGE_DICTIONARY_READ:         /* the system shard may be lost (R16) */
     case MESSAGE_COMPLETE:
     case MESSAGE_INQUIRE:
     case MESSAGE_QUERY_OUTCOME: return shard->role.state >= SHARD_FENCING;

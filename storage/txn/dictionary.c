@@ -3,6 +3,7 @@
  * The dictionary and its history are ordinary tables (row/table/dictionary_table.h), and a change
  * is an ordinary single-shard transaction. Versions, replication and checkpoints therefore need no
  * code for them. The shard runs that transaction for the controller, which is the only writer.
+ * One shard of each other node group stores a copy in the same way, but without a history (R16).
  *
  *     part 0: compare the head row, begin -> more parts -> head row, history rows -> COMMIT
  *
@@ -171,6 +172,7 @@ static enum status history_reserve(const struct access *history, uint64_t bytes_
 }
 
 enum status shard_dictionary_seal(struct shard *shard, struct shard_txn *txn, struct effects *out) {
+    if (shard->system == NULL) return STATUS_OK;
     uint64_t fresh = system_fresh_timestamp(shard, out);
     if (fresh == 0) return STATUS_BUSY;
     txn->floor = MAX(txn->floor, fresh);
@@ -296,10 +298,6 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
                                struct effects *out) {
     const struct dictionary_write *write = &message->dictionary_write;
     struct run run = {.shard = shard, .message = message, .out = out};
-    if (shard->system == NULL) {
-        shard_refuse(shard, message, STATUS_WRONG_PRIMARY, out);
-        return;
-    }
     participant_begin_step(shard);
     if (part_is_repeated(shard, write)) {
         participant_answer_done(&run, controller_id, STATUS_END, 0);
@@ -322,6 +320,17 @@ void shard_dictionary_on_write(struct shard *shard, const struct message *messag
 
 /* ---- reads ---- */
 
+/* Serves a read with the epoch 0, which asks only for the head row (R16). */
+static void head_answer(struct shard *shard, const struct message *message,
+                        const struct access *pairs, struct effects *out) {
+    struct value values[PAIR_COLUMN_COUNT] = {value_of_binary(HEAD_NAME), value_of_uint(0)};
+    struct buffer pieces = buffer_of(out->arena);
+    if (row_get(pairs, values))
+        pack_piece(&pieces, &(struct pack_piece){HEAD_NAME, 0, value_slice(&values[PAIR_VALUE])});
+    shard_answer(shard, message, MESSAGE_DICTIONARY_ROWS, out)->dictionary_rows =
+        (struct dictionary_rows){.pieces = buffer_slice(&pieces)};
+}
+
 /* The reply needs neither a snapshot nor proof that this is still the primary. The controller reads
  * after one of its own writes has committed, and nothing else writes until a later epoch refuses
  * that controller. */
@@ -334,6 +343,10 @@ void shard_dictionary_on_read(struct shard *shard, const struct message *message
     const struct access pairs = access_of(shard, DICTIONARY_TABLE_ID, NULL, out);
     const struct dictionary_head head = head_read(&pairs);
     const struct dictionary_read *read = &message->dictionary_read;
+    if (read->epoch == 0) {
+        head_answer(shard, message, &pairs, out);
+        return;
+    }
     if (head.epoch != read->epoch || head.revision != read->revision) {
         shard_refuse(shard, message, STATUS_OLD_SCHEMA, out);
         return;

@@ -320,6 +320,12 @@ void orphan_resolver_on_inquired(struct shard *shard, const struct message *mess
             orphan_note_prepared(txn->orphan, inquired->answering_shard, 0);
         return;
     }
+    /* A new system shard does not know what the lost one has committed (R16). */
+    if (inquired->answering_shard == SHARD_SYSTEM && inquired->state == OUTCOME_ABORTED &&
+        txn->slot != WRITER_NONE && orphan_may_have_lost_shard(shard, txn)) {
+        orphan_poll_survivors(shard, txn, out);
+        return;
+    }
     if (branch_is_elsewhere(shard, txn)) {
         on_first_answered(shard, txn, inquired, out);
         return;

@@ -1,4 +1,6 @@
-"""Tests `tessera recover --give-up`, which goes on without a node group (R15)."""
+"""Tests `tessera recover --give-up`, which goes on without a node group (R15, R16)."""
+import functools
+import glob
 import re
 import shutil
 
@@ -7,7 +9,9 @@ import pytest
 
 import ledger
 from cluster.test_cluster_stop import commit_again, load
+from declared import Declared
 from directories import Directories
+from hosts import needs_hosts
 from live import wait_until
 
 SCHEMA = """USE d;
@@ -67,7 +71,6 @@ def test_the_surviving_rows_serve_after_a_group_is_given_up(check):
             shutil.rmtree(cluster.path(node))
         earlier = set(before.acknowledged)
 
-        assert "holds shard 1" in cluster.fails("recover", "--give-up", "store1", "--accept-loss")
         plan = cluster.fails("recover", "--give-up", "store3")
         assert re.findall(r"^  (\S+)", plan, re.M) == ["d.branches", "d.child", "d.parent", "d.parts", "d.t", "ledger.pair"], plan
         assert "d.child (needs REPAIR TABLE) (rows may lose their parents)" in plan and "about 50%" in plan
@@ -99,13 +102,64 @@ def test_the_surviving_rows_serve_after_a_group_is_given_up(check):
         ledger.verify(cluster.port, [after], check)
 
 
-def test_a_group_is_given_up_after_the_placement_was_lost_with_it():
+def test_definitions_accounts_and_counters_outlast_the_system_shard():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2") as cluster:
+        cluster.tool("binlog", "on")
+        cluster.mysql(SCHEMA)
+        cluster.mysql("USE d; CREATE TABLE numbered (id INT AUTO_INCREMENT PRIMARY KEY); CREATE TABLE keyless (id INT); "
+                      "INSERT INTO numbered SELECT id * 10000 FROM t; INSERT INTO keyless SELECT id FROM t; CREATE USER former")
+        cluster.tool("scale", "--pause")  # The emptied daemon must stay a spare until its files return.
+        # A new controller must find out what the copy of the dictionary has missed.
+        cluster.tool("kill", "store2")
+        cluster.mysql("DROP USER former")
+        cluster.tool("down")
+        cluster.up()
+        cluster.mysql("RENAME TABLE d.keyless TO d.renamed; ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
+        cluster.tool("down")
+        lost = cluster.copy("store1")
+        shutil.rmtree(cluster.path("store1"))
+
+        plan = cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        assert "lose ALL their rows.\n  d.everywhere\n" in plan and "Definitions and accounts lose nothing" in plan
+        cluster.put(lost, "store1")
+        cluster.up()
+        assert cluster.path("store1/discarded").exists()
+        with pytest.raises(pymysql.OperationalError, match="Access denied"):
+            ledger.connect(cluster.port, "d")
+        connection = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", password="secret", database="d", autocommit=True)
+        assert "former" not in query(connection, "SELECT user FROM mysql.user")
+        ids = query(connection, "SELECT id FROM t ORDER BY id")
+        assert 25 < len(ids) < 75 and query(connection, "SELECT id FROM everywhere") == []
+        assert_indexes_agree(connection, ids)
+        [largest] = query(connection, "SELECT MAX(id) FROM numbered")
+        query(connection, "INSERT INTO numbered VALUES (NULL)")
+        assert query(connection, "SELECT LAST_INSERT_ID()") == [largest + 1]
+        query(connection, "INSERT INTO renamed SELECT id FROM t")
+        query(connection, "INSERT INTO everywhere VALUES " + ", ".join(f"({i}, {-i})" for i in range(1, 101)))
+        assert_tables_are_repaired(connection, ids)
+        assert wait_until(lambda: ":" in query(connection, "SELECT @@gtid_executed")[0])
+
+
+@pytest.mark.slow
+def test_the_plan_warns_if_the_surviving_group_has_missed_a_definition():
+    with Directories("--storage", "2", "--replicas", "1") as cluster:
+        cluster.tool("kill", "store2")
+        cluster.mysql("CREATE USER missed")
+        cluster.tool("down")
+        shutil.rmtree(cluster.path("store1"))
+        assert "WARNING: definitions, passwords" in cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        cluster.up()
+        assert 25 < len(cluster.ids()) < 75
+
+
+@pytest.mark.parametrize("lost", ["store2", pytest.param("store1", marks=pytest.mark.slow)])
+def test_a_group_is_given_up_after_the_placement_was_lost_with_it(lost):
     with Directories("--storage", "2", "--replicas", "1") as cluster:
         cluster.tool("down")
-        for node in ("meta1", "store2"):
+        for node in ("meta1", lost):
             shutil.rmtree(cluster.path(node))
-        assert "tessera recover --give-up store2" in cluster.tool("recover", "--accept-loss")
-        assert "is given up" in cluster.tool("recover", "--give-up", "store2", "--accept-loss")
+        assert f"tessera recover --give-up {lost}" in cluster.tool("recover", "--accept-loss")
+        assert "is given up" in cluster.tool("recover", "--give-up", lost, "--accept-loss")
         cluster.up()
         assert 25 < len(cluster.ids()) < 75
         cluster.insert()
@@ -118,3 +172,73 @@ def test_a_group_that_was_only_stopped_is_not_given_up():
         assert "may have the group's rows" in cluster.fails("recover", "--give-up", "store2", "--accept-loss")
         cluster.up()
         assert cluster.has_all_rows()
+
+
+# ---- a declared cluster ----
+
+ERRORS = ledger.LOST | {1053, 1105, 3032}
+MEMBERS = range(10000, 1000001, 10000)  # Consecutive AUTO_INCREMENT values would share a bucket.
+
+
+def groups(hosts):
+    """Returns the names of the storage daemons of each group by their host's number. The group of shard 1 is first."""
+    found = {}
+    for node in hosts[1].status()["nodes"]:
+        if node["shards"]:
+            [number] = [host.number for host in hosts if glob.glob(f"{hosts.data_of(host.number)}/{node['name']}")]
+            found.setdefault(min(node["shards"]), {})[number] = node["name"]
+    return [found[shard] for shard in sorted(found)]
+
+
+def is_balanced(host):
+    buckets = [count for count, in host.query("SELECT buckets FROM tessera.shards")]
+    return max(buckets) < 1.1 * min(buckets)
+
+
+@needs_hosts
+@pytest.mark.slow
+@pytest.mark.parametrize("lost_index", [0, 1], ids=["with shard 1", "without shard 1"])
+def test_one_command_leads_to_the_surviving_rows(check, lost_index):
+    with Declared(4) as hosts:
+        hosts.form()
+        assert wait_until(lambda: len(groups(hosts)) == 2 and is_balanced(hosts[1]), 180) and hosts.settle()
+        lost, host = groups(hosts)[lost_index], hosts[min(groups(hosts)[1 - lost_index])]
+        connect = functools.partial(host.connect, database="ledger")
+        ledger.create(host.connect)
+        host.query("CREATE TABLE ledger.member (id INT AUTO_INCREMENT PRIMARY KEY, code INT UNIQUE)")
+        host.query("INSERT INTO ledger.member VALUES " + ", ".join(f"({i}, {-i})" for i in MEMBERS))
+        host.query("CREATE USER ann IDENTIFIED BY 'secret'")
+        (before := ledger.Client(connect, 1, ERRORS, pause=0.02)).start()
+        assert wait_until(lambda: len(before.acknowledged) > 50)
+
+        # One host keeps its other files, because the two may hold the majority of etcd.
+        earlier, (kept, gone) = set(before.acknowledged), sorted(lost)
+        hosts.crash(kept)
+        hosts.wipe(gone)
+        shutil.rmtree(f"{hosts.data_of(kept)}/{lost[kept]}")
+        hosts.start(kept)
+        give_up = functools.partial(host.tool, "recover", "--give-up", lost[gone])
+        assert wait_until(lambda: "ledger.member (needs REPAIR TABLE)" in give_up("--dry-run", check=False), 120), give_up("--dry-run")
+        assert ("holds shard 1" in give_up("--accept-loss")) == (lost_index == 0)
+        assert ledger.stall([before]) < 60
+        before.stops = True
+        before.join()
+
+        rows = dict(host.query("SELECT id, first FROM ledger.pair"))
+        assert len(earlier) / 5 < len(earlier & set(rows)) < len(earlier)
+        assert all(first == key - key % 2 and first not in before.refused for key, first in rows.items())
+        ids = [key for key, in host.query("SELECT id FROM ledger.member ORDER BY id")]
+        assert 25 < len(ids) < 75
+        assert [i for i in MEMBERS if host.query(f"SELECT id FROM ledger.member WHERE code = {-i}")] == ids
+        host.query("REPAIR TABLE ledger.member")
+        with pytest.raises(pymysql.IntegrityError):
+            host.query(f"INSERT INTO ledger.member (code) VALUES ({-ids[0]})")
+        host.query("INSERT INTO ledger.member (code) VALUES (0)")
+        assert host.query("SELECT id FROM ledger.member WHERE code = 0")[0][0] > ids[-1]
+        host.connect("ann", password="secret").close()
+
+        host.query("TRUNCATE ledger.pair")
+        (after := ledger.Client(connect, 2, ERRORS, pause=0.02)).start()
+        hosts.start(gone)
+        hosts.await_health(gone, kept)
+        ledger.verify(connect, [after], check)
