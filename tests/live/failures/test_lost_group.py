@@ -92,7 +92,7 @@ def test_the_surviving_rows_serve_after_a_group_is_given_up(check):
         assert wait_until(lambda: cluster.mysql("SELECT @@gtid_executed", "-N").split(":")[0].strip() not in ("", stream))
 
         query(connection, "TRUNCATE ledger.pair")
-        after = load(cluster.port, 2)
+        after = load(cluster.port)
         for node in LOST:
             cluster.put(copies[node], node)
         cluster.up()
