@@ -139,7 +139,10 @@ enum ddl_excess { DDL_EXCEEDS_NOTHING = 0, DDL_EXCEEDS_SHARE = 1, DDL_EXCEEDS_TO
  *
  * DICTIONARY_READ: controller -> the system shard's primary. It reads the next rows of the
  * dictionary in key order. `resume` comes from the previous reply, and is empty at first. The reply
- * is DICTIONARY_ROWS, or DONE with OLD_SCHEMA if the dictionary has another epoch or revision.
+ * is DICTIONARY_ROWS, or DONE with OLD_SCHEMA if the dictionary has another epoch or revision. A
+ * read with epoch 0 returns only the head row.
+ *
+ * Both messages also go to the shards that hold a copy of the dictionary (R16).
  */
 #define DICTIONARY_WRITE_FIELDS(F)                                                                 \
     F(u64, dictionary_id)                                                                          \
