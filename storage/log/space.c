@@ -31,9 +31,12 @@
  *       that no tree needs. An idle daemon thus returns the space of a DROP after two of them.
  *   (SPACE-5) The disk is first measured after recovery. Until then no checkpoint can free the
  *       inputs of a compaction, so compactions leave the space to the replay and the log.
+ *   (SPACE-6) While another program takes the space that the store frees, cleanups pause, and no
+ *       other file gets the last R / 2. Each retry would hand a part of it to that program.
  */
 #include "storage/log/space.h"
 
+#include "base/backoff.h"
 #include "row/json/json_build.h"
 #include "storage/log/checkpoint_private.h"
 #include "storage/log/redo_private.h"
@@ -46,6 +49,7 @@
 /* The backoff after a checkpoint ran out of disk space: short if the next may fit, else long. */
 #define BACKOFF_US_MIN 500000
 #define BACKOFF_US_MAX 30000000
+#define PAUSE_US_MIN   2000000 /* the first pause of SPACE-6 */
 #define NEVER_CLEANED  UINT64_MAX
 /* Free space counts as low below this multiple of the reserve, as pending writes could fill it. */
 #define LOW_RESERVES 32
@@ -85,6 +89,8 @@ struct space {
     uint64_t checkpoint_us; /* when the last checkpoint began */
     uint64_t free_bytes, reserved_bytes;
     bool is_measured;
+    uint64_t removed_bytes;       /* the spare files that were removed after the last measurement */
+    uint64_t pause_us, resume_us; /* the length and the end of the last pause of SPACE-6 */
     /* The rows' memory when the latest checkpoint began, if its purpose was to free disk space.
      * Otherwise NEVER_CLEANED. It shows whether another one would free more (SPACE-3). */
     uint64_t cleaned_memory_bytes;
@@ -272,9 +278,9 @@ bool space_begins_checkpoint(struct space *space, uint64_t now_us) {
 }
 
 /* Tells the checkpoints and the trees how much of the disk they may use. */
-static void share_room(struct space *space, uint64_t tight_bytes) {
+static void share_room(struct space *space, uint64_t tight_bytes, bool is_paused) {
     uint64_t reserve = space->options.reserve_bytes;
-    uint64_t kept_bytes = MIN(reserve, space->reserved_bytes) / 2;
+    uint64_t kept_bytes = (is_paused ? reserve : MIN(reserve, space->reserved_bytes)) / 2;
     checkpoint_keep_reserve(space->options.checkpoint, kept_bytes);
     const struct lsm_disk_room room = {.free_bytes = space->free_bytes,
                                        .reserve_kept_bytes = kept_bytes,
@@ -283,19 +289,34 @@ static void share_room(struct space *space, uint64_t tight_bytes) {
     lsm_set_disk_room(space->options.lsm, room);
 }
 
+/* Pauses the cleanups if the removal of spare files has added no space (SPACE-6). */
+static void check_removal(struct space *space, const struct event *event) {
+    uint64_t bytes = event->disk_done.free_bytes + event->disk_done.reserved_bytes;
+    if (bytes > space->free_bytes + space->reserved_bytes) {
+        space->pause_us = space->resume_us = 0;
+    } else if (space->removed_bytes >= space->options.reserve_bytes / 16 &&
+               event->now_us >= space->resume_us) {
+        space->pause_us = backoff_next(space->pause_us, PAUSE_US_MIN, BACKOFF_US_MAX);
+        space->resume_us = event->now_us + space->pause_us;
+    }
+    space->removed_bytes = 0;
+}
+
 void space_on_measured(struct space *space, const struct event *event, struct effects *out) {
     struct checkpoint *checkpoint = space->options.checkpoint;
     uint64_t reserve = space->options.reserve_bytes;
     space->due_us = event->now_us;
     /* Discard a measurement that overlapped a file's removal (SPACE-2). */
     if (space->options.redo->removals_begun != space->removals_begun) return;
+    check_removal(space, event);
     space->free_bytes = event->disk_done.free_bytes;
     space->reserved_bytes = event->disk_done.reserved_bytes;
     space->is_measured = true;
     space->level = level_of(space);
     redo_on_free_space(space->options.redo, space->free_bytes);
     uint64_t tight_bytes = space->needed_bytes + 3 * reserve;
-    share_room(space, tight_bytes);
+    bool is_paused = event->now_us < space->resume_us;
+    share_room(space, tight_bytes, is_paused);
     if (lsm_disk_usage(space->options.lsm).is_flush_failing)
         checkpoint_on_flush_failed(checkpoint, out);
     bool is_tight = space->free_bytes + space->reserved_bytes < tight_bytes;
@@ -306,11 +327,12 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
         event->now_us + (is_tight || space->have_trees_changed ? MEASURE_US : MEASURE_IDLE_US);
     if (is_tight && space->usage.spare_bytes > 0) {
         checkpoint_release_spare(checkpoint, out);
+        space->removed_bytes = space->usage.spare_bytes;
         space->due_us = event->now_us;
     }
     /* Do not plan a checkpoint to free space from a measurement taken during another one. */
     bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
-                   space->usage.written_bytes == 0 &&
+                   space->usage.written_bytes == 0 && !is_paused &&
                    space->options.redo->writer.state >= REDO_IDLE;
     if (is_idle && available_bytes(space) < tight_bytes && cleanup_gains(space))
         cleanup_begin(space, event->now_us);
