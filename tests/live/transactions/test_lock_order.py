@@ -224,6 +224,24 @@ def test_a_child_row_that_waits_for_its_parent_is_not_written_yet(ports):
         assert waiter.result() == 1, "the child was not inserted"
 
 
+@pytest.mark.parametrize("autocommit", [0, 1])
+def test_an_insert_that_waits_has_written_its_earlier_rows_in_the_same_shard(ports, autocommit):
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        a("DROP TABLE IF EXISTS line")
+        a("CREATE TABLE line (owner INT, id INT, PRIMARY KEY (owner, id)) PARTITION BY KEY (owner)")
+        a("INSERT INTO line VALUES (1, 10), (1, 20), (1, 30)")
+        a("BEGIN")
+        a("SELECT id FROM line WHERE owner = 1 AND id > 30 FOR SHARE")
+        b(f"SET autocommit = {autocommit}")
+        waiter = pool.submit(b, "INSERT INTO line VALUES (1, 5), (1, 25), (1, 35)")
+        await_waiter(probe)
+        error = error_of(probe, "SELECT id FROM line WHERE owner = 1 AND id < 10 FOR SHARE NOWAIT")
+        a("COMMIT")
+        assert (error, waiter.result()) == (ER_LOCK_NOWAIT, 3)
+        b("COMMIT")
+        assert probe("SELECT id FROM line ORDER BY id") == [5, 10, 20, 25, 30, 35]
+
+
 def test_read_committed_releases_a_rejected_row_that_was_just_inserted(ports):
     """The shards release an insert's locks after its client has the answer, so the update often
     waits for a moment. That wait must not make the update keep the lock."""
