@@ -316,14 +316,21 @@ static uint64_t heap_fill(struct bulk_client *client, struct sql_client_answer *
     return rows;
 }
 
-/* Deletes all rows in small transactions, because the rows of each must fit into memory (L2). */
+/* Deletes all rows in small transactions, because the rows of each must fit into memory (L2).
+ * While other transactions hold the memory, only small ones are admitted (ROWS-MEMORY-6). The
+ * client then splits its DELETE as the error advises, and that of a single row must succeed. */
 static bool heap_delete(struct bulk_client *client, struct sql_client_answer *answer) {
     const uint32_t row_bytes = body_bytes(client->heap, client->value_bytes_max);
-    const uint32_t limit = MIN(HEAP_PIECE_ROWS, HEAP_PIECE_BYTES / row_bytes);
-    do {
-        if (!sql_run(answer, "DELETE FROM heap%u LIMIT %u", client->heap, limit)) return false;
-    } while (answer->affected > 0);
-    return true;
+    uint32_t limit = MIN(HEAP_PIECE_ROWS, HEAP_PIECE_BYTES / row_bytes);
+    for (;;) {
+        answer->judged_error = limit > 1 ? ER_RECORD_FILE_FULL : 0;
+        bool is_done = sql_run(answer, "DELETE FROM heap%u LIMIT %u", client->heap, limit);
+        answer->judged_error = 0;
+        if (answer->refusal != NULL && limit > 1)
+            limit /= 2;
+        else if (!is_done || answer->affected == 0)
+            return is_done;
+    }
 }
 
 /* Empties the client's table with TRUNCATE or DELETE, and checks that no row is left

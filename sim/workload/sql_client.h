@@ -9,7 +9,7 @@
  *       may commit, and only a definite reply changes that. Whichever process crashes, the history
  *       thus never claims more than a real client could know.
  *   (SQL-CLIENT-2) Only a statement that needs more memory may fail with ER_RECORD_FILE_FULL
- *       (1114). Reads, deletes, COMMIT and ROLLBACK never do, unless a disk is full.
+ *       (1114). Reads, small deletes, COMMIT and ROLLBACK never do, unless a disk is full.
  *   (SQL-CLIENT-3) DROP and TRUNCATE never fail because a disk is full (D6). */
 #ifndef SIM_WORKLOAD_SQL_CLIENT_H
 #define SIM_WORKLOAD_SQL_CLIENT_H
