@@ -278,7 +278,8 @@ bool space_begins_checkpoint(struct space *space, uint64_t now_us) {
 }
 
 /* Tells the checkpoints and the trees how much of the disk they may use. */
-static void share_room(struct space *space, uint64_t tight_bytes, bool is_paused) {
+static void share_room(struct space *space, uint64_t tight_bytes, uint64_t now_us) {
+    bool is_paused = now_us < space->resume_us;
     uint64_t reserve = space->options.reserve_bytes;
     uint64_t kept_bytes = (is_paused ? reserve : MIN(reserve, space->reserved_bytes)) / 2;
     checkpoint_keep_reserve(space->options.checkpoint, kept_bytes);
@@ -315,8 +316,7 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
     space->level = level_of(space);
     redo_on_free_space(space->options.redo, space->free_bytes);
     uint64_t tight_bytes = space->needed_bytes + 3 * reserve;
-    bool is_paused = event->now_us < space->resume_us;
-    share_room(space, tight_bytes, is_paused);
+    share_room(space, tight_bytes, event->now_us);
     if (lsm_disk_usage(space->options.lsm).is_flush_failing)
         checkpoint_on_flush_failed(checkpoint, out);
     bool is_tight = space->free_bytes + space->reserved_bytes < tight_bytes;
@@ -332,7 +332,7 @@ void space_on_measured(struct space *space, const struct event *event, struct ef
     }
     /* Do not plan a checkpoint to free space from a measurement taken during another one. */
     bool is_idle = !space_has_plan(space) && !checkpoint_is_running(checkpoint) &&
-                   space->usage.written_bytes == 0 && !is_paused &&
+                   space->usage.written_bytes == 0 && event->now_us >= space->resume_us &&
                    space->options.redo->writer.state >= REDO_IDLE;
     if (is_idle && available_bytes(space) < tight_bytes && cleanup_gains(space))
         cleanup_begin(space, event->now_us);
