@@ -13,6 +13,7 @@
 #include "row/json/json_build.h"
 #include "tool/host/start.h"
 #include "tool/host/supervisor.h"
+#include "tool/host/up.h"
 #include "tool/link/admin_request.h"
 #include "tool/link/status_request.h"
 
@@ -116,6 +117,8 @@ static bool give_up_confirm(struct give_up *give_up) {
 int give_up_run(const struct deployment *deployment, const struct give_up_options *options) {
     struct heap heap;
     struct give_up give_up = {.deployment = deployment, .options = options};
+    /* A daemon that cannot decrypt its rows exits, and would count as lost. */
+    if (!up_key_check(deployment)) return 1;
     heap_open(&heap);
     arena_open(&give_up.arena, &heap.source, 0);
     const bool is_done = daemons_start(&give_up) && give_up_confirm(&give_up);

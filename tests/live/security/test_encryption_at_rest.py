@@ -197,3 +197,33 @@ def test_a_host_joins_only_with_the_key(key):
             assert not file_leaks(cluster)
         finally:
             succeeds(TESSERA, "down", *data)
+
+
+@pytest.mark.slow
+def test_the_group_of_the_system_shard_is_given_up(key):
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--binlog", "--master-key", str(key)) as cluster:
+        load(cluster, 1)
+        cluster.mysql(f"CREATE VIEW d.v AS SELECT id FROM d.t WHERE b LIKE '%{NEEDLE}'")
+        cluster.tool("down")
+        shutil.rmtree(cluster.path("store1"))
+        give_up = ("recover", "--give-up", "store1", "--accept-loss")
+        key.write_text(NEW + "\n")
+        assert "no master key in" in cluster.fails(*give_up)
+        key.write_text(OLD + "\n")
+        assert "is given up" in cluster.tool(*give_up)
+        cluster.up()
+        assert 25 < int(cluster.mysql("SELECT COUNT(*) FROM d.v", "-N")) < 75
+        assert not file_leaks(cluster)
+
+
+@pytest.mark.slow
+def test_a_group_that_only_lacks_its_key_is_not_given_up(key):
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--master-key", str(key)) as cluster:
+        cluster.tool("kill", "store2")
+        key.write_text(NEW + "\n")
+        try:
+            assert "no master key in" in cluster.fails("recover", "--give-up", "store2", "--accept-loss")
+        finally:
+            key.write_text(OLD + "\n")
+        cluster.up()
+        assert cluster.has_all_rows()
