@@ -130,6 +130,29 @@ static void summary_append(struct buffer *text, const struct tolerance *toleranc
                       noun);
 }
 
+/* Names a host that has several copies of a row because the others have too few storage nodes. */
+static void summary_append_sharing(struct buffer *text, const struct placement *placement) {
+    struct overcrowding ignored;
+    if (spread_count_overcrowded(placement, text->arena, &ignored) > 0) return;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        struct domain hosts[ARRAY_COUNT(shard->replicas)] = {0};
+        struct domain_tally tally = {DOMAIN_HOST, hosts, 0};
+        if (shard->replica_count != placement->replicas_wanted) continue;
+        for (uint32_t k = 0; k < shard->replica_count; k++) {
+            const struct meta_node *node = placement_node(placement, shard->replicas[k].node);
+            if (node != NULL) domain_tally_add(&tally, node);
+        }
+        if (hosts[0].node_count < 2) continue;
+        buffer_printf(text,
+                      "Some rows have %u of their %u copies on %s. To separate them, add storage "
+                      "daemons on other hosts.\n",
+                      hosts[0].node_count, shard->replica_count,
+                      domain_text(DOMAIN_HOST, hosts[0].node, text->arena));
+        return;
+    }
+}
+
 static void indispensable_describe(const struct tolerance *hosts, struct json_builder *json) {
     struct json_builder list = json_build_array(json->arena);
     for (uint32_t i = 0; i < hosts->indispensable_count; i++) {
@@ -173,6 +196,7 @@ void tolerance_describe(const struct controller *controller, struct json_builder
     else
         buffer_printf(&summary, "It runs on one host, and would not survive its loss.\n");
     if (has_zones && hosts.failure_count > 0) summary_append(&summary, &zones, DOMAIN_ZONE);
+    if (has_other_host) summary_append_sharing(&summary, placement);
     struct json_builder tolerance = json_build_object(json->arena);
     json_add_bool(&tolerance, "serves", hosts.serves);
     json_add_number(&tolerance, "hosts", hosts.failure_count);
