@@ -74,10 +74,8 @@ static void give_up_decide(struct controller *controller, struct decision *decis
                      "group is lost too, give that one up first");
     else
         lost_group_decide(controller, decision, pending_request,
-                          controller->dictionary_store->copies.is_salvaged &&
-                                  proposed->has_lagging_copy
-                              ? DEFINITIONS_MAY_LAG
-                              : DEFINITIONS_CURRENT);
+                          dictionary_salvage_may_lag(controller) ? DEFINITIONS_MAY_LAG
+                                                                 : DEFINITIONS_CURRENT);
 }
 
 void admin_decide(struct controller *controller, struct decision *decision,

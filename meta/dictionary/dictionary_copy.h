@@ -49,13 +49,19 @@ struct dictionary_salvage {
     struct dictionary_link link; /* It is idle unless the copies are being read. */
     struct arena read_arena;
     struct slice_map read, newest; /* The copy that is being read, and the newest one before it. */
+    uint64_t sources_hash; /* Identifies the copies that could be read when the search began. */
 };
 
 void dictionary_salvage_open(struct controller *controller);
 void dictionary_salvage_close(struct controller *controller);
-/* Begins to read the copies of all groups that have a live primary, unless that is under way. The
- * newest one becomes the image, if that is still empty by then. */
-void dictionary_salvage_begin(struct controller *controller);
+/* Returns whether the image is the newest dictionary within reach. Otherwise it reads the copies of
+ * all groups that have a live primary, and the caller tries again later. */
+bool dictionary_salvage_find(struct controller *controller);
+/* Returns whether the image may lack an acknowledged change. */
+bool dictionary_salvage_may_lag(const struct controller *controller);
+/* Returns the image's pairs with the marks of row/table/salvage_mark.h, for a new system shard. */
+struct config_store_pair *dictionary_salvage_list(struct controller *controller,
+                                                  struct arena *arena);
 void dictionary_salvage_work(struct controller *controller);
 bool dictionary_salvage_on_reply(struct controller *controller, const struct message *message);
 

@@ -4,9 +4,12 @@
  * reads the head row with the epoch 0, and then all rows with the epoch and revision from there.
  * The shard refuses that read if a write intervenes. The copies are read in turn to save memory.
  */
+#include "base/hash.h"
+#include "base/planted.h"
 #include "meta/core/context.h"
 #include "meta/dictionary/dictionary_store.h"
 #include "meta/dictionary/pair_set.h"
+#include "row/table/salvage_mark.h"
 
 void dictionary_salvage_open(struct controller *controller) {
     struct dictionary_salvage *salvage = &controller->dictionary_store->salvage;
@@ -35,6 +38,16 @@ static enum status salvage_visit(struct controller *controller, struct dictionar
     return head.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
+static bool copy_is_readable(const struct placement *placement,
+                             const struct configuration_shard *shard) {
+    return dictionary_copy_is_in(placement, shard) && shard_has_live_primary(placement, shard);
+}
+
+static bool copy_is_newer(const struct slice_map *copy, const struct slice_map *other) {
+    return slice_compare(pair_set_value(copy, DICTIONARY_KEY_COPIED),
+                         pair_set_value(other, DICTIONARY_KEY_COPIED)) > 0;
+}
+
 /* Turns to the first copy in a shard whose id is at least `shard_min`, or ends the search. */
 static void salvage_seek(struct controller *controller, uint32_t shard_min) {
     const struct placement *placement = &controller->state.placement;
@@ -44,22 +57,37 @@ static void salvage_seek(struct controller *controller, uint32_t shard_min) {
     salvage->link = (struct dictionary_link){0};
     for (uint32_t i = 0; i < placement->shard_count; i++) {
         const struct configuration_shard *shard = &placement->shards[i];
-        if (shard->shard < shard_min || !dictionary_copy_is_in(placement, shard) ||
-            !shard_has_live_primary(placement, shard))
-            continue;
+        if (shard->shard < shard_min || !copy_is_readable(placement, shard)) continue;
         salvage->link.shard = shard->shard;
         dictionary_link_read(&salvage->link, &salvage->read_arena, salvage_visit);
         return;
     }
-    if (copies->image.count == 0) {
+    if (copies->image.count == 0 ||
+        (copies->is_salvaged && copy_is_newer(&salvage->newest, &copies->image))) {
         pair_set_move(&copies->image, &salvage->newest);
         copies->is_salvaged = true;
     }
     pair_set_clear(&salvage->newest);
 }
 
-void dictionary_salvage_begin(struct controller *controller) {
-    if (controller->dictionary_store->salvage.link.state == LINK_IDLE) salvage_seek(controller, 0);
+bool dictionary_salvage_find(struct controller *controller) {
+    const struct placement *placement = &controller->state.placement;
+    const struct dictionary_copies *copies = &controller->dictionary_store->copies;
+    struct dictionary_salvage *salvage = &controller->dictionary_store->salvage;
+    if (copies->image.count > 0 && !copies->is_salvaged) return true;
+    if (salvage->link.state != LINK_IDLE) return false;
+    /* A group that has started since the last search may have a newer copy. */
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_shard *shard = &placement->shards[i];
+        const uint32_t source[] = {shard->shard, shard->term};
+        if (copy_is_readable(placement, shard))
+            hash = hash_bytes_seeded(slice_of(source, sizeof source), hash);
+    }
+    if (copies->image.count > 0 && hash == salvage->sources_hash) return true;
+    salvage->sources_hash = hash;
+    salvage_seek(controller, 0);
+    return false;
 }
 
 void dictionary_salvage_work(struct controller *controller) {
@@ -82,11 +110,39 @@ bool dictionary_salvage_on_reply(struct controller *controller, const struct mes
         dictionary_link_read(link, &salvage->read_arena, salvage_visit);
         return true;
     }
-    if (status == STATUS_OK &&
-        slice_compare(pair_set_value(&salvage->read, DICTIONARY_KEY_COPIED),
-                      pair_set_value(&salvage->newest, DICTIONARY_KEY_COPIED)) > 0)
+    if (status == STATUS_OK && copy_is_newer(&salvage->read, &salvage->newest))
         pair_set_move(&salvage->newest, &salvage->read);
     const bool has_changed = status == STATUS_OLD_SCHEMA && had_head;
     salvage_seek(controller, has_changed ? link->shard : link->shard + 1u);
     return true;
+}
+
+/* ---- the dictionary of a new system shard ---- */
+
+bool dictionary_salvage_may_lag(const struct controller *controller) {
+    return controller->dictionary_store->copies.is_salvaged &&
+           controller->state.placement.has_lagging_copy;
+}
+
+static bool key_needs_mark(const struct controller *controller, struct slice key) {
+    if (slice_has_prefix(key, SLICE_LITERAL("object/mysql\0account/")))
+        return dictionary_salvage_may_lag(controller) && !PLANTED(TRUST_OLD_ACCOUNTS);
+    if (slice_has_prefix(key, SLICE_LITERAL("object/mysql\0replica/"))) return true;
+    if (!slice_has_prefix(key, SLICE_LITERAL("object/"))) return false;
+    const size_t name_at = strnlen((const char *)key.data, key.size);
+    return slice_has_prefix(slice_part(key, name_at, key.size), SLICE_LITERAL("\0event/"));
+}
+
+struct config_store_pair *dictionary_salvage_list(struct controller *controller,
+                                                  struct arena *arena) {
+    const struct slice_map *image = &controller->dictionary_store->copies.image;
+    struct config_store_pair *pairs = pair_set_list(image, arena);
+    for (uint32_t i = 0; i < image->count; i++) {
+        if (!key_needs_mark(controller, pairs[i].key)) continue;
+        struct buffer marked = buffer_of(arena);
+        buffer_append(&marked, pairs[i].value);
+        buffer_append_byte(&marked, SALVAGE_MARK);
+        pairs[i].value = buffer_slice(&marked);
+    }
+    return pairs;
 }

@@ -157,34 +157,37 @@ bool dictionary_store_salvage(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     if (store->machine.state == WAITING) return false;
     claim_begin(controller);
+    if (!dictionary_salvage_find(controller)) return false;
     state_clear_dictionary(&controller->state);
     uint32_t at = 0;
     for (const void *pair; (pair = slice_map_next(&store->copies.image, &at, NULL)) != NULL;)
         if (state_apply(&controller->state, pair) != STATUS_OK) return false;
-    if (store->copies.image.count > 0) return true;
-    dictionary_salvage_begin(controller);
-    return false;
+    return true;
 }
 
 /* Writes the salvaged dictionary into a new system shard (R16). */
 static void seed_begin(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
     struct slice_map *image = &store->copies.image;
-    if (image->count == 0) {
-        dictionary_salvage_begin(controller);
+    if (!dictionary_salvage_find(controller)) {
         claim_begin(controller);
         store->link.again_us = controller->now_us + SALVAGE_AGAIN_US;
         return;
     }
+    if (dictionary_salvage_may_lag(controller))
+        store_log(controller, LOG_LEVEL_WARNING,
+                  "all accounts are suspended, because their surviving copy may be outdated. Run "
+                  "`tessera reset-root`, and then check and unlock the others.");
     struct reader old = reader_of(pair_set_value(image, STATE_KEY_DICTIONARY));
     struct buffer counters = buffer_of(&store->decision_arena);
     pack_u32(&counters, reader_u32(&old) + VERSION_GAP);
     const uint32_t next_table_id = reader_u32(&old);
     pack_u32(&counters, MAX(next_table_id, controller->state.placement.table_id_floor + 1));
     (void)pair_set_put(image, STATE_KEY_DICTIONARY, buffer_slice(&counters));
-    write_begin(controller, CREATING,
-                (struct link_write){.pairs = pair_set_list(image, &store->decision_arena),
-                                    .pair_count = image->count});
+    write_begin(
+        controller, CREATING,
+        (struct link_write){.pairs = dictionary_salvage_list(controller, &store->decision_arena),
+                            .pair_count = image->count});
 }
 
 static void read_end(struct controller *controller) {

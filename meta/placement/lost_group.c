@@ -163,11 +163,15 @@ static void plan_add_system_shard(const struct meta_state *state, enum definitio
                   "`mysql` lose ALL their rows.\n");
     plan_add_tables(state, MAP_SYSTEM, text);
     buffer_printf(
-        text, "AUTO_INCREMENT continues after the largest surviving value of each table.\n%s\n",
+        text,
+        "AUTO_INCREMENT continues after the largest surviving value of each table.\n"
+        "Replication channels are stopped, and preserved one-time events are disabled.\n%s\n",
         age == DEFINITIONS_CURRENT
             ? "Definitions and accounts lose nothing."
-            : "WARNING: definitions, passwords and privileges lack any change that was made "
-              "while the surviving groups were down. Check them before clients connect.");
+            : "WARNING: definitions, passwords and privileges may lack the latest changes. Start "
+              "all remaining hosts first.\n"
+              "ALL ACCOUNTS WILL BE SUSPENDED. Run `tessera reset-root` afterwards, check each "
+              "account, and admit it with ALTER USER .. ACCOUNT UNLOCK.");
 }
 
 static struct slice plan_text(const struct decision *decision, uint16_t group,

@@ -276,7 +276,9 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     /* Assume that a dictionary existed, so that its loss is an error and no empty one is
      * created. */
     proposed->has_dictionary |= !inventory->is_placement_current;
-    proposed->has_lagging_copy |= !inventory->is_placement_current;
+    /* A shard that loses commits may lose those of its copy of the dictionary too (R16). */
+    proposed->has_lagging_copy |=
+        !inventory->is_placement_current || controller->recover->plan.state == RECOVER_LOSSY;
     decision_put_copies(decision);
     proposed->dictionary_id = inventory->cluster_id;
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */

@@ -294,6 +294,15 @@ static void sql_node_open_expiry_clients(struct sql_node_machine *sql_node,
     sql_node->sql_clients[sql_node->sql_client_count++] = &sql_node->purger;
 }
 
+/* The simulated clients never log in, so a password needs no hash. */
+static enum status password_keep(void *context, struct slice plugin, struct slice password,
+                                 struct arena *arena, struct slice *stored_out) {
+    (void)context;
+    (void)plugin;
+    *stored_out = arena_copy(arena, password);
+    return STATUS_OK;
+}
+
 static void sql_node_open_server(struct sql_node_machine *sql_node,
                                  const struct workload_options *common) {
     const struct sim_cluster_options *options = &sql_node->node->sim_cluster->options;
@@ -304,6 +313,7 @@ static void sql_node_open_server(struct sql_node_machine *sql_node,
                                         .node = sql_node->node->node,
                                         .version_comment = SLICE_LITERAL("sim"),
                                         .seed = common->seed,
+                                        .password_make = password_keep,
                                         .variable_names = &name,
                                         .variable_values = &value,
                                         .variable_count = options->has[FEATURE_EXPIRY]};

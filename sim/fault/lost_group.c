@@ -68,6 +68,19 @@ static void group_lose(struct sim_cluster *sim_cluster, uint32_t group, struct r
             process_may_restart(sim, sim_cluster_process_of_store(sim_cluster, i), random);
 }
 
+/* Drops accounts while the second group is down. The leader then forgets the dictionary. */
+static bool copy_outdate(struct sim_cluster *sim_cluster) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    if (!client_run(sim_cluster, SURVIVOR_REVOKES, 1)) return false;
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        if ((sim_cluster_group(sim_cluster, 1) & BIT(i)) != 0)
+            sim_kill(sim, sim_cluster_process_of_store(sim_cluster, i));
+    if (!client_run(sim_cluster, SURVIVOR_REVOKES, 3)) return false;
+    sim_kill(sim, sim_cluster_process_of_leader(sim_cluster));
+    outage_start_all(sim_cluster);
+    return true;
+}
+
 void lost_group_run(struct sim_cluster *sim_cluster) {
     struct history *history = sim_cluster_history(sim_cluster);
     struct random random = seed_stream(sim_cluster_options(sim_cluster)->seed, "lost group");
@@ -78,6 +91,10 @@ void lost_group_run(struct sim_cluster *sim_cluster) {
     if (group_give_up(sim_cluster, stores, 1))
         history_violation(history, FOUND_COPIES, "a running node group was given up");
     if (random_chance(&random, 0.5) && !client_run(sim_cluster, SURVIVOR_DEFINES, 3)) return;
+    if (group == 0 && sim_cluster_options(sim_cluster)->durability == DURABILITY_SYNC &&
+        seed_chance(sim_cluster_options(sim_cluster)->seed, "outdated copy", 0.5) &&
+        !copy_outdate(sim_cluster))
+        return;
     group_lose(sim_cluster, group, &random);
     if (!group_give_up(sim_cluster, stores, TIMEOUT_US)) {
         history_violation(history, FOUND_PROGRESS, "the lost node group was not given up");

@@ -92,6 +92,20 @@ static bool error_is_interruption(uint16_t number, struct slice message) {
             memmem(message.data, message.size, cause, sizeof cause - 1) != NULL);
 }
 
+bool sql_client_can_log_in(struct sql_client *client, const char *user) {
+    struct sql_account account;
+    return sql_account_find(client->options.server, &client->waiter, slice_of_text(user),
+                            SLICE_LITERAL("localhost"), &account) == STATUS_OK &&
+           !account.is_locked;
+}
+
+/* Returns whether an error is due to the suspension of the clients' account (R16). */
+static bool error_is_suspension(struct sql_client *client, uint16_t number) {
+    return (number == ER_TABLEACCESS_DENIED_ERROR || number == ER_DBACCESS_DENIED_ERROR ||
+            number == ER_SPECIFIC_ACCESS_DENIED_ERROR) &&
+           !sql_client_can_log_in(client, "root");
+}
+
 static void answer_error(struct result_sink *sink, uint16_t number, const char *sqlstate,
                          struct slice message) {
     struct sql_client_answer *answer = CONTAINER_OF(sink, struct sql_client_answer, sink);
@@ -105,7 +119,7 @@ static void answer_error(struct result_sink *sink, uint16_t number, const char *
                              (const char *)message.data);
     if (!error_is_impossible(answer, number, message)) return;
     answer->refusal = arena_text(&answer->sql_client->arena, message);
-    if (number == answer->judged_error) return;
+    if (number == answer->judged_error || error_is_suspension(answer->sql_client, number)) return;
     history_violation(history, FOUND_REFUSAL, "sql: error %u %.*s: %.*s", number, (int)message.size,
                       (const char *)message.data, (int)MIN(answer->text.size, (size_t)80),
                       (const char *)answer->text.data);

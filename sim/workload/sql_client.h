@@ -72,6 +72,8 @@ void sql_client_open_task(struct sql_client *sql_client, const struct sql_client
 void sql_client_forget(struct sql_client *sql_client);
 /* Replaces a session that must be closed, and returns whether the client has one. */
 bool sql_client_reconnect(struct sql_client *sql_client);
+/* Returns whether the client's SQL daemon knows an unlocked account for this user. */
+bool sql_client_can_log_in(struct sql_client *client, const char *user);
 /* Suspends the client for `us` of virtual time. An open transaction stays open. */
 void sql_client_sleep(struct sql_client *sql_client, uint64_t us);
 

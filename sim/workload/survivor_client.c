@@ -38,6 +38,27 @@ static bool dictionary_change(struct sql_client_answer *answer, struct survivor_
     return true;
 }
 
+static bool account_replace(struct sql_client_answer *answer, struct survivor_history *history) {
+    if (!sql_run(answer, "CREATE USER IF NOT EXISTS u%u", history->dropped_count + 1) ||
+        !sql_run(answer, "DROP USER IF EXISTS u%u", history->dropped_count))
+        return false;
+    history->dropped_count++;
+    return true;
+}
+
+/* SURVIVOR-CLIENT-6. If root is suspended, the client resets it as an operator would. */
+static void accounts_check(struct sql_client *client, const struct survivor_history *history) {
+    for (uint32_t i = 0; i < history->dropped_count; i++)
+        if (sql_client_can_log_in(client, arena_printf(&client->arena, "u%u", i)))
+            history_violation(sql_history(client), FOUND_DICTIONARY,
+                              "the dropped account u%u can log in", i);
+    if (sql_client_can_log_in(client, "root")) return;
+    while (sql_server_reset_root(client->options.server, &client->waiter, SLICE_EMPTY) != STATUS_OK)
+        sql_client_sleep(client, PAUSE_US_MAX);
+    session_close(client->session);
+    client->session = NULL;
+}
+
 /* SURVIVOR-CLIENT-4 */
 static bool dictionary_check(struct sql_client_answer *answer,
                              const struct survivor_history *history) {
@@ -143,12 +164,15 @@ static void survivor_turn(struct sql_client *client) {
         history->acknowledged_count += is_done = rows_update(&answer, history);
     else if (stage == SURVIVOR_DEFINES)
         is_done = dictionary_change(&answer, history);
+    else if (stage == SURVIVOR_REVOKES)
+        is_done = account_replace(&answer, history);
     else if (stage == SURVIVOR_CHECKS)
         is_done = counters_check(&answer) && dictionary_check(&answer, history) &&
                   rows_check(&answer, history);
     else
         is_done = history->is_repaired = table_repair(&answer);
     history->turn_count += is_done && stage == history->stage;
+    if (stage == SURVIVOR_CHECKS) accounts_check(client, history);
 }
 
 void survivor_client_open(struct survivor_client *client, struct sql_client_options options) {

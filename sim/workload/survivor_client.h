@@ -9,13 +9,20 @@
  *   (SURVIVOR-CLIENT-4) Every acknowledged dictionary change is left, and a table whose ALTER
  *       was interrupted can be used (R16).
  *   (SURVIVOR-CLIENT-5) New AUTO_INCREMENT values and row ids exceed those of the surviving rows.
+ *   (SURVIVOR-CLIENT-6) No dropped account can log in, even if the survivors missed the DROP USER.
  */
 #ifndef SIM_WORKLOAD_SURVIVOR_CLIENT_H
 #define SIM_WORKLOAD_SURVIVOR_CLIENT_H
 
 #include "sim/workload/sql_client.h"
 
-enum survivor_stage { SURVIVOR_WRITES, SURVIVOR_DEFINES, SURVIVOR_CHECKS, SURVIVOR_REPAIRS };
+enum survivor_stage {
+    SURVIVOR_WRITES,
+    SURVIVOR_DEFINES,
+    SURVIVOR_REVOKES,
+    SURVIVOR_CHECKS,
+    SURVIVOR_REPAIRS
+};
 
 /* sim/fault/lost_group.c directs the client through the first three fields. */
 struct survivor_history {
@@ -25,6 +32,7 @@ struct survivor_history {
     bool has_table, is_repaired;
     uint32_t open_xid;       /* The name of an XA branch that may still be prepared, or 0. */
     uint32_t database_count; /* The databases kept1, kept2 and so on have been created. */
+    uint32_t dropped_count;  /* The accounts u0, u1 and so on have been dropped. */
     int64_t acknowledged_count;
 };
 

@@ -14,6 +14,7 @@
 #include "base/format_level.h"
 #include "base/hash.h"
 #include "cluster/dictionary.h"
+#include "row/table/salvage_mark.h"
 #include "row/text/collation.h"
 #include "sql/catalog/named_grant.h"
 #include "sql/catalog/routine.h"
@@ -196,6 +197,7 @@ enum status account_decode(struct slice bytes, struct arena *arena, struct accou
     take_roles(&reader, arena, out);
     take_named(&reader, arena, out);
     take_policy(&reader, arena, out);
+    if (salvage_mark_take(&reader)) out->is_locked = ACCOUNT_SUSPENDED;
     return reader.failed ? STATUS_CORRUPT : STATUS_OK;
 }
 
@@ -505,6 +507,12 @@ const struct account *account_list_find(const struct account_list *list, struct 
            !(slice_equal(account->user, user) && slice_equal_nocase(account->host, host)))
         account = account->next_of_hash;
     return account;
+}
+
+const struct account *account_list_find_active(const struct account_list *list, struct slice user,
+                                               struct slice host) {
+    const struct account *account = account_list_find(list, user, host);
+    return account != NULL && account->is_locked != ACCOUNT_SUSPENDED ? account : NULL;
 }
 
 const struct account *account_list_match(const struct account_list *list, struct slice user,

@@ -114,6 +114,10 @@ static inline uint64_t account_id(const struct account *account) {
     return account->numbers[ACCOUNT_ID] | 1;
 }
 
+/* This value of is_locked also takes all privileges from the account's open sessions, views and
+ * stored programs (R16). ACCOUNT LOCK and ACCOUNT UNLOCK both replace it. */
+#define ACCOUNT_SUSPENDED 2
+
 /* Returns whether Tessera can check what the account demands of a login. If it cannot, because the
  * account has another plugin or needs a client certificate, every login is refused. */
 bool account_is_verifiable(const struct account *account);
@@ -131,6 +135,9 @@ const struct account *account_list_at(const struct account_list *list, uint32_t 
 /* Returns the account with exactly this user and host pattern, or NULL. */
 const struct account *account_list_find(const struct account_list *list, struct slice user,
                                         struct slice host);
+/* Works like account_list_find, but returns NULL for a suspended account. */
+const struct account *account_list_find_active(const struct account_list *list, struct slice user,
+                                               struct slice host);
 /* Returns the first account that matches a login of `user` from `host`, or NULL. */
 const struct account *account_list_match(const struct account_list *list, struct slice user,
                                          struct slice host);

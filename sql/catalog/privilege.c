@@ -455,7 +455,8 @@ static enum status check_within_view(struct session *session, const struct bound
     if (catalog_is_virtual(access->schema)) return STATUS_OK;
     if (bound_has_definer(security))
         holders = role_holders_of_definer(
-            session, account_list_find(session->server->accounts, security->user, security->host));
+            session,
+            account_list_find_active(session->server->accounts, security->user, security->host));
     if (lack_of(&holders, access).privileges == 0) return STATUS_OK;
     return diagnostics_error(session->frame->diagnostics, ER_VIEW_INVALID,
                              session_text(session, security->schema),

@@ -203,7 +203,7 @@ const struct account *role_client_account(const struct session *session) {
     if (session->is_applier) return &applier;
     const struct account_name *name = &session->client.account;
     const struct account *account =
-        account_list_find(session->server->accounts, name->user, name->host);
+        account_list_find_active(session->server->accounts, name->user, name->host);
     bool is_same = account != NULL && account_id(account) == session->client.account_id;
     /* A new account of the same name does not count (PRINCIPAL-4). */
     return is_same ? account : NULL;
@@ -216,7 +216,7 @@ const struct account *role_own_account(struct session *session) {
     switch (principal->kind) {
     case PRINCIPAL_CLIENT: return role_client_account(session);
     case PRINCIPAL_DEFINER:
-        return account_list_find(list, principal->account.user, principal->account.host);
+        return account_list_find_active(list, principal->account.user, principal->account.host);
     case PRINCIPAL_SYSTEM: return NULL;
     }
     UNREACHABLE();

@@ -8,6 +8,7 @@
 #include "base/format_level.h"
 #include "base/grow.h"
 #include "cluster/dictionary.h"
+#include "row/table/salvage_mark.h"
 #include "row/text/collation.h"
 #include "sql/catalog/event.h"
 #include "sql/catalog/privilege.h"
@@ -86,6 +87,8 @@ static void take_schedule(struct reader *reader, struct stored_schedule *out) {
     out->starts_s = (int64_t)reader_u64(reader);
     out->ends_s = (int64_t)reader_u64(reader);
     out->zone = reader_slice32(reader);
+    if (salvage_mark_take(reader) && !out->is_repeated && out->is_preserved)
+        out->status = AST_EVENT_DISABLED;
     if (!event_schedule_is_legal(out)) reader_fail(reader);
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/format_level.h"
 #include "cluster/dictionary.h"
+#include "row/table/salvage_mark.h"
 
 #define OBJECT_PREFIX SLICE_LITERAL("replica/")
 
@@ -58,6 +59,7 @@ static bool decode(struct slice name, struct slice bytes, struct arena *arena,
         list->items = arena_array(arena, struct slice, list->count);
         for (uint32_t k = 0; k < list->count; k++) list->items[k] = reader_slice(&reader);
     }
+    if (salvage_mark_take(&reader)) channel->numbers[CHANNEL_RUN] = 0;
     return !reader.failed;
 }
 

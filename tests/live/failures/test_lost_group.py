@@ -12,7 +12,7 @@ from cluster.test_cluster_stop import commit_again, load
 from declared import Declared
 from directories import Directories
 from hosts import needs_hosts
-from live import wait_until
+from live import EMBEDDED, Cluster, wait_until
 
 SCHEMA = """USE d;
 CREATE TABLE parent (id INT PRIMARY KEY, code INT UNIQUE, team INT, KEY (team) GLOBAL);
@@ -140,16 +140,107 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
         assert wait_until(lambda: ":" in query(connection, "SELECT @@gtid_executed")[0])
 
 
-@pytest.mark.slow
-def test_the_plan_warns_if_the_surviving_group_has_missed_a_definition():
-    with Directories("--storage", "2", "--replicas", "1") as cluster:
+def log_in(cluster, user, password=""):
+    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, password=password, autocommit=True)
+
+
+def regain_root(cluster):
+    """Checks that root is suspended, and then leaves it usable without a password."""
+    with pytest.raises(pymysql.OperationalError, match="Account is locked"):
+        log_in(cluster, "root")
+    password = re.search(r"root@localhost is (\S+)", cluster.tool("reset-root"))[1]
+    with log_in(cluster, "root", password) as connection:
+        query(connection, "ALTER USER CURRENT_USER() IDENTIFIED BY ''")
+
+
+def test_an_outdated_copy_of_the_accounts_gives_no_access():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--sql", "1") as cluster:
+        cluster.mysql("CREATE USER former; GRANT ALL ON *.* TO former; CREATE ROLE reader; GRANT SELECT ON d.* TO reader; "
+                      "CREATE USER app DEFAULT ROLE reader; CREATE DEFINER = former PROCEDURE d.escalate() CREATE USER intruder")
+        former = log_in(cluster, "former")
         cluster.tool("kill", "store2")
-        cluster.mysql("CREATE USER missed")
+        cluster.mysql("DROP USER former; ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
+        for node in ("meta1", "store1"):
+            cluster.tool("kill", node)
+        shutil.rmtree(cluster.path("store1"))
+        plan = cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        cluster.up()
+        for sql in ("SELECT id FROM d.t", "ALTER USER former ACCOUNT UNLOCK", "SET PASSWORD = 'mine'"):
+            with pytest.raises(pymysql.MySQLError, match="denied|matching row"):
+                query(former, sql)
+        regain_root(cluster)
+        assert "tessera reset-root" in plan
+        root = log_in(cluster, "root")
+        query(root, "REVOKE FILE ON *.* FROM former")
+        with pytest.raises(pymysql.OperationalError, match="Account is locked"):
+            log_in(cluster, "former")
+        with pytest.raises(pymysql.MySQLError, match="denied"):
+            query(root, "CALL d.escalate()")
+        query(root, "ALTER USER app ACCOUNT UNLOCK")
+        assert 25 < len(query(log_in(cluster, "app"), "SELECT id FROM d.t")) < 75
+
+
+@pytest.mark.slow
+def test_a_group_that_continues_from_an_old_directory_has_an_outdated_copy():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2") as cluster:
+        cluster.tool("down")
+        old = cluster.copy("store2")
+        cluster.up()
+        cluster.mysql("ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
+        cluster.tool("down")
+        cluster.put(old, "store2")
+        shutil.rmtree(cluster.path("store1"))
+        cluster.tool("recover", "--accept-loss")
+        assert "accounts lose nothing" not in cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        cluster.up()
+        regain_root(cluster)
+
+
+@pytest.mark.slow
+def test_a_newer_copy_counts_although_it_turns_up_after_a_dry_run():
+    with Directories("--storage", "3", "--replicas", "1", "--shards", "3") as cluster:
+        cluster.tool("kill", "store2")
+        cluster.mysql("CREATE DATABASE newer")
+        cluster.tool("pause", "store3")
+        for node in ("meta1", "store1"):
+            cluster.tool("kill", node)
+        shutil.rmtree(cluster.path("store1"))
+        with cluster.starting("meta1"), cluster.starting("store2"):
+            assert wait_until(lambda: cluster.node("meta1")["state"] != "down" != cluster.node("store2")["state"])
+            cluster.tool("recover", "--give-up", "store1", "--dry-run")
+            cluster.tool("resume", "store3")
+            assert wait_until(lambda: cluster.node("meta1")["detail"]["shards"][-1]["primary"] in cluster.node("meta1")["detail"]["live"])
+            cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        cluster.up()
+        regain_root(cluster)
+        assert "newer" in cluster.mysql("SHOW DATABASES")
+
+
+@pytest.mark.slow
+def test_channels_and_events_do_not_repeat_their_work():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2") as cluster, Cluster(*EMBEDDED, "--binlog") as source:
+        for server in (source, cluster):
+            server.mysql("SET sql_log_bin = 0; CREATE DATABASE moved; CREATE TABLE moved.t (id INT PRIMARY KEY)")
+        source.mysql("TRUNCATE moved.t")
+        gtids = source.mysql("SELECT @@gtid_executed", "-N").strip()
+        cluster.mysql(f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {source.port}, SOURCE_USER = 'root'; "
+                      f"START REPLICA UNTIL SQL_AFTER_GTIDS = '{gtids}'; DO WAIT_FOR_EXECUTED_GTID_SET('{gtids}', 60); "
+                      "INSERT INTO moved.t SELECT id FROM d.t; "
+                      "CREATE EVENT d.once ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE "
+                      "DO UPDATE d.t SET b = CONCAT_WS('', b, 'x')")
+        assert wait_until(lambda: cluster.mysql("SELECT DISTINCT b = 'x' FROM d.t", "-N").strip() == "1")
         cluster.tool("down")
         shutil.rmtree(cluster.path("store1"))
-        assert "WARNING: definitions, passwords" in cluster.tool("recover", "--give-up", "store1", "--accept-loss")
+        cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         cluster.up()
-        assert 25 < len(cluster.ids()) < 75
+        connection = log_in(cluster, "root")
+        query(connection, "CREATE EVENT d.later ON SCHEDULE AT NOW() + INTERVAL 3 SECOND DO CREATE DATABASE later")
+        assert wait_until(lambda: "later" in query(connection, "SHOW DATABASES"))
+        assert (query(connection, "SELECT COUNT(*) > 25 FROM moved.t"), query(connection, "SELECT DISTINCT b FROM d.t")) == ([1], [b"x"])
+        cluster.tool("backup", store := f"{cluster.directory}/backups")
+        query(connection, "DROP DATABASE d")
+        cluster.tool("restore", store, "--database", "d")
+        assert query(connection, "SELECT status FROM information_schema.events WHERE event_name = 'once'") == ["DISABLED"]
 
 
 @pytest.mark.parametrize("lost", ["store2", pytest.param("store1", marks=pytest.mark.slow)])
@@ -161,6 +252,8 @@ def test_a_group_is_given_up_after_the_placement_was_lost_with_it(lost):
         assert f"tessera recover --give-up {lost}" in cluster.tool("recover", "--accept-loss")
         assert "is given up" in cluster.tool("recover", "--give-up", lost, "--accept-loss")
         cluster.up()
+        if lost == "store1":
+            regain_root(cluster)
         assert 25 < len(cluster.ids()) < 75
         cluster.insert()
 
