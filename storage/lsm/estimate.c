@@ -66,19 +66,19 @@ static struct sorted_file *choose_file(const struct lsm_tree *tree, uint64_t spa
     return NULL;
 }
 
-static struct block_reference choose_child(const struct sorted_block *block, uint32_t begin,
-                                           uint32_t end, double *place_io) {
-    double left = 0;
-    for (uint32_t i = begin; i < end; i++)
-        left += *place_io * sorted_block_child(block, i).entry_count;
-    struct block_reference child = sorted_block_child(block, begin);
-    while (++begin < end && left >= child.entry_count) {
-        left -= child.entry_count;
-        child = sorted_block_child(block, begin);
-    }
-    *place_io = left / MAX(child.entry_count, 1u);
-    return child;
-}
+/* A cached block, and the range of its entries that may belong to the sampled key space. */
+struct space_block {
+    const struct sorted_block *block;
+    enum block_depth depth;
+    uint32_t begin, end;
+};
+
+/* The sampled key space in one file. */
+struct descent {
+    struct block_cache *cache;
+    struct sorted_file *file;
+    uint64_t space;
+};
 
 static uint32_t space_begin(const struct sorted_block *block, uint64_t space) {
     uint8_t key[FULL_KEY_SPACE_BYTES];
@@ -86,26 +86,70 @@ static uint32_t space_begin(const struct sorted_block *block, uint64_t space) {
     return sorted_block_find(block, slice_of(key, sizeof key), 0);
 }
 
+static enum status space_block_get(const struct descent *descent, struct block_reference reference,
+                                   enum block_depth depth, struct space_block *block_out) {
+    const struct sorted_block *block;
+    const enum block_use use = depth == DEPTH_DATA ? BLOCK_FOR_SCAN : BLOCK_FOR_INDEX;
+    const enum status status =
+        block_cache_get(descent->cache, descent->file, &reference, use, &block);
+    if (status != STATUS_OK) return status;
+    /* The first child whose separator is beyond the key space may still begin within it. */
+    const uint32_t end = space_begin(block, descent->space + 1) + (depth != DEPTH_DATA);
+    *block_out = (struct space_block){block, depth, space_begin(block, descent->space),
+                                      MIN(end, block->count)};
+    return STATUS_OK;
+}
+
+/* Counts a child's entries in the key space. Only the first and the last child can also hold other
+ * spaces. Their own totals would give the ends of a small index most of its sample. */
+static enum status child_weigh(const struct descent *descent, const struct space_block *parent,
+                               uint32_t index, uint32_t *weight_out) {
+    const struct block_reference reference = sorted_block_child(parent->block, index);
+    const bool is_edge = index == parent->begin || index + 1 == parent->end;
+    *weight_out = reference.entry_count;
+    if (!is_edge || descent->file->space_count == 1) return STATUS_OK;
+    struct space_block child;
+    const enum status status = space_block_get(descent, reference, parent->depth + 1, &child);
+    if (status == STATUS_OK) *weight_out = child.end - child.begin;
+    return status;
+}
+
+static enum status choose_child(const struct descent *descent, const struct space_block *parent,
+                                double *place_io, struct block_reference *child_out) {
+    double left = 0;
+    uint32_t index, weight = 0;
+    for (index = parent->begin; index < parent->end; index++) {
+        const enum status status = child_weigh(descent, parent, index, &weight);
+        if (status != STATUS_OK) return status;
+        left += *place_io * weight;
+    }
+    for (index = parent->begin;; index++, left -= weight) {
+        const enum status status = child_weigh(descent, parent, index, &weight);
+        if (status != STATUS_OK) return status;
+        if (left < weight || index + 1 == parent->end) break;
+    }
+    *place_io = left / MAX(weight, 1u);
+    *child_out = sorted_block_child(parent->block, index);
+    return STATUS_OK;
+}
+
 static enum status choose_entry(struct lsm_tree *tree, uint64_t space, double place,
                                 struct buffer *key, struct file_entry *entry_out) {
-    struct sorted_file *file = choose_file(tree, space, &place);
-    if (file == NULL) return STATUS_NOT_FOUND;
-    struct block_reference reference = file->root;
+    const struct descent descent = {tree->lsm->cache, choose_file(tree, space, &place), space};
+    if (descent.file == NULL) return STATUS_NOT_FOUND;
+    struct block_reference reference = descent.file->root;
     for (enum block_depth depth = DEPTH_ROOT;; depth++) {
-        const struct sorted_block *block;
-        const enum block_use use = depth == DEPTH_DATA ? BLOCK_FOR_SCAN : BLOCK_FOR_INDEX;
-        const enum status status = block_cache_get(tree->lsm->cache, file, &reference, use, &block);
+        struct space_block at;
+        enum status status = space_block_get(&descent, reference, depth, &at);
         if (status != STATUS_OK) return status;
-        /* The first child whose separator is beyond the key space may still begin within it. */
-        const uint32_t begin = space_begin(block, space);
-        const uint32_t end =
-            MIN(space_begin(block, space + 1) + (depth != DEPTH_DATA), block->count);
-        if (begin >= end) return STATUS_NOT_FOUND;
+        if (at.begin >= at.end) return STATUS_NOT_FOUND;
         if (depth == DEPTH_DATA) {
-            sorted_block_entry(block, begin + choose_evenly(end - begin, &place), key, entry_out);
+            const uint32_t index = at.begin + choose_evenly(at.end - at.begin, &place);
+            sorted_block_entry(at.block, index, key, entry_out);
             return STATUS_OK;
         }
-        reference = choose_child(block, begin, end, &place);
+        status = choose_child(&descent, &at, &place, &reference);
+        if (status != STATUS_OK) return status;
     }
 }
 

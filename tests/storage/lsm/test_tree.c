@@ -486,3 +486,24 @@ Test(tree, a_scan_skips_a_long_history_that_no_snapshot_sees) {
     }
     tree_world_close(world);
 }
+
+Test(tree, the_sample_of_a_small_index_is_even_beside_others_in_its_blocks) {
+    enum { ENTRIES = 200, PLACES = 20 };
+    struct tree_world *world = tree_world_open(1, MIB);
+    uint64_t spaces[3];
+    for (uint32_t s = 0; s < 3; s++) spaces[s] = lsm_space_create(world->tree);
+    for (uint32_t s = 0; s < 3; s++)
+        for (uint32_t key = 0; key < ENTRIES * (s == 1 ? 1 : 5); key++)
+            tree_world_put(world, spaces[s], key, s == 1 ? 100 : 10);
+    settle(world);
+    for (uint32_t i = 0; i < PLACES; i++) {
+        struct lsm_history history;
+        enum status status;
+        while ((status = lsm_sample(world->tree, spaces[1], (i + 0.01) / PLACES, &world->step_arena,
+                                    &history)) == STATUS_NOT_CACHED)
+            tree_world_await_blocks(world);
+        cr_assert_eq(status, STATUS_OK);
+        cr_assert_eq(load_be32(history.key.bytes.data), i * ENTRIES / PLACES);
+    }
+    tree_world_close(world);
+}
