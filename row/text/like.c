@@ -11,7 +11,8 @@
  *
  * A long segment is found with a rolling hash (search.c), so the expected time is linear in the
  * lengths of the text and the pattern. A segment that is short or contains _ is tried at every
- * position.
+ * position. In ASCII text, two of its characters first rule out eight positions at a time (Mula,
+ * "SIMD-friendly algorithms for substring searching", 2016).
  */
 #include "base/work_budget.h"
 #include "row/text/collation.h"
@@ -142,9 +143,13 @@ struct segment {
     const uint8_t *start, *end;
     uint64_t char_count;
     uint32_t first; /* its first character, or LIKE_ANY if that is _ or the segment is empty */
-    bool has_one;   /* contains the _ wildcard */
+    /* The last printable ASCII character among those at offsets up to 8, and its offset. */
+    uint8_t probe, probe_offset;
+    bool has_one; /* contains the _ wildcard */
     bool is_last;
 };
+
+static bool is_printable_ascii(uint32_t code) { return code >= ' ' && code <= '~'; }
 
 static struct segment segment_at(const struct like *like, const uint8_t *at, const uint8_t *end) {
     struct segment segment = {.start = at, .first = LIKE_ANY, .is_last = true};
@@ -155,6 +160,11 @@ static struct segment segment_at(const struct like *like, const uint8_t *at, con
             break;
         }
         if (at == segment.start && item.kind == PATTERN_LITERAL) segment.first = item.code;
+        if (item.kind == PATTERN_LITERAL && is_printable_ascii(item.code) &&
+            segment.char_count <= sizeof(uint64_t)) {
+            segment.probe = (uint8_t)item.code;
+            segment.probe_offset = (uint8_t)segment.char_count;
+        }
         segment.has_one = segment.has_one || item.kind == PATTERN_ONE;
         segment.char_count++;
         at += item.size;
@@ -222,12 +232,49 @@ static void segment_begin(struct like_search *search) {
     }
 }
 
+/* Returns whether a printable ASCII character equals no other ASCII character but its other case.
+ * Tailorings and the tables of single-byte collations can equate others, such as I and J. */
+static bool ascii_differs_only_in_case(const struct collation *collation) {
+    return collation->order == COLLATION_ORDER_BYTES ||
+           collation->order == COLLATION_ORDER_GENERAL ||
+           (collation->order == COLLATION_ORDER_DUCET && collation->tailoring == NULL);
+}
+
+#define EACH_BYTE(byte) (UINT64_C(0x0101010101010101) * (byte))
+#define CASE_BIT        0x20
+
+/* Advances over ASCII text to the first position at which the segment's first character and its
+ * probe may both match, but by about SEARCH_CHARS_A_STEP at most. It stops early near other
+ * characters and near the end. Returns the number of characters skipped. */
+static uint64_t skip_ascii(struct like_search *search) {
+    const struct segment *segment = &search->segment;
+    if (!is_printable_ascii(segment->first) || !ascii_differs_only_in_case(search->like.collation))
+        return 0;
+    const size_t size = MIN((size_t)(search->t_end - search->t), (size_t)SEARCH_CHARS_A_STEP);
+    size_t at = 0;
+    for (; at + segment->probe_offset + sizeof(uint64_t) <= size; at += sizeof(uint64_t)) {
+        const uint64_t firsts = load_le64(search->t + at);
+        const uint64_t probes = load_le64(search->t + at + segment->probe_offset);
+        if (((firsts | probes) & EACH_BYTE(0x80)) != 0) break;
+        const uint64_t differences =
+            ((firsts ^ EACH_BYTE(segment->first)) | (probes ^ EACH_BYTE(segment->probe))) &
+            ~EACH_BYTE(CASE_BIT);
+        /* No byte has its high bit set, so the subtraction sets it first in a byte that is 0. */
+        const uint64_t candidates = (differences - EACH_BYTE(1)) & EACH_BYTE(0x80);
+        if (candidates == 0) continue;
+        at += (size_t)__builtin_ctzll(candidates) / 8;
+        break;
+    }
+    search->t += at;
+    return at;
+}
+
 /* Advances to the next text character that matches the first character of the pattern segment being
  * searched for, but by at most SEARCH_CHARS_A_STEP. Returns the number of characters skipped. */
 static uint64_t skip_others(struct like_search *search) {
     const struct like *like = &search->like;
-    uint64_t skipped = 0;
     if (search->segment.first == LIKE_ANY) return 0;
+    uint64_t skipped = skip_ascii(search);
     for (; search->t < search->t_end && skipped < SEARCH_CHARS_A_STEP; skipped++) {
         struct like_char c = like_char_at(like, search->t, search->t_end);
         if (char_equal(like, c.code, search->segment.first)) break;

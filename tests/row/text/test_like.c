@@ -1,3 +1,4 @@
+#include "row/text/collation_private.h"
 #include "tests/base/cpu_limit.h"
 #include "tests/row/fixture.h"
 
@@ -98,5 +99,35 @@ Test(like, finds_a_long_part) {
         static const uint16_t ids[] = {8, 45, 46, 255, 278};
         cr_assert_eq(like(ids[i % ARRAY_COUNT(ids)], text, pattern), is_there, "%s LIKE %s", text,
                      pattern);
+    }
+}
+
+/* A pattern without a leading % is not searched for, so its matches at all positions are a
+ * reference. The alphabet has characters that some collations equate. */
+Test(like, the_search_in_ascii_text_skips_no_match_under_any_collation) {
+    static const char *const alphabet[] = {"i", "I", "j", "e", "E",  "[",      "{",
+                                           "@", "`", " ", "0", "\1", "\u00e9", "\u0130"};
+    struct random random;
+    random_open(&random, 13);
+    const struct collation *collation;
+    for (size_t index = 0; (collation = collation_at(index)) != NULL; index++) {
+        for (uint32_t round = 0; round < 300; round++) {
+            const bool is_mixed = charset_is_utf8(collation->charset) && round % 2 == 0;
+            const uint32_t letter_count = ARRAY_COUNT(alphabet) - (is_mixed ? 0 : 2);
+            char text[128] = "", pattern[32] = "%";
+            for (uint64_t left = random_below(&random, 60); left > 0; left--)
+                strcat(text, alphabet[random_below(&random, letter_count)]);
+            const uint64_t length = 1 + random_below(&random, 12);
+            for (uint64_t left = length; left > 0; left--) {
+                const bool is_any = random_below(&random, length) >= 2;
+                strcat(pattern, is_any ? "_" : alphabet[random_below(&random, letter_count)]);
+            }
+            strcat(pattern, "%");
+            bool is_there = false;
+            for (const char *at = text; *at != '\0'; at++)
+                is_there |= (*at & 0xc0) != 0x80 && like(collation->id, at, pattern + 1);
+            cr_assert_eq(like(collation->id, text, pattern), is_there, "%s LIKE %s under %s", text,
+                         pattern, collation->name);
+        }
     }
 }
