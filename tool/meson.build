@@ -143,6 +143,7 @@ tool_sources = files(
     'status/status_blockers.c',
     'status/status_hosts.c',
     'status/status_print.c',
+    'status/status_roles.c',
     'status/status_skew.c',
     'status/status_survey.c',
     'status/status_upgrade.c',

@@ -10,6 +10,7 @@ foreach name : [
     'host/promotion',
     'host/etcd_turnover',
     'status/redact',
+    'status/roles',
 ]
     test(name,
         executable('test_' + name.underscorify(), fs.parent(name) / 'test_' + fs.name(name) + '.c',

@@ -48,6 +48,8 @@ struct status_report {
     uint32_t count;
     /* The reply with the newest configuration, and its shards. Both may be NULL. */
     const struct json *newest, *shards;
+    /* For each shard's id, whether the survey has seen its replicas in their roles at some time. */
+    bool was_settled[SHARDS_TOTAL_MAX + 1];
     const struct json *backups; /* This host's backup schedule, or NULL. */
     const char *etcd_problem;   /* Why this host's member of etcd does not run, or NULL. */
     struct heap heap;
@@ -128,6 +130,15 @@ const char *report_hosts_warning(struct status_report *report);
 const struct json *report_zones(const struct status_report *report);
 /* Prints the zone that primaries prefer, and the controller's warnings about zones. */
 void report_print_zones(struct status_report *report);
+
+/* ---- status_roles.c ---- */
+
+/* Notes the shards that are settled, and returns whether some daemons should be asked again for the
+ * others. `is_due_out` then says which, with one element for each node of the report. */
+bool report_review_roles(struct status_report *report, bool *is_due_out);
+/* Returns whether the node with this number serves as an in-sync replica of the shard. */
+bool replica_is_working(const struct status_report *report, const struct json *shard,
+                        uint64_t number);
 
 /* ---- status_skew.c ---- */
 

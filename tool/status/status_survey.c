@@ -7,18 +7,25 @@
  * any reply.
  *
  * All daemons are asked at once, each by its own thread. So silent daemons cost one timeout
- * together, and the log positions of the replicas are read at nearly the same time.
+ * together, and the log positions of the replicas are read at nearly the same time. Replicas that
+ * are changing their roles are asked again (status_roles.c).
  */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/backoff.h"
 #include "io/ownership.h"
 #include "server/process/process.h"
 #include "server/process/secret.h"
 #include "tool/link/status_request.h"
 #include "tool/status/status_report.h"
+
+/* A hand-over that takes longer than this aborts transactions (HAND-OVER-4). */
+#define ROLE_CHANGE_US 2000000
+enum { LOOK_US_MIN = 10000, LOOK_US_MAX = 320000 };
 
 /* ---- reading a report ---- */
 
@@ -129,24 +136,45 @@ static void report_adopt_configuration(struct status_report *report, const struc
     report->shards = json_get(reply, "shards");
 }
 
-/* Asks each daemon from index `first` on that may be running, at the address for peers that
- * node->address holds now. */
-static void report_ask_all(struct status_report *report, uint32_t first, struct slice secret) {
+/* Asks the daemons for which `is_due` is set, at the address for peers that node->address holds
+ * now. */
+static void report_ask(struct status_report *report, const bool *is_due, struct slice secret) {
     struct inquiry *inquiries = arena_array(&report->arena, struct inquiry, report->count);
-    for (uint32_t i = first; i < report->count; i++) {
+    for (uint32_t i = 0; i < report->count; i++) {
         struct node_state *node = &report->nodes[i];
-        if ((!node->is_remote && !node->is_running) || node->is_paused) continue;
+        if (!is_due[i]) continue;
         node->peer_address = node->address;
+        node->reply = NULL;
         inquiries[i] = (struct inquiry){
             node, {node->address, node->node.node, secret, report->certificates, 1}, 0, 0};
         if (pthread_create(&inquiries[i].thread, NULL, inquiry_run, &inquiries[i]) != 0)
             die_no_thread("a status request");
     }
     for (uint32_t i = 0; i < report->count; i++) {
-        if (inquiries[i].node == NULL) continue;
+        if (!is_due[i]) continue;
         pthread_join(inquiries[i].thread, NULL);
         report->nodes[i].mismatch = mismatch_of(&inquiries[i]);
         report_adopt_configuration(report, report->nodes[i].reply);
+    }
+}
+
+/* Asks each daemon from index `first` on that may be running. */
+static void report_ask_all(struct status_report *report, uint32_t first, struct slice secret) {
+    bool is_due[REPORT_NODES_MAX] = {0};
+    for (uint32_t i = first; i < report->count; i++) {
+        const struct node_state *node = &report->nodes[i];
+        is_due[i] = (node->is_remote || node->is_running) && !node->is_paused;
+    }
+    report_ask(report, is_due, secret);
+}
+
+static void report_await_roles(struct status_report *report, struct slice secret) {
+    bool is_due[REPORT_NODES_MAX];
+    const uint64_t end_us = clock_monotonic_us() + ROLE_CHANGE_US;
+    for (uint32_t i = 0; report_review_roles(report, is_due) && clock_monotonic_us() < end_us;
+         i++) {
+        usleep((useconds_t)backoff_at(i, LOOK_US_MIN, LOOK_US_MAX));
+        report_ask(report, is_due, secret);
     }
 }
 
@@ -285,6 +313,7 @@ struct status_report *report_survey_remote(const char *address, const char *secr
     for (uint32_t i = 0; i < json_array_length(nodes) && i < REPORT_NODES_MAX; i++)
         remote_node_add(report, &nodes->items[i], address);
     report_ask_all(report, 0, secret);
+    report_await_roles(report, secret);
     secret_free(secret);
     for (uint32_t i = 0; i < report->count; i++) remote_node_finish(report, &report->nodes[i]);
     return report;
@@ -374,6 +403,7 @@ static struct status_report *report_survey(const struct deployment *deployment,
         other_controllers_ask(report, controllers, secret);
         other_hosts_add(report);
         report_ask_all(report, local_count, secret);
+        report_await_roles(report, secret);
     }
     if (secret.size > 0) secret_free(secret);
     for (uint32_t i = 0; i < local_count; i++) local_node_finish(report, &report->nodes[i]);

@@ -214,12 +214,6 @@ static const char *next_of(struct status_report *report, const struct cause *cau
 
 /* ---- shards ---- */
 
-/* Returns whether the node holds a replica of the shard in this role. */
-static bool replica_is(const struct node_state *node, const struct json *shard, const char *role) {
-    if (node != NULL && node->is_out_of_reach) return true;
-    return json_is_text(json_get(node_replica(node, shard), "role"), role);
-}
-
 static bool report_has_controller(const struct status_report *report) {
     const struct node_state *controller = report_controller(report);
     if (controller == NULL) return report->deployment.is_embedded;
@@ -232,10 +226,10 @@ uint32_t shard_copy_count(const struct status_report *report, const struct json 
     const struct json *in_sync = json_get(shard, "in_sync");
     uint64_t primary = json_get_number(shard, "primary");
     uint32_t count = 1;
-    if (!replica_is(report_find(report, primary), shard, "primary")) return 0;
+    if (!replica_is_working(report, shard, primary)) return 0;
     for (uint32_t i = 0; i < json_array_length(in_sync); i++) {
         uint64_t number = json_as_number(&in_sync->items[i]);
-        if (number != primary) count += replica_is(report_find(report, number), shard, "backup");
+        if (number != primary) count += replica_is_working(report, shard, number);
     }
     return count < json_array_length(in_sync) && !report_has_controller(report) ? 0 : count;
 }
