@@ -69,6 +69,7 @@ cluster_sources = files(
     'rpc/interrupted.c',
     'rpc/leader_check.c',
     'txn/write.c',
+    'txn/write_build.c',
 )
 
 cluster_below = [wire_dep, row_dep, base_dep]

@@ -1,4 +1,4 @@
-/* cluster/txn/write_divide.h: the operations of write.c, for a caller that sends them itself. */
+/* cluster/txn/write_divide.h: the operations of a batch, for a caller that sends them itself. */
 #ifndef CLUSTER_TXN_WRITE_DIVIDE_H
 #define CLUSTER_TXN_WRITE_DIVIDE_H
 
