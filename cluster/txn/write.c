@@ -348,14 +348,12 @@ static void batch_cache_rows(const struct write_batch *batch) {
 
 /* Returns the number that tags the locks of the writes to be sent, or 0 if they may wait for locks.
  * Requests that go out in parallel must not wait, and the tag lets their locks be released together
- * after a conflict (WRITE-7). Several inserts must not wait together either. A waiting request has
- * written nothing, so a scan could lock the gap of its first row while it holds later keys. */
+ * after a conflict (WRITE-7). Several writes must not wait in one request either. A waiting request
+ * has written nothing, so a scan could lock the gap into which an earlier write puts a new key. */
 static uint32_t batch_lock_round(const struct write_batch *batch) {
     if (txn_is_in_attempt(batch->txn)) return batch->txn->attempt_round;
-    bool has_many_inserts = batch->write_end - batch->write_first > 1 &&
-                            batch->spec->writes[batch->write_first].kind == ROW_INSERT;
-    bool is_tentative =
-        (batch->group_count > 1 || has_many_inserts) && batch->write_first != batch->locked_at;
+    bool is_divisible = batch->group_count > 1 || batch->write_end - batch->write_first > 1;
+    bool is_tentative = is_divisible && batch->write_first != batch->locked_at;
     return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
 }
 

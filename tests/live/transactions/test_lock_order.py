@@ -242,6 +242,33 @@ def test_an_insert_that_waits_has_written_its_earlier_rows_in_the_same_shard(por
         assert probe("SELECT id FROM line ORDER BY id") == [5, 10, 20, 25, 30, 35]
 
 
+# A statement that has assigned a variable cannot restart row by row (X16), so its batch has to wait.
+MOVED_KEYS = [
+    ("UPDATE line SET id = (@n := IF(id = 10, 5, 35)) WHERE owner = 1 AND id IN (10, 20)", "PRIMARY", "id"),
+    ("UPDATE line SET v = (@n := IF(id = 10, 5, 35)) WHERE owner = 1 AND id IN (10, 20)", "v", "v"),
+    ("REPLACE INTO line VALUES (1, 20, 21), (1, 5, 5), (1, 35, 35)", "PRIMARY", "id"),
+    ("INSERT INTO line VALUES (1, 20, 0), (1, 5, 5), (1, 35, 35) ON DUPLICATE KEY UPDATE v = 21", "PRIMARY", "id"),
+]
+
+
+@pytest.mark.parametrize("sql, index, column", MOVED_KEYS, ids=[sql for sql, _, _ in MOVED_KEYS])
+def test_a_batch_that_begins_with_an_update_has_written_its_earlier_keys_when_it_waits(ports, sql, index, column):
+    search = f"SELECT {column} FROM line FORCE INDEX ({index}) WHERE owner = 1 AND {column}"
+    with client(ports[0]) as a, client(ports[-1]) as b, client(ports[0]) as probe, ThreadPoolExecutor(1) as pool:
+        a("DROP TABLE IF EXISTS line")
+        a("CREATE TABLE line (owner INT, id INT, v INT, PRIMARY KEY (owner, id), KEY v (owner, v)) PARTITION BY KEY (owner)")
+        a("INSERT INTO line VALUES (1, 8, 8), (1, 10, 10), (1, 20, 20), (1, 30, 30)")
+        a("BEGIN")
+        a(f"{search} > 30 FOR SHARE")
+        waiter = pool.submit(b, sql)
+        await_waiter(probe)
+        error = error_of(probe, f"{search} < 7 FOR SHARE NOWAIT")
+        a("COMMIT")
+        waiter.result()
+        assert error == ER_LOCK_NOWAIT
+        assert probe(f"{search} % 10 = 5 ORDER BY 1") == [5, 35]
+
+
 def test_read_committed_releases_a_rejected_row_that_was_just_inserted(ports):
     """The shards release an insert's locks after its client has the answer, so the update often
     waits for a moment. That wait must not make the update keep the lock."""
