@@ -39,7 +39,7 @@ const struct bench_table tpch_tables[TPCH_TABLE_COUNT] = {
     {"stock",
      "part INT, supplier INT, amount INT, cost DECIMAL(15,2), PRIMARY KEY (part, supplier)",
      {"supplier"},
-     NULL},
+     "SHARD_KEY = (part)"},
     {"orders",
      "id INT PRIMARY KEY, customer INT, status CHAR(1), total DECIMAL(15,2), day DATE, "
      "priority CHAR(15), note VARCHAR(79)",
@@ -50,7 +50,7 @@ const struct bench_table tpch_tables[TPCH_TABLE_COUNT] = {
      "discount DECIMAL(15,2), tax DECIMAL(15,2), returned CHAR(1), status CHAR(1), shipped DATE, "
      "promised DATE, received DATE, way CHAR(10), PRIMARY KEY (orders, number)",
      {"part, supplier", "supplier", "shipped"},
-     NULL},
+     "SHARD_KEY = (orders)"},
 };
 
 /* One job, which generates the same share of each table. */

@@ -427,6 +427,8 @@ struct table_definition {
     uint8_t shard_run_bits;
     /* The option SHARD_RUN_LENGTH has set shard_run_bits, and SHOW CREATE TABLE repeats it. */
     uint8_t names_run_length;
+    /* The option SHARD_KEY has chosen the shard key, and SHOW CREATE TABLE repeats it. */
+    uint8_t names_shard_key;
     const struct column_definition *columns;
     const struct index_definition *indexes; /* indexes[0] is the primary key */
     /* The SPATIAL keys, which only DDL, SHOW and index hints use. The id of a SPATIAL key is the

@@ -146,7 +146,7 @@ static void put_shadow(struct buffer *out, const struct table_shadow *shadow) {
 
 static void put_ndb(struct buffer *out, const struct table_definition *table) {
     const struct shard_clause *clause = table->shard_clause;
-    put_varint(out, table->is_ndb);
+    put_varint(out, 2u * table->names_shard_key + table->is_ndb);
     put_varint(out, table->skipped_key_parts);
     put_varint(out, clause == NULL ? 0 : clause->count);
     if (clause == NULL) return;
@@ -397,7 +397,9 @@ static void take_partitioning(struct decoder *decoder, struct table_definition *
 }
 
 static void take_ndb(struct decoder *decoder, struct table_definition *table) {
-    table->is_ndb = (uint8_t)take_number(decoder, 1);
+    const uint64_t flags = take_number(decoder, 3);
+    table->names_shard_key = (uint8_t)(flags / 2);
+    table->is_ndb = (uint8_t)(flags % 2);
     table->skipped_key_parts = (uint16_t)take_number(decoder, UINT16_MAX);
     const uint16_t count = (uint16_t)take_number(decoder, PARTITION_COUNT_MAX);
     if (count == 0) return;

@@ -27,3 +27,10 @@ void quote_string(struct buffer *out, struct slice text) {
     }
     buffer_append_byte(out, '\'');
 }
+
+bool quote_fits_comment(struct slice text) {
+    for (size_t at = 0; at + 1 < text.size; at++)
+        if (memcmp(text.data + at, "*/", 2) == 0 || memcmp(text.data + at, "/*", 2) == 0)
+            return false;
+    return true;
+}

@@ -13,6 +13,9 @@
 void quote_name_with(struct buffer *out, struct slice name, uint8_t quote);
 /* Appends the name in backticks. */
 void quote_name(struct buffer *out, struct slice name);
+/* Returns whether the text can stand inside a comment. MySQL does not see quotes there, so the mark
+ * of a comment in a quoted name would end the comment, and the rest would be executed. */
+bool quote_fits_comment(struct slice text);
 /* Appends a string literal as MySQL prints it, with doubled quotes and backslash escapes. */
 void quote_string(struct buffer *out, struct slice text);
 

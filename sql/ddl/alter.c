@@ -209,6 +209,7 @@ static enum status alter_send(struct ddl_alter *alter, const struct ast_alters *
     struct table_definition *definition;
     ddl_place_identify(alter);
     ddl_virtuals_redefine(alter);
+    ddl_shard_key_follow(alter);
     ddl_compare_float_defaults(&alter->table, actions);
     enum status status = ddl_invisible_key_check(alter);
     if (status == STATUS_OK) status = ddl_expressions_check(&alter->table, alter->old);

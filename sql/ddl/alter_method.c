@@ -185,6 +185,8 @@ static uint32_t changes_of(const struct ddl_alter *alter, const struct alter_cla
                            const struct table_definition *pending) {
     bool moves_rows = (pending->partitioning == NULL) != (alter->old->partitioning == NULL) ||
                       partition_hash_changes(alter->old, pending) ||
+                      pending->partition_part_count != alter->old->partition_part_count ||
+                      pending->skipped_key_parts != alter->old->skipped_key_parts ||
                       pending->shard_run_bits != alter->old->shard_run_bits ||
                       table_is_replicated(pending) != table_is_replicated(alter->old);
     bool rewrites = alter->needs_copy || alter->changes_full_text || alter->lowers_counter ||

@@ -63,11 +63,16 @@ struct ddl_table {
     struct column_definition *expressions;
     uint32_t expression_count, expression_capacity;
     struct ddl_partitioning *partitioning; /* NULL if the table is not partitioned. */
+    /* The columns of the option SHARD_KEY, if the table has it. The name of a column that the
+     * statement drops is empty. */
+    struct ast_identifiers shard_key;
     /* One bit for each of the first 64 columns, set if it was declared NULL explicitly. */
     uint64_t explicit_null;
     /* How many columns, at the end of the list, come from the query of CREATE TABLE .. SELECT. */
     uint32_t selected_count;
     bool names_collation;       /* The statement has the table option COLLATE. */
+    bool states_shard_key;      /* The statement has the option SHARD_KEY. */
+    bool states_run_length;     /* The statement has SHARD_RUN_LENGTH with a number. */
     bool resets_run_length;     /* The statement has SHARD_RUN_LENGTH = DEFAULT. */
     bool names_expiry;          /* The statement has a comment with the option TTL. */
     struct slice expiry_column; /* The name in the option TTL, or empty if rows do not expire. */
@@ -133,6 +138,19 @@ const char *ddl_text(const struct ddl_table *table, struct slice text);
 /* Applies a table option such as ENGINE, CHARSET or COMMENT. Fails with ER_NOT_SUPPORTED_YET (1235)
  * for an option whose effect Tessera cannot provide. */
 MUST_USE enum status ddl_table_option(struct ddl_table *table, const struct ast_option *option);
+/* Takes over the option SHARD_KEY of a stored definition (shard_key.c). */
+void ddl_shard_key_of(struct ddl_table *table, const struct table_definition *definition);
+/* Applies the option SHARD_KEY. */
+void ddl_shard_key_option(struct ddl_table *table, const struct ast_option *option);
+/* Lets a shard key that the statement does not mention follow its columns to their new names. */
+void ddl_shard_key_follow(struct ddl_alter *alter);
+/* Makes the option's columns the shard key of a definition whose partitioning is final. */
+MUST_USE enum status ddl_shard_key_finish(struct ddl_table *table,
+                                          struct table_definition *definition);
+/* Makes some parts of the primary key the shard key. `parts` has one bit for each, and is not 0. */
+void ddl_shard_key_set(struct table_definition *definition, uint32_t parts);
+/* Returns the position of the primary key's part that has the whole column, or -1. */
+int32_t ddl_primary_part_of(const struct ddl_table *table, struct slice column);
 /* Applies the option SHARD_RUN_LENGTH (run_length.c). */
 MUST_USE enum status ddl_run_length_option(struct ddl_table *table,
                                            const struct ast_option *option);

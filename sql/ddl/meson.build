@@ -47,6 +47,7 @@ sources = files(
     'run_length.c',
     'select.c',
     'shard_clause.c',
+    'shard_key.c',
     'spatial.c',
     'storage_option.c',
     'table.c',

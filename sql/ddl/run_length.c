@@ -27,6 +27,7 @@ enum status ddl_run_length_option(struct ddl_table *table, const struct ast_opti
             (unsigned long long)length, 1u << TABLE_RUN_BITS_MAX);
     definition->shard_run_bits = bits_of(length);
     definition->names_run_length = 1;
+    table->states_run_length = true;
     return STATUS_OK;
 }
 
@@ -39,11 +40,27 @@ void ddl_run_length_choose(struct session *session, struct table_definition *def
     definition->shard_run_bits = has_runs ? bits_of(session->settings->shard_run_length) : 0;
 }
 
+/* Returns whether the option was set for a SHARD_KEY that is gone, or that it no longer suits.
+ * It is then removed too (DDL-SHARD-KEY-2). */
+static bool is_left_over(const struct ddl_table *table, const struct table_definition *definition) {
+    if (table->before == NULL || !table->before->names_shard_key || table->states_run_length ||
+        !definition->names_run_length)
+        return false;
+    const bool has_lapsed = !definition->names_shard_key && !table->states_shard_key;
+    return has_lapsed || (definition->shard_run_bits > 0 && !table_may_have_runs(definition));
+}
+
 enum status ddl_run_length_finish(struct ddl_table *table, struct table_definition *definition) {
+    if (is_left_over(table, definition)) {
+        definition->names_run_length = 0;
+        diagnostics_warn_text(
+            table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
+            "The option SHARD_RUN_LENGTH is removed, because the shard key has changed");
+    }
     if (table->before == NULL || table->resets_run_length || !table_may_have_runs(definition))
         ddl_run_length_choose(table->session, definition);
     if (definition->shard_run_bits == 0 || table_may_have_runs(definition)) return STATUS_OK;
     return diagnostics_error_text(table->diagnostics, ER_ILLEGAL_HA_CREATE_OPTION,
                                   "SHARD_RUN_LENGTH needs a shard key that is one integer column; "
-                                  "change the primary key, or use SHARD_RUN_LENGTH = DEFAULT");
+                                  "name one in SHARD_KEY, or use SHARD_RUN_LENGTH = DEFAULT");
 }

@@ -34,15 +34,6 @@ static const struct shard_clause *clause_of(const struct ddl_table *table) {
     return clause;
 }
 
-/* Returns the position of the primary key's part that has the whole column, or -1. */
-static int32_t part_of(const struct ddl_table *table, struct slice name) {
-    const int32_t column = ddl_table_find(table, name);
-    for (int32_t i = 0; i < table->primary.part_count; i++)
-        if (table->primary.parts[i].column == column && table->primary.parts[i].prefix_chars == 0)
-            return i;
-    return -1;
-}
-
 enum status ddl_shard_clause_finish(struct ddl_table *table, struct table_definition *definition) {
     const struct shard_clause *clause = definition->shard_clause = clause_of(table);
     const struct shard_clause *before = table->before == NULL ? NULL : table->before->shard_clause;
@@ -54,17 +45,15 @@ enum status ddl_shard_clause_finish(struct ddl_table *table, struct table_defini
                             "key. The rows of this table are spread by their hidden row id");
         return STATUS_OK;
     }
-    uint32_t parts = 0, end = 0;
+    uint32_t parts = 0;
     for (uint32_t i = 0; i < clause->column_count; i++) {
-        const int32_t part = part_of(table, clause->columns[i]);
+        const int32_t part = ddl_primary_part_of(table, clause->columns[i]);
         if (part < 0)
             return diagnostics_error(table->diagnostics, ER_UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF,
                                      "PRIMARY KEY");
         parts |= 1u << part;
-        end = MAX(end, (uint32_t)part + 1);
     }
-    definition->partition_part_count = clause->column_count;
-    definition->skipped_key_parts = (uint16_t)(~parts & ((1u << end) - 1));
+    ddl_shard_key_set(definition, parts);
     return STATUS_OK;
 }
 

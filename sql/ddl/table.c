@@ -85,6 +85,7 @@ void ddl_table_of(struct ddl_table *table, struct session *session,
     if (definition->options & TABLE_EXPIRES)
         table->expiry_column = definition->columns[definition->expiry_column].name;
     ddl_partitions_of(table, definition);
+    ddl_shard_key_of(table, definition);
 }
 
 int32_t ddl_table_find(const struct ddl_table *table, struct slice column) {
@@ -133,6 +134,7 @@ enum status ddl_table_option(struct ddl_table *table, const struct ast_option *o
     case AST_OPTION_ENGINE: return ddl_engine_option(table, option->value);
     case AST_OPTION_AUTO_INCREMENT: definition->auto_increment = option->number; return STATUS_OK;
     case AST_OPTION_AUTO_ID_CACHE: return option_auto_id_cache(table, option->number);
+    case AST_OPTION_SHARD_KEY: ddl_shard_key_option(table, option); return STATUS_OK;
     case AST_OPTION_SHARD_RUN_LENGTH: return ddl_run_length_option(table, option);
     case AST_OPTION_CHARSET:
     case AST_OPTION_COLLATE: return option_collation(table, option);
@@ -311,6 +313,7 @@ enum status ddl_table_finish(struct ddl_table *table, struct table_definition **
     if (status == STATUS_OK) status = ddl_expiry_finish(table, definition);
     if (status == STATUS_OK) status = ddl_foreign_keys_finish(table, definition);
     if (status == STATUS_OK) status = ddl_partitions_finish(table, definition);
+    if (status == STATUS_OK) status = ddl_shard_key_finish(table, definition);
     if (status == STATUS_OK) status = ddl_replicated_check(table, definition);
     if (status == STATUS_OK) status = ddl_run_length_finish(table, definition);
     if (status != STATUS_OK) return status;

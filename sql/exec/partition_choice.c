@@ -186,7 +186,7 @@ static enum status mark_subpartitions(struct execution *execution, const struct 
     return status;
 }
 
-/* Lists the buckets of the shard keys that the conditions on an NDB table allow. */
+/* Lists the buckets of the shard keys that the conditions allow. */
 static enum status choose_buckets(struct execution *execution, const struct table *table,
                                   const struct access_path *path, struct arena *arena,
                                   const struct partition_set **out) {

@@ -5,8 +5,7 @@
  */
 #include "sql/explain/private.h"
 
-/* With fewer shards than this, asking all of them costs too little to deserve a note. */
-#define MANY_SHARDS 5
+#include "sql/plan/shard_advice.h"
 
 /* ---- counting ---- */
 
@@ -27,19 +26,7 @@ static bool arm_is_known(const struct access_path *arm) {
     return true;
 }
 
-/* Returns how many leading parts of the index every arm of the path compares for equality. */
-static uint32_t equal_part_count(const struct access_path *path) {
-    uint32_t least = UINT32_MAX;
-    for (uint32_t i = 0; i < arm_count_of(path); i++) {
-        const struct access_path *arm = arm_of(path, i);
-        uint32_t count = 0;
-        while (!path->skips && count < arm->part_count && arm->parts[count].is_points) count++;
-        least = MIN(least, count);
-    }
-    return least;
-}
-
-/* Returns whether the conditions on an NDB table rule out shards, by values that are known now. */
+/* Returns whether the conditions on the shard key rule out shards, by values that are known now. */
 static bool is_pruned(const struct plan_scan *scan) {
     return scan->partitions != NULL && scan->path->table->partitions == NULL &&
            scan->partitions->partitions.path->arm_count == 0 &&
@@ -88,7 +75,7 @@ static bool locks_one_key(const struct plan_scan *scan) {
 static bool uses_index_table(const struct execution *execution, const struct plan_scan *scan) {
     const struct access_path *path = scan->path;
     if (!cluster_uses_index_table(execution->context->cluster, path->table, path->index) ||
-        equal_part_count(path) < path->table->definition->indexes[path->index].part_count)
+        access_equal_part_count(path) < path->table->definition->indexes[path->index].part_count)
         return false;
     for (uint32_t i = 0; i < arm_count_of(path); i++)
         if (arm_has_null(arm_of(path, i))) return false;
@@ -115,71 +102,22 @@ static struct fan_out fan_out_of(struct execution *execution, const struct plan_
     if (positions_find(execution, scan, &spec))
         return (struct fan_out){
             scan_count_shards(execution->context->cluster, &spec, execution->arena), total, ""};
-    if (equal_part_count(path) >= needed) return (struct fan_out){1, total, " per key"};
+    if (access_equal_part_count(path) >= needed) return (struct fan_out){1, total, " per key"};
     return (struct fan_out){total, total, ""};
 }
 
 /* ---- advice ---- */
 
-static void put_column(struct buffer *out, const struct table_definition *table, uint32_t place) {
-    const struct column_definition *column = &table->columns[place];
-    buffer_append(out, column->options & COLUMN_HIDDEN && column->default_text.size > 0
-                           ? column->default_text
-                           : column->name);
-}
-
-/* Appends the first `count` columns of an index, in parentheses. */
-static void put_parts(struct buffer *out, const struct table_definition *table, uint32_t index,
-                      uint32_t count) {
-    for (uint32_t i = 0; i < count; i++) {
-        buffer_printf(out, i == 0 ? "(" : ", ");
-        put_column(out, table, table->indexes[index].parts[i].column);
-    }
-    buffer_printf(out, ")");
-}
-
-/* Returns a column of the scanned table that a condition compares with a constant for equality, or
- * -1. */
-static int32_t compared_column(const struct plan_scan *scan) {
-    for (uint32_t i = 0; i < scan->pushed_count + scan->filter_count; i++) {
-        const struct expr *condition =
-            i < scan->pushed_count ? scan->pushed[i] : scan->filter[i - scan->pushed_count];
-        if (condition->kind != EXPR_COMPARE || condition->operation != PROGRAM_EQ) continue;
-        for (uint32_t side = 0; side < 2; side++) {
-            const struct expr *column = condition->args[side];
-            if (column->kind == EXPR_COLUMN && column->table == scan->bound &&
-                !bound_is_unknown(condition->args[1 - side]))
-                return (int32_t)column->column;
-        }
-    }
-    return -1;
-}
-
-/* Appends the change of the table that would let the scan ask fewer shards, if there is one. */
-static void put_advice(struct buffer *out, const struct plan_scan *scan) {
-    const struct access_path *path = scan->path;
-    const struct table_definition *table = path->table->definition;
-    const uint32_t equal_count = access_is_inverted(path) ? 0 : equal_part_count(path);
-    const int32_t column = path->kind == ACCESS_FULL ? compared_column(scan) : -1;
-    const struct index_definition *index = &table->indexes[path->index];
-    if (index_has_table(index) && equal_count == index->part_count) return;
-    if (path->index == 0 && equal_count > 0 && equal_count < table->partition_part_count) {
-        buffer_printf(out, " PARTITION BY KEY ");
-        put_parts(out, table, 0, equal_count);
-        buffer_printf(out, " would keep the rows of each such key in one shard.");
-    } else if (path->index != 0 && path->kind == ACCESS_RANGE && equal_count > 0) {
-        buffer_printf(out, " A GLOBAL index on ");
-        put_parts(out, table, path->index, equal_count);
-        buffer_printf(out, " would ask only the shards that have the rows.");
-    } else if (column >= 0) {
-        buffer_printf(out, " A GLOBAL index on (");
-        put_column(out, table, (uint32_t)column);
-        buffer_printf(out, ") would ask only the shards that have the rows.");
-    } else if (path->index == 0 && path->kind == ACCESS_RANGE && equal_count == 0 &&
-               table->shard_run_bits == 0 && table_may_have_runs(table)) {
-        buffer_printf(out, " SHARD_RUN_LENGTH = %u would keep a short range in one or two shards.",
-                      1u << TABLE_RUN_BITS_DEFAULT);
-    }
+static void put_advice(struct buffer *out, struct execution *execution,
+                       const struct plan_scan *scan) {
+    const struct exec_context *context = execution->context;
+    const struct shard_advice_reader reader = {context->cluster, context->schema, NULL,
+                                               execution->arena};
+    const struct shard_advice advice = shard_advice_of_scan(scan);
+    const struct slice sentence =
+        shard_advice_describe(&reader, scan->path->table, &advice).sentence;
+    if (sentence.size > 0) buffer_append_byte(out, ' ');
+    buffer_append(out, sentence);
 }
 
 static void note_all_shards(struct execution *execution, const struct plan_scan *scan,
@@ -194,11 +132,11 @@ static void note_all_shards(struct execution *execution, const struct plan_scan 
         buffer_printf(&text, ", because it is not limited to a few values of the shard key ");
         for (uint32_t i = 0; i < table->partition_part_count; i++) {
             buffer_printf(&text, i == 0 ? "(" : ", ");
-            put_column(&text, table, table_shard_key_part(table, i)->column);
+            buffer_append(&text, table->columns[table_shard_key_part(table, i)->column].name);
         }
         buffer_printf(&text, ").");
     }
-    put_advice(&text, scan);
+    put_advice(&text, execution, scan);
     const struct condition note = {CONDITION_NOTE, ER_UNKNOWN_ERROR, "HY000", buffer_slice(&text)};
     diagnostics_raise(execution->eval->diagnostics, &note);
 }
@@ -221,7 +159,8 @@ const char *explain_fan_out(struct execution *execution, const struct plan_scan 
     const uint32_t total = cluster_shard_count(execution->context->cluster, scan->path->table);
     if (total <= 1) return NULL;
     const struct fan_out fan_out = fan_out_of(execution, scan, total);
-    if (fan_out.count == total && total >= MANY_SHARDS) note_all_shards(execution, scan, total);
+    if (fan_out.count == total && total >= SHARD_ADVICE_MANY_SHARDS)
+        note_all_shards(execution, scan, total);
     return arena_printf(execution->arena, "%u of %u%s", (unsigned)fan_out.count, (unsigned)total,
                         fan_out.unit);
 }

@@ -123,6 +123,7 @@ enum ast_option_kind {
     AST_OPTION_ENGINE,
     AST_OPTION_AUTO_INCREMENT,
     AST_OPTION_AUTO_ID_CACHE,
+    AST_OPTION_SHARD_KEY,
     AST_OPTION_SHARD_RUN_LENGTH,
     AST_OPTION_CHARSET,
     AST_OPTION_COLLATE,
@@ -161,7 +162,8 @@ struct ast_option {
     enum ast_option_kind kind;
     struct slice value; /* The word, string or digits after the option's name. */
     uint64_t number; /* The value of a numeric option. For DEFAULT it is 0, and `value` is empty. */
-    struct ast_names tables; /* The tables of the UNION option. */
+    struct ast_names tables;        /* The tables of the UNION option. */
+    struct ast_identifiers columns; /* The columns of SHARD_KEY. It has none for DEFAULT. */
 };
 
 struct ast_options {

@@ -489,3 +489,14 @@ bool access_scan_is_costly(const struct access_input *input) {
     return input->locks ||
            (input->statistics != NULL && (double)input->statistics->rows > ASSUMED_TABLE_ROWS);
 }
+
+uint32_t access_equal_part_count(const struct access_path *path) {
+    uint32_t least = UINT32_MAX;
+    for (uint32_t i = 0; i < MAX(path->arm_count, 1u); i++) {
+        const struct access_path *arm = path->arm_count == 0 ? path : path->arms[i];
+        uint32_t count = 0;
+        while (!path->skips && count < arm->part_count && arm->parts[count].is_points) count++;
+        least = MIN(least, count);
+    }
+    return least;
+}

@@ -210,6 +210,8 @@ bool access_is_batched(const struct access_path *path);
 /* Returns whether the path reads one whole key of a unique index, and only a <=> keeps it from
  * being ACCESS_POINT. */
 bool access_is_null_safe_key(const struct access_path *path);
+/* Returns how many leading parts of the index every arm of the path compares for equality. */
+uint32_t access_equal_part_count(const struct access_path *path);
 /* Returns whether the path uses a full-text or multi-valued index. Such an index has several
  * entries per row, so it returns rows in no useful order. */
 static inline bool access_is_inverted(const struct access_path *path) {

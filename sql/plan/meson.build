@@ -42,6 +42,7 @@ sources = files(
     'sample.c',
     'scan.c',
     'bloom_filter.c',
+    'shard_advice.c',
     'size.c',
     'skip.c',
     'source_buffer.c',

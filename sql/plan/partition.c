@@ -126,13 +126,18 @@ shards_of(struct planner *planner, const struct access_path *path, const struct 
     return plan;
 }
 
+static bool names_shard_key(const struct table *table) {
+    const struct shard_clause *clause = table->definition->shard_clause;
+    return (table->definition->names_shard_key && !table_is_temporary(table)) ||
+           (clause != NULL && clause->column_count > 0);
+}
+
 const struct plan_partitions *plan_partitions_of(struct planner *planner,
                                                  const struct access_path *path,
                                                  const struct scan_goal *want) {
     const struct partition_rule *rule = want->table->base->partitions;
-    const struct shard_clause *clause = want->table->base->definition->shard_clause;
-    if (clause != NULL && clause->column_count > 0) return shards_of(planner, path, want);
-    if (rule == NULL) return NULL;
+    if (rule == NULL)
+        return names_shard_key(want->table->base) ? shards_of(planner, path, want) : NULL;
     struct plan_partitions *plan = arena_new(planner->arena, struct plan_partitions);
     plan->partitions = pruning_of(planner, want, rule);
     if (rule->sub != NULL) plan->subpartitions = pruning_of(planner, want, rule->sub);

@@ -79,6 +79,7 @@ struct window {
     /* One bit for each open parenthesis, which is set if it follows IN, ANY, SOME or ALL. */
     uint64_t comparisons;
     const struct lexer *lexer;
+    const struct ast_local_clauses *local_clauses;
     struct arena *arena;
 };
 
@@ -104,6 +105,14 @@ static const char *view_obstacle(const struct window *window) {
     return NULL;
 }
 
+/* SHARD_KEY is also a usual name for a column, so only the parser knows where it is the option. */
+static bool is_at_shard_key(const struct window *window) {
+    if (window->tokens[0].kind != TOKEN_SHARD_KEY) return false;
+    for (uint32_t i = 0; i < window->local_clauses->count; i++)
+        if (window->local_clauses->items[i] == window->tokens[0].data) return true;
+    return false;
+}
+
 /* MySQL only parses the body of a stored program, but that includes the names of variables. */
 static const char *program_obstacle(const struct window *window) {
     const uint16_t kind = window->tokens[0].kind, before = window->tokens[1].kind;
@@ -117,7 +126,7 @@ static const char *program_obstacle(const struct window *window) {
         variable_find(name) != VARIABLE_COUNT)
         return "parse a system variable that only Tessera has";
     if (before == TOKEN_SHOW && slice_is_word(name, "SLAVE")) return "parse SHOW SLAVE";
-    if (kind == TOKEN_SHARD_RUN_LENGTH || kind == TOKEN_AUTO_ID_CACHE ||
+    if (kind == TOKEN_SHARD_RUN_LENGTH || kind == TOKEN_AUTO_ID_CACHE || is_at_shard_key(window) ||
         (kind == TOKEN_GLOBAL && (before == TOKEN_RP || before == TOKEN_UNIQUE)))
         return "parse an option that only Tessera has";
     return NULL;
@@ -181,7 +190,9 @@ static const char *text_obstacle(struct session *session,
                                  const char *(*obstacle_of)(const struct window *window)) {
     const struct ast_statement *statement = session->frame->statement;
     struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode);
-    struct window window = {.lexer = &lexer, .arena = session->frame->arena};
+    struct window window = {.lexer = &lexer,
+                            .local_clauses = &statement->local_clauses,
+                            .arena = session->frame->arena};
     const char *obstacle = NULL;
     lexer.in_executable = statement->begins_in_comment;
     while (obstacle == NULL) {

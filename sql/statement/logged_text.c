@@ -138,12 +138,18 @@ static void hide_token(struct copier *copier, struct buffer *hidden) {
     advance(copier);
 }
 
-/* Writes a feature comment. MySQL does not see the quotes in it, so a name could end the comment
- * and have its rest executed. Such a text is left out. Tessera's applier does not need it. */
+/* Moves the last word of a clause to `hidden`, or its list of names in parentheses. */
+static void hide_value(struct copier *copier, struct buffer *hidden) {
+    const bool is_list = copier->token.kind == TOKEN_LP;
+    while (is_list && copier->token.kind != TOKEN_RP && !is_at_end(copier))
+        hide_token(copier, hidden);
+    hide_token(copier, hidden);
+}
+
+/* Writes a feature comment. A text that could end it is left out, because Tessera's applier does
+ * not need it. */
 static void put_comment(struct copier *copier, const char *feature, struct slice text) {
-    for (size_t at = 0; at + 1 < text.size; at++)
-        if (memcmp(text.data + at, "*/", 2) == 0 || memcmp(text.data + at, "/*", 2) == 0)
-            text = SLICE_EMPTY;
+    if (!quote_fits_comment(text)) text = SLICE_EMPTY;
     buffer_printf(&copier->out, " /*T![%s]", feature);
     buffer_append(&copier->out, text);
     buffer_printf(&copier->out, " */");
@@ -159,6 +165,7 @@ static void hide_rest(struct copier *copier, const char *feature) {
 static const char *feature_of(uint16_t kind) {
     if (kind == TOKEN_AUTO_ID_CACHE) return "auto_id_cache";
     if (kind == TOKEN_WORD_RULES) return "word_rules";
+    if (kind == TOKEN_SHARD_KEY) return "shard_key";
     if (kind == TOKEN_SHARD_RUN_LENGTH) return "shard_run_length";
     if (kind == TOKEN_GLOBAL || kind == TOKEN_LOCAL) return "global_index";
     return kind == TOKEN_ALGORITHM || kind == TOKEN_LOCK ? NULL : "engine";
@@ -174,7 +181,8 @@ static const char *clauses_take(struct copier *copier, struct buffer *hidden) {
                                  (kind == TOKEN_STORAGE && peek(copier) == TOKEN_ENGINE);
         const uint32_t count = is_one_word ? 1 : peek(copier) == TOKEN_EQ ? 3 : 2;
         const size_t size = hidden->size;
-        for (uint32_t i = 0; i < count; i++) hide_token(copier, hidden);
+        for (uint32_t i = 1; i < count; i++) hide_token(copier, hidden);
+        hide_value(copier, hidden);
         if (feature_of(kind) != NULL)
             feature = feature_of(kind);
         else

@@ -273,6 +273,14 @@ struct shown_keys show_keys(struct session *session, const struct table_definiti
     return keys;
 }
 
+static void put_shard_key(struct buffer *out, const struct table_definition *definition) {
+    for (uint32_t i = 0; i < definition->partition_part_count; i++) {
+        buffer_append_text(out, i == 0 ? " /*T![shard_key] SHARD_KEY=(" : ",");
+        quote_name(out, definition->columns[table_shard_key_part(definition, i)->column].name);
+    }
+    buffer_append_text(out, ") */");
+}
+
 void show_put_options(struct buffer *out, const struct table_definition *definition) {
     const struct collation *collation = collation_find(definition->collation);
     const struct charset *charset = collation_charset(definition->collation);
@@ -282,6 +290,7 @@ void show_put_options(struct buffer *out, const struct table_definition *definit
     if (definition->auto_id_cache != 0)
         buffer_printf(out, " /*T![auto_id_cache] AUTO_ID_CACHE=%u */",
                       (unsigned)definition->auto_id_cache);
+    if (definition->names_shard_key) put_shard_key(out, definition);
     if (definition->names_run_length)
         buffer_printf(out, " /*T![shard_run_length] SHARD_RUN_LENGTH=%u */",
                       1u << definition->shard_run_bits);

@@ -159,6 +159,7 @@ live_tests = {
     'sql/plan_cost': [],
     'sql/replicated_tables': [],
     'sql/routing': [],
+    'sql/shard_key': [],
     'sql/spatial': [],
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],

@@ -201,7 +201,14 @@ table_option(A) ::= UNION equal_opt LP RP. { A = build_option(p, AST_OPTION_UNIO
 table_option(A) ::= UNION equal_opt LP table_names(N) RP. {
     A = build_option(p, AST_OPTION_UNION, SLICE_EMPTY);
     A->tables = *N; }
+table_option(A) ::= SHARD_KEY(T) equal_opt shard_key_columns(C). {
+    A = build_option(p, AST_OPTION_SHARD_KEY, SLICE_EMPTY);
+    A->columns = *C;
+    build_local_clause(p, &T); }
 table_option(A) ::= START TRANSACTION. { A = build_option(p, AST_OPTION_START_TRANSACTION, SLICE_EMPTY); }
+%type shard_key_columns {struct ast_identifiers *}
+shard_key_columns(A) ::= DEFAULT. { A = build_new(p, struct ast_identifiers); }
+shard_key_columns(A) ::= LP idents(C) RP. { A = C; }
 %type charset_option {struct ast_option *}
 charset_option(A) ::= charset_bare(A).
 charset_option(A) ::= DEFAULT charset_bare(O). { A = O; }

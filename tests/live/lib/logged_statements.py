@@ -33,6 +33,10 @@ STATEMENTS = (
      "CREATE TABLE r (…a INT UNIQUE /*T![global_index] GLOBAL */, b INT) /*T![shard_run_length] SHARD_RUN_LENGTH = 4 */ ENGINE=InnoDB"),
     ("ALTER TABLE r AUTO_ID_CACHE=5, ADD c INT, SHARD_RUN_LENGTH 8",
      "ALTER TABLE r /*T![auto_id_cache] AUTO_ID_CACHE = 5 , */ ADD c INT /*T![shard_run_length] , SHARD_RUN_LENGTH 8 */"),
+    ("CREATE TABLE sk (a INT, `b)` INT, shard_key INT, PRIMARY KEY (a, `b)`)) SHARD_KEY (a, `b)`), ENGINE=InnoDB",
+     "CREATE TABLE sk (a INT, `b)` INT, shard_key INT, PRIMARY KEY (a, `b)`)) /*T![shard_key] SHARD_KEY ( a , `b)` ) */ ENGINE=InnoDB"),
+    ("ALTER TABLE sk SHARD_KEY = (a), ADD c INT, SHARD_KEY DEFAULT",
+     "ALTER TABLE sk /*T![shard_key] SHARD_KEY = ( a ) , */ ADD c INT /*T![shard_key] , SHARD_KEY DEFAULT */"),
     ("ALTER TABLE r SHARD_RUN_LENGTH=2, ALGORITHM=COPY", "ALTER TABLE r /*T![shard_run_length] SHARD_RUN_LENGTH = 2 */"),
     # Values that a replica would compute differently are refused, unless no row gets one.
     ("ALTER TABLE t ADD y CHAR(36) DEFAULT (UUID())", 1598),

@@ -114,7 +114,7 @@ def test_explain_shows_the_shards_and_says_what_would_help(cluster, cursor):
             ("SELECT * FROM orders o STRAIGHT_JOIN orders p ON p.id = o.total WHERE o.id = 5", f"1 of {total} per key", None),
             ("SELECT * FROM orders WHERE customer = 5", f"{total} of {total}", "A GLOBAL index on (customer)"),
             ("SELECT * FROM orders WHERE total = 5", f"{total} of {total}", "A GLOBAL index on (total)"),
-            ("SELECT * FROM items WHERE cart = 5", f"{total} of {total}", "PARTITION BY KEY (cart)"),
+            ("SELECT * FROM items WHERE cart = 5", f"{total} of {total}", "SHARD_KEY = (`cart`) would keep"),
             ("SELECT * FROM n WHERE i BETWEEN 1 AND 1000", f"{total} of {total}", "SHARD_RUN_LENGTH = 256"),
             ("SELECT * FROM notes", f"{total} of {total}", "the shard key (tenant)")):
         rows = run(cursor, f"EXPLAIN {sql}")

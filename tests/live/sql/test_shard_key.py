@@ -1,0 +1,145 @@
+"""Tests the table option SHARD_KEY, and the advice to use it (K1, K4)."""
+import pymysql
+import pytest
+
+from live import Cluster
+from queries import error_of, run
+
+ER_DUP_FIELDNAME, ER_DUP_ENTRY, ER_KEY_COLUMN_DOES_NOT_EXITS = 1060, 1062, 1072
+ER_NO_REFERENCED_ROW_2, ER_ILLEGAL_HA_CREATE_OPTION, ER_ALTER_OPERATION_NOT_SUPPORTED = 1452, 1478, 1845
+SHARDS = 8
+SCHEMA = """CREATE DATABASE d; USE d; CREATE TABLE n (i INT PRIMARY KEY);
+INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 200) SELECT i FROM s;
+CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY); INSERT INTO orders SELECT i * 1000 FROM n"""
+LINES = """(o INT, n INT, code INT, words VARCHAR(40), PRIMARY KEY (o, n), FOREIGN KEY (o) REFERENCES orders (id) ON DELETE CASCADE"""
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--shards", str(SHARDS), "--sql", "2", "--durability", "replicated") as cluster:
+        cluster.mysql(SCHEMA)
+        yield cluster
+
+
+def connect(port, user="root", database="d"):
+    return pymysql.connect(host="127.0.0.1", port=port, user=user, database=database, autocommit=True, read_timeout=60)
+
+
+@pytest.fixture
+def db(cluster):
+    with connect(cluster.port) as connection:
+        yield connection
+
+
+def requests(db, sql):
+    before = int(run(db, "SHOW SESSION STATUS LIKE 'Tessera_shard_requests'")[0][1])
+    run(db, sql)
+    return int(run(db, "SHOW SESSION STATUS LIKE 'Tessera_shard_requests'")[0][1]) - before
+
+
+def options(db, table):
+    """Returns Tessera's own options in the table's definition."""
+    last_line = run(db, f"SHOW CREATE TABLE {table}")[0][1].split("\n) ")[1]
+    return " ".join(part.split("] ")[1].split(" */")[0] for part in last_line.split("/*T!")[1:])
+
+
+def warnings(db):
+    return [row[2] for row in run(db, "SHOW WARNINGS")]
+
+
+def fill_lines(db, table):
+    run(db, f"INSERT INTO {table} SELECT id, i, id + i, ELT(1 + (id DIV 1000 + i) % 3, 'red fox', 'red hen', 'blue') "
+            "FROM orders, n WHERE i <= 3")
+
+
+def test_the_option_works_with_foreign_unique_and_fulltext_keys(db):
+    for table, option in (("plain", ""), ("keyed", "SHARD_KEY = (o)")):
+        run(db, f"CREATE TABLE {table} {LINES}, UNIQUE (code), FULLTEXT (words), KEY (n)) {option}")
+        fill_lines(db, table)
+    assert [requests(db, f"SELECT * FROM {table} WHERE o = 7000") for table in ("plain", "keyed")] == [SHARDS, 1]
+    assert requests(db, "SELECT * FROM keyed FORCE INDEX (n) WHERE n > 1 AND o = 7000") == 1
+    assert error_of(db, "INSERT INTO keyed VALUES (8000, 9, 7001, '')") == ER_DUP_ENTRY
+    assert error_of(db, "INSERT INTO keyed VALUES (1, 1, 1, '')") == ER_NO_REFERENCED_ROW_2
+    run(db, "INSERT INTO orders VALUES (5)")
+    for table in ("plain", "keyed"):
+        run(db, f"UPDATE {table} SET o = 5 WHERE o = 9000")
+    run(db, "DELETE FROM orders WHERE id = 5")
+    for query in ("SELECT * FROM {}", "SELECT * FROM {} WHERE code = 7002",
+                  "SELECT n, MATCH (words) AGAINST ('fox') FROM {} WHERE o = 7000 AND MATCH (words) AGAINST ('fox')"):
+        assert run(db, query.format("keyed")) == run(db, query.format("plain")) != (), query
+    assert run(db, "CHECK TABLE keyed")[0][3] == "OK"
+
+
+def test_the_option_follows_the_changes_of_its_table(db):
+    run(db, "CREATE TABLE t (a INT, b INT, shard_key INT, PRIMARY KEY (a, b, shard_key))")
+    run(db, "INSERT INTO t SELECT i % 50, i, i % 7 FROM n")
+    for change, shown, warning_count, condition in (
+            ("SHARD_KEY (shard_key, b), LOCK = NONE", "SHARD_KEY=(`b`,`shard_key`)", 0, "b = 8 AND shard_key = 1"),
+            ("SHARD_KEY = (b) SHARD_RUN_LENGTH = 4", "SHARD_KEY=(`b`) SHARD_RUN_LENGTH=4", 0, "b = 8"),
+            ("CHANGE b c INT FIRST, ADD b INT", "SHARD_KEY=(`c`) SHARD_RUN_LENGTH=4", 0, "c = 8"),
+            ("DROP PRIMARY KEY, ADD PRIMARY KEY (c, a)", "SHARD_KEY=(`c`) SHARD_RUN_LENGTH=4", 0, "c = 8"),
+            ("MODIFY c VARCHAR(9)", "SHARD_KEY=(`c`)", 1, "c = '8'"),
+            ("PARTITION BY HASH (a) PARTITIONS 1", "SHARD_KEY=(`c`)", 0, "c = '8'"),
+            ("SHARD_KEY = DEFAULT REMOVE PARTITIONING", "", 0, "c = '8' AND a = 8"),
+            ("SHARD_KEY = (c)", "SHARD_KEY=(`c`)", 0, "c = '8'"),
+            ("RENAME COLUMN c TO `*/`", "", 1, "`*/` = '8' AND a = 8"),
+            ("RENAME COLUMN `*/` TO c, SHARD_KEY = (a)", "SHARD_KEY=(`a`)", 0, "a = 8"),
+            ("DROP a, ADD a INT", "", 1, "c = '8'"),
+            ("SHARD_KEY = (c), ALGORITHM = INSTANT", "SHARD_KEY=(`c`)", 0, "c = '8'")):
+        run(db, f"ALTER TABLE t {change}")
+        assert len(warnings(db)) == warning_count, change
+        assert options(db, "t") == shown, change
+        assert requests(db, f"SELECT * FROM t WHERE {condition}") == 1, change
+        assert run(db, f"SELECT * FROM t WHERE {condition}") == run(db, f"SELECT * FROM t WHERE ({condition}) + 0") != (), change
+        assert run(db, "SELECT COUNT(*) FROM t")[0][0] == 200
+    run(db, "ALTER TABLE t DROP PRIMARY KEY")
+    assert "SHARD_KEY is removed" in warnings(db)[0] and options(db, "t") == ""
+
+
+def test_copies_of_a_definition_have_the_option(db):
+    run(db, "CREATE TABLE model (a INT, `b``` INT, PRIMARY KEY (a, `b```)) SHARD_KEY = (`b```)")
+    run(db, "CREATE TABLE alike LIKE model")
+    run(db, "CREATE TEMPORARY TABLE passing LIKE model")
+    run(db, run(db, "SHOW CREATE TABLE model")[0][1].replace("model", "reloaded"))
+    for table in ("alike", "passing", "reloaded"):
+        assert options(db, table) == "SHARD_KEY=(`b```)"
+        run(db, f"INSERT INTO {table} SELECT i, i % 100 FROM n")
+        assert run(db, f"SELECT a FROM {table} WHERE `b``` = 7") == ((7,), (107,))
+
+
+def test_an_exchange_of_partitions_places_the_rows_anew(db):
+    run(db, "CREATE TABLE whole (a INT, b INT, PRIMARY KEY (a, b)) SHARD_KEY = (a) PARTITION BY HASH (b) PARTITIONS 1")
+    run(db, "CREATE TABLE piece (a INT, b INT, PRIMARY KEY (a, b)) SHARD_KEY = (b)")
+    run(db, "INSERT INTO piece SELECT i % 10, i FROM n")
+    for table in ("whole", "piece"):
+        run(db, "ALTER TABLE whole EXCHANGE PARTITION p0 WITH TABLE piece")
+        assert run(db, f"SELECT COUNT(*) FROM n STRAIGHT_JOIN {table} ON a = i % 10 AND b = i")[0][0] == 200
+    assert (options(db, "whole"), options(db, "piece")) == ("SHARD_KEY=(`a`)", "SHARD_KEY=(`b`)")
+
+
+def test_unfit_columns_are_refused(db):
+    create = "CREATE TABLE refused (a INT, b VARCHAR(9), c INT, `x*/` INT, PRIMARY KEY (a, b(3), `x*/`)) "
+    for option, error in (("SHARD_KEY = (z)", ER_KEY_COLUMN_DOES_NOT_EXITS), ("SHARD_KEY = (a, A)", ER_DUP_FIELDNAME),
+                          ("SHARD_KEY = (c)", ER_ILLEGAL_HA_CREATE_OPTION), ("SHARD_KEY = (b)", ER_ILLEGAL_HA_CREATE_OPTION),
+                          ("SHARD_KEY = (`x*/`)", ER_ILLEGAL_HA_CREATE_OPTION),
+                          ("SHARD_KEY = (a) ENGINE NDB PARTITION BY KEY (a)", ER_ILLEGAL_HA_CREATE_OPTION)):
+        assert error_of(db, create + option) == error, option
+    assert error_of(db, "CREATE TABLE refused (a INT) SHARD_KEY = (a)") == ER_ILLEGAL_HA_CREATE_OPTION
+    run(db, create)
+    assert error_of(db, "ALTER TABLE refused SHARD_KEY = (a), ALGORITHM = INSTANT") == ER_ALTER_OPERATION_NOT_SUPPORTED
+
+
+def test_explain_advises_only_an_even_shard_key(db):
+    run(db, f"CREATE TABLE spread {LINES})")
+    fill_lines(db, "spread")
+    run(db, f"CREATE TABLE one_run {LINES})")
+    run(db, "INSERT INTO orders SELECT i + 10 FROM n")
+    run(db, "INSERT INTO one_run (o, n) SELECT i + 10, 1 FROM n")
+    run(db, f"CREATE TABLE one_value {LINES})")
+    run(db, "INSERT INTO one_value (o, n) SELECT 1000, i FROM n")
+    for table, advice in (("spread", "SHARD_KEY = (`o`) SHARD_RUN_LENGTH = 256 would keep"),
+                          ("one_run", "SHARD_KEY = (`o`) would keep"), ("one_value", "too many of the rows")):
+        run(db, f"ANALYZE TABLE {table}")
+        run(db, f"EXPLAIN SELECT * FROM {table} WHERE o = 11")
+        assert advice in warnings(db)[0], table
+    run(db, "DELETE FROM orders WHERE id < 1000")
