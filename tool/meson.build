@@ -98,6 +98,7 @@ tool_sources = files(
     'import/load_bulk.c',
     'import/load_step.c',
     'import/progress.c',
+    'import/shard_keys.c',
     'import/shown.c',
     'import/splitter.c',
     'link/admin_request.c',

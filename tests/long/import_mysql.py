@@ -51,6 +51,22 @@ CREATE ROLE readers
 GRANT SELECT ON shop.* TO readers
 CREATE USER app IDENTIFIED BY 'secret' DEFAULT ROLE readers
 """
+FAMILY = """
+CREATE DATABASE family
+USE family
+CREATE TABLE n (i INT PRIMARY KEY) WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 200) SELECT i FROM s
+CREATE TABLE orders (id INT AUTO_INCREMENT PRIMARY KEY) SELECT 256 * i AS id FROM n UNION SELECT i FROM n
+CREATE TABLE line (o INT, n INT, PRIMARY KEY (o, n), FOREIGN KEY (o) REFERENCES orders (id))
+CREATE TABLE detail (o INT, n INT, run INT, PRIMARY KEY (o, n, run), FOREIGN KEY (o, n) REFERENCES line (o, n))
+CREATE TABLE one_run (o INT, n INT, PRIMARY KEY (o, n), FOREIGN KEY (o) REFERENCES orders (id))
+CREATE TABLE skewed (o INT, n INT, PRIMARY KEY (o, n), FOREIGN KEY (o) REFERENCES orders (id))
+CREATE TABLE reversed (o INT, n INT, PRIMARY KEY (n, o), FOREIGN KEY (o) REFERENCES orders (id))
+INSERT INTO line SELECT 256 * i, 1 FROM n
+INSERT INTO detail SELECT o, n, 1 FROM line
+INSERT INTO one_run SELECT i, 1 FROM n
+INSERT INTO skewed SELECT 256 * LEAST(i, 150), i FROM n
+INSERT INTO reversed SELECT * FROM line
+"""
 
 
 def connect(port, **options):
@@ -106,6 +122,20 @@ class Move:
             run(self.mysql, statement)
         output_of(sysbench(self.port, self.rows, "prepare"))
         run(self.mysql, "ANALYZE TABLE " + ", ".join(f"sbtest.sbtest{i + 1}" for i in range(TABLES)))
+
+    def chooses_shard_keys(self):
+        for statement in FAMILY.strip().splitlines():
+            run(self.mysql, statement)
+        with Cluster("--shards", "3") as cluster:
+            move = Move(cluster, self.port, self.rows)
+            move.command[2] += "/family"
+            text = move.tool()
+            shown = {name: re.findall(r"SHARD_\S+", run(move.tessera, f"SHOW CREATE TABLE family.{name}")[0][1])
+                     for name in ("line", "detail", "one_run", "skewed", "reversed")}
+        run(self.mysql, "DROP DATABASE family")
+        both = ["SHARD_KEY=(`o`)", "SHARD_RUN_LENGTH=256"]
+        expect(shown == {"line": both, "detail": both, "one_run": both[:1], "skewed": [], "reversed": []}, f"{shown}\n{text}")
+        expect("`line` gets SHARD_KEY = (`o`)" in text and "`skewed` gets no SHARD_KEY" in text, text)
 
     def loads_in_bulk(self):
         """The main cluster has a binlog, so it refuses bulk loads."""
@@ -214,7 +244,8 @@ def main():
     with launch.private_mysql("--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--character-set-server=utf8mb4") as port, \
             Cluster("--sql", "2", "--binlog") as cluster:
         move = Move(cluster, port, rows)
-        for name, *stage in (("MySQL is filled", move.fills), ("a killed import in bulk resumes", move.loads_in_bulk),
+        for name, *stage in (("MySQL is filled", move.fills), ("child tables get shard keys", move.chooses_shard_keys),
+                             ("a killed import in bulk resumes", move.loads_in_bulk),
                              ("obstacles are listed first", move.lists_obstacles),
                              ("a killed import resumes under load, past its obstacles", move.resumes), ("Tessera keeps up", move.keeps_up, seconds / 4),
                              ("a differing row prevents the cut-over", move.finds_a_difference),

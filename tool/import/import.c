@@ -45,7 +45,7 @@ struct import_options {
     struct sql_options target;
     char *source_ca_file;
     uint64_t thread_count, chunk_rows, pause_ms_max, source_tls;
-    bool only_checks, cuts_over, omits_accounts, avoids_bulk;
+    bool only_checks, cuts_over, omits_accounts, avoids_bulk, avoids_shard_keys;
     struct load_options file;
     bool has_server_option, has_file_option;
 };
@@ -163,8 +163,9 @@ static bool import_define(struct importer *import, const char *source,
     printf("Creating the definitions\n");
     return definitions_check_target(import, &count) && is_free_of_obstacles(count) &&
            progress_begin(import, source) &&
-           definitions_create(import, OBJECT_DATABASE, OBJECT_GRANT) && channel_stop(import) &&
-           channel_set_position(import, position) && progress_set_stage(import, STAGE_COPYING);
+           definitions_create(import, OBJECT_DATABASE, OBJECT_GRANT) && shard_keys_choose(import) &&
+           channel_stop(import) && channel_set_position(import, position) &&
+           progress_set_stage(import, STAGE_COPYING);
 }
 
 /* Brings the copied tables to the new position, and empties the others (TOOL-IMPORT-1). */
@@ -332,6 +333,7 @@ static bool import_begin(struct importer *import, const struct import_options *o
                                          .pause_ms_max = options->pause_ms_max};
     import->has_accounts = import->choice.database_count == 0 && !options->omits_accounts;
     import->avoids_bulk = options->avoids_bulk;
+    import->avoids_shard_keys = options->avoids_shard_keys;
     import->source_servers.ca_file = options->source_ca_file;
     import->source_servers.tls =
         options->source_ca_file != NULL ? SQL_TLS_REQUIRED : (enum sql_tls)options->source_tls;
@@ -412,7 +414,7 @@ static void file_settings(struct import_options *options, struct setting *settin
 }
 
 int tool_import(int argument_count, char **arguments) {
-    enum { OWN_SETTING_COUNT = 9 };
+    enum { OWN_SETTING_COUNT = 10 };
     struct import_options options = {.thread_count = CREW_THREADS_DEFAULT,
                                      .chunk_rows = CHUNK_ROWS_DEFAULT,
                                      .pause_ms_max = PAUSE_MS_DEFAULT};
@@ -423,6 +425,8 @@ int tool_import(int argument_count, char **arguments) {
                           "transactions, and end the replication."),
         tool_flag_setting("no-accounts", &options.omits_accounts,
                           "Do not move accounts and grants."),
+        tool_flag_setting("no-shard-keys", &options.avoids_shard_keys,
+                          "Do not give child tables the shard key of their parent."),
         {.name = "threads",
          .kind = SETTING_NUMBER,
          .value = &options.thread_count,

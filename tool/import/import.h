@@ -72,7 +72,7 @@ struct importer {
     /* The objects that could not be imported, each with its kind, title and obstacle. */
     struct import_object *omitted;
     uint32_t omitted_count, omitted_capacity;
-    bool has_accounts, avoids_bulk;
+    bool has_accounts, avoids_bulk, avoids_shard_keys;
     struct import_catalog catalog;
 };
 
@@ -95,6 +95,11 @@ bool definitions_prepare_target(struct importer *import);
 bool definitions_create(struct importer *import, enum object_kind first, enum object_kind last);
 void definitions_print_obstacle(const struct import_object *object);
 bool definitions_enable_events(struct importer *import);
+
+/* ---- shard_keys.c ---- */
+
+/* Sets SHARD_KEY on those of the empty tables that gain from it, and prints a note for each. */
+bool shard_keys_choose(struct importer *import);
 
 /* ---- shown.c ---- */
 
