@@ -111,6 +111,8 @@ static struct txn_shard *txn_shard_add(struct txn *txn, uint16_t shard, uint32_t
         txn->shards = shards;
         txn->shard_capacity = capacity;
     }
+    if (txn->shard_count > 0 && txn->options.work != NULL)
+        txn->options.work->extra_commit_shard_count++;
     struct txn_shard *entry = &txn->shards[txn->shard_count++];
     *entry = (struct txn_shard){.shard = shard, .term = term};
     return entry;

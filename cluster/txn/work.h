@@ -9,6 +9,8 @@
 struct txn_work {
     uint64_t examined_count; /* The rows that scans have looked at, before any filter. */
     uint64_t request_count;
+    /* The shards that have joined a transaction which already had one, by a write or a lock. */
+    uint64_t extra_commit_shard_count;
     uint32_t
         shard_count;    /* The number of distinct shards, which is that of the bits in `shards`. */
     uint32_t word_last; /* The later words of `shards` are 0. */
@@ -17,6 +19,7 @@ struct txn_work {
 static inline void txn_work_clear(struct txn_work *work) {
     for (; work->word_last > 0; work->word_last--) work->shards[work->word_last] = 0;
     work->examined_count = work->request_count = work->shards[0] = work->shard_count = 0;
+    work->extra_commit_shard_count = 0;
 }
 
 #endif

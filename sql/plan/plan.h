@@ -20,6 +20,7 @@
 #include "sql/bind/bound.h"
 #include "sql/plan/access.h"
 #include "sql/plan/rule.h"
+#include "sql/plan/shard_advice.h"
 
 enum plan_kind {
     PLAN_ONCE,      /* one row without columns, as for SELECT 1 */
@@ -363,6 +364,7 @@ struct plan_reads {
     uint32_t scans, ranges, full_joins, range_joins;
     uint32_t table_scans; /* the scans for which MySQL sets NO_INDEX_USED */
     uint32_t kept_tables; /* intermediate results that MySQL would count as temporary tables */
+    struct shard_advice_list advice; /* for the statement's digest, if it uses several shards */
 };
 
 /* A table's conditions whose selectivity decided for or against a skip scan. The plan cache reuses

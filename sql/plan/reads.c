@@ -8,6 +8,8 @@
  * The count of table scans follows MySQL's NO_INDEX_USED, which is set for the access type ALL. So
  * it omits a scan for which InnoDB would read only an index, even if Tessera reads the rows.
  * MySQL also omits the scan of a single-table UPDATE or DELETE.
+ *
+ * The same walk collects the advice on shard keys (shard_advice.h).
  */
 #include "sql/plan/private.h"
 
@@ -97,6 +99,14 @@ static bool keeps_table(const struct plan_node *node) {
     return false;
 }
 
+/* The inner side of a lookup join may have filters above its scan. */
+static void note_advice(const struct plan_node *node, struct plan_reads *reads) {
+    while (node->kind != PLAN_SCAN && node->input != NULL) node = node->input;
+    if (node->kind != PLAN_SCAN) return;
+    const struct shard_advice advice = shard_advice_of_scan(node->scan);
+    shard_advice_add(&reads->advice, &advice);
+}
+
 static void note_node(const struct plan_node *node, enum place place, struct plan_reads *reads);
 
 static void note_parts(const struct plan_node *node, struct plan_reads *reads) {
@@ -112,6 +122,8 @@ static void note_node(const struct plan_node *node, enum place place, struct pla
     reads->kept_tables += keeps_table(node);
     note_parts(node, reads);
     if (node->kind == PLAN_SCAN) note_scan(node->scan->path, place, reads);
+    if (node->kind == PLAN_SCAN) note_advice(node, reads);
+    if (node->kind == PLAN_LOOKUP && node->inner != NULL) note_advice(node->inner, reads);
     reads->table_scans += uses_no_index(node, place);
     if (node->kind == PLAN_VIRTUAL || node->kind == PLAN_DERIVED || node->kind == PLAN_CTE_REUSE)
         note_whole(place, reads);
@@ -138,5 +150,9 @@ struct plan_reads plan_reads_of(const struct plan *plan) {
     struct plan_reads reads = {0};
     if (plan->query != NULL) note_node(plan->query->root, PLACE_FIRST, &reads);
     if (plan->modify != NULL && plan->modify->source != NULL) note_modify(plan->modify, &reads);
+    if (plan->kind == BOUND_INSERT) {
+        const struct shard_advice advice = shard_advice_of_insert(plan->bound->insert->table->base);
+        shard_advice_add(&reads.advice, &advice);
+    }
     return reads;
 }

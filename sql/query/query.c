@@ -217,6 +217,14 @@ static enum status exec_into(struct attempt *attempt, struct exec_context *conte
     return status;
 }
 
+/* Advice for an INSERT would bring its rows together, so a lone row needs none. */
+static void advice_keep(const struct attempt *attempt, const struct exec_context *context) {
+    const struct plan *plan = attempt->entry->plan;
+    const bool is_lone_row = plan->kind == BOUND_INSERT && context->is_autocommit &&
+                             plan->query == NULL && plan->bound->insert->row_count == 1;
+    if (!is_lone_row) statement_record_advise(attempt->session, &plan->reads.advice);
+}
+
 static enum status attempt_exec(struct attempt *attempt) {
     struct session *session = attempt->session;
     struct exec_context context;
@@ -244,6 +252,7 @@ static enum status attempt_exec(struct attempt *attempt) {
     }
     session->frame->answer->has_rows = attempt->result.has_rows;
     if (status == STATUS_OK) result_keep(attempt, &eval);
+    if (attempt->entry->plan->reads.advice.count > 0) advice_keep(attempt, &context);
     return status;
 }
 

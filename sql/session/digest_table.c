@@ -383,6 +383,28 @@ uint64_t digest_table_lost_count(const struct digest_table *table) { return tabl
 
 /* ---- reports ---- */
 
+static void advice_encode(const struct shard_advice_list *list, struct buffer *out) {
+    buffer_append_varint(out, list->count);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct shard_advice *advice = &list->items[i];
+        const uint64_t numbers[] = {advice->table_id, advice->schema_version, advice->place,
+                                    advice->part_count, advice->kind};
+        statement_numbers_encode(numbers, ARRAY_COUNT(numbers), out);
+    }
+}
+
+static void advice_decode(struct reader *reader, struct shard_advice_list *list_out) {
+    const uint64_t count = reader_varint(reader);
+    if (count > SHARD_ADVICE_COUNT_MAX) reader_fail(reader);
+    for (list_out->count = 0; list_out->count < count && !reader->failed; list_out->count++) {
+        uint64_t numbers[5];
+        statement_numbers_decode(reader, numbers, ARRAY_COUNT(numbers));
+        list_out->items[list_out->count] =
+            (struct shard_advice){numbers[0], numbers[1], (uint16_t)numbers[2],
+                                  (uint16_t)numbers[3], (uint8_t)numbers[4]};
+    }
+}
+
 static void report_encode(const struct digest_report *report, struct buffer *out) {
     const struct digest_sample *sample = &report->sample;
     const uint64_t numbers[] = {report->first_seen_wall_us, report->last_seen_wall_us,
@@ -392,6 +414,7 @@ static void report_encode(const struct digest_report *report, struct buffer *out
     statement_numbers_encode(numbers, ARRAY_COUNT(numbers), out);
     totals_encode(&report->totals, out);
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) buffer_append_sized(out, texts[i]);
+    advice_encode(&report->advice, out);
 }
 
 void digest_report_decode(struct reader *reader, struct digest_report *report_out) {
@@ -406,6 +429,7 @@ void digest_report_decode(struct reader *reader, struct digest_report *report_ou
     struct slice *const texts[] = {&report_out->name, &report_out->database, &report_out->text,
                                    &report_out->histogram, &report_out->sample.text};
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) *texts[i] = reader_slice(reader);
+    advice_decode(reader, &report_out->advice);
 }
 
 /* Appends the summary's report, unless it has no statement in the period. */
@@ -427,6 +451,7 @@ static void summary_report(const struct digest_summary *summary, const struct di
         report.name = slice_of(digest->hash, sizeof digest->hash);
         report.database = digest->database;
         if (page->wishes & DIGEST_WITH_TEXT) report.text = digest->text;
+        if (page->wishes & DIGEST_WITH_ADVICE) report.advice = digest->advice;
     }
     if ((page->wishes & DIGEST_WITH_SAMPLE) == 0) report.sample.text = SLICE_EMPTY;
     histogram->size = 0;

@@ -12,6 +12,7 @@
 #define SQL_SESSION_DIGEST_TABLE_H
 
 #include "sql/parse/statement_digest.h"
+#include "sql/plan/shard_advice.h"
 #include "sql/session/latency.h"
 #include "sql/session/statement_event.h"
 
@@ -28,6 +29,7 @@ struct statement_digest {
     enum tally tally;
     struct slice database, text;
     char hash[STATEMENT_DIGEST_HASH_CHARS]; /* It has no terminating NUL. */
+    struct shard_advice_list advice;        /* From the runs that have used several shards. */
 };
 
 struct digest_table *digest_table_open(struct arena *arena, struct chunk_source *source,
@@ -95,6 +97,7 @@ struct digest_report {
     struct statement_totals totals;
     uint64_t first_seen_wall_us, last_seen_wall_us;
     struct digest_sample sample;
+    struct shard_advice_list advice;
 };
 /* The report borrows the reader's bytes. The caller checks reader->failed. */
 void digest_report_decode(struct reader *reader, struct digest_report *report_out);
@@ -104,7 +107,12 @@ enum digest_period { DIGEST_ALL_TIME, DIGEST_LAST_MINUTES, DIGEST_LAST_HOUR };
  * whole minute, and the last hour at a multiple of ten minutes, so both are somewhat longer. */
 uint64_t digest_period_start_us(enum digest_period period, uint64_t wall_us);
 
-enum digest_wish { DIGEST_WITH_TEXT = 1, DIGEST_WITH_SAMPLE = 2, DIGEST_WITH_HISTOGRAM = 4 };
+enum digest_wish {
+    DIGEST_WITH_TEXT = 1,
+    DIGEST_WITH_SAMPLE = 2,
+    DIGEST_WITH_HISTOGRAM = 4,
+    DIGEST_WITH_ADVICE = 8
+};
 struct digest_page {
     uint64_t cursor;        /* 0 for the first page. */
     uint64_t since_wall_us; /* A result of digest_period_start_us. */

@@ -164,6 +164,13 @@ void statement_record_identify_parsed(struct session *session,
     digest_release(digest);
 }
 
+void statement_record_advise(struct session *session, const struct shard_advice_list *advice) {
+    struct statement_digest *digest = session->record->digest;
+    const struct txn_work *work = session->work;
+    if (digest == NULL || (work->shard_count <= 1 && work->extra_commit_shard_count == 0)) return;
+    for (uint32_t i = advice->count; i-- > 0;) shard_advice_add(&digest->advice, &advice->items[i]);
+}
+
 void statement_record_fail(struct session *session, uint16_t number, const char *sqlstate,
                            struct slice message) {
     struct condition *error = arena_new(session->frame->arena, struct condition);
@@ -209,6 +216,7 @@ __attribute__((noinline)) static void measure_rare(const struct session *session
     counts[STATEMENT_SORT_ROWS] = now->sort_rows - before->sort_rows;
     counts[STATEMENT_SORT_SCANS] = now->sort_scans - before->sort_scans;
     counts[STATEMENT_NO_INDEX_USED] = now->table_scans != before->table_scans;
+    counts[STATEMENT_EXTRA_COMMIT_SHARDS] = session->work->extra_commit_shard_count;
 }
 
 /* Fills in what the running statement has done so far. `record` is its record or a copy of it. */
@@ -221,7 +229,7 @@ static inline void measure(const struct session *session, struct statement_recor
     record->counts[STATEMENT_REQUESTS] = session->work->request_count;
     record->has_rare_counts =
         (record->error_number | history->diagnostics->warning_count |
-         wait_times_lock_us(&session->waiter->waits) |
+         wait_times_lock_us(&session->waiter->waits) | session->work->extra_commit_shard_count |
          (plan_counts_sum(&session->counts.executed) - history->sum_before)) != 0;
     /* After a statement with rare counts, this sets them to 0 again. */
     if (record->has_rare_counts || had_rare_counts) measure_rare(session, record);

@@ -18,6 +18,7 @@
 
 struct ast_statement;
 struct session;
+struct shard_advice_list;
 struct statement_digest;
 
 /* The size to which statements are cut in tables (performance_schema_max_sql_text_length). */
@@ -56,7 +57,8 @@ enum statement_count {
     STATEMENT_SORT_RANGES,
     STATEMENT_SORT_ROWS,
     STATEMENT_SORT_SCANS,
-    STATEMENT_NO_INDEX_USED, /* 1 if the statement has scanned a whole table. */
+    STATEMENT_NO_INDEX_USED,       /* 1 if the statement has scanned a whole table. */
+    STATEMENT_EXTRA_COMMIT_SHARDS, /* As in struct txn_work. */
     STATEMENT_COUNT_END
 };
 #define STATEMENT_RARE_COUNTS STATEMENT_LOCK_NS
@@ -98,6 +100,9 @@ void statement_record_identify(struct session *session, struct statement_digest 
 /* Does both for a statement whose digest is not kept anywhere else. */
 void statement_record_identify_parsed(struct session *session,
                                       const struct ast_statement *statement, uint32_t mode);
+/* Keeps the advice of a plan that has run in the digest, if the statement has used several shards.
+ */
+void statement_record_advise(struct session *session, const struct shard_advice_list *advice);
 /* Sets the statement's error, if it is not in the diagnostics when the statement ends. */
 void statement_record_fail(struct session *session, uint16_t number, const char *sqlstate,
                            struct slice message);

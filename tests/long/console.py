@@ -154,6 +154,20 @@ def shows_a_statement_with_its_sample_plan_and_slow_runs(scene, browser):
 
 
 @case
+def offers_the_shard_key_that_would_help(scene, browser):
+    run_all(scene.connect(user="root"), "CREATE TABLE carts (cart INT, item INT, PRIMARY KEY (cart, item))\nSELECT item FROM carts WHERE cart = 1")
+    alter = "ALTER TABLE `shop`.`carts` SHARD_KEY = (`cart`)"
+    browser.open("statements")
+    browser.await_text("[aria-label='On many shards'] tbody tr", "FROM carts", alter)
+    browser.screenshot("many-shards")
+    browser.click("[aria-label='On many shards'] a", "FROM carts")
+    browser.await_text("[aria-label='Using fewer shards'] tbody tr", alter)
+    browser.click("button", "Alter…")
+    browser.click("button", "Run")
+    expect(wait_until(lambda: "SHARD_KEY" in str(run(scene.connect(), "SHOW CREATE TABLE carts"))), "the table is unchanged")
+
+
+@case
 def hides_only_its_own_statements(scene, browser):
     run(scene.connect(), "/* console */ SELECT MAX(total) AS disguised FROM orders")
     list(walk(browser, "own"))

@@ -7,6 +7,7 @@
 #include "base/grow.h"
 #include "base/hash.h"
 #include "base/yielding_sort.h"
+#include "cluster/table.h"
 #include "row/text/collation.h"
 #include "sql/catalog/monitor/statement_pages.h"
 #include "sql/catalog/privilege.h"
@@ -26,6 +27,7 @@ struct merged_report {
 
 struct merge {
     struct arena *arena;
+    const struct schema *schema;
     struct merged_report **chains;
     struct merged_report **items; /* The overflow is the last one once the merge has ended. */
     uint32_t count, capacity;
@@ -71,6 +73,9 @@ static void merge_add(struct merge *merge, struct merged_report *item,
     sum->last_seen_wall_us = MAX(sum->last_seen_wall_us, more->last_seen_wall_us);
     statement_totals_merge(&sum->totals, &more->totals);
     buffer_append(&item->histogram, more->histogram);
+    for (uint32_t i = more->advice.count; i-- > 0 && item != &merge->overflow;)
+        if (shard_advice_table(&more->advice.items[i], merge->schema) != NULL)
+            shard_advice_add(&sum->advice, &more->advice.items[i]);
     if (!is_first && !digest_sample_replaces(&more->sample, &sum->sample)) return;
     sum->sample = more->sample;
     sum->sample.text = arena_copy(merge->arena, more->sample.text);
@@ -119,6 +124,7 @@ static enum status merge_limit(struct merge *merge, struct waiter *waiter) {
 static enum status merge_reports(struct info_row *row, struct statement_request request,
                                  struct merge *merge) {
     *merge = (struct merge){.arena = row->arena,
+                            .schema = row->session->schema,
                             .chains = arena_array(row->arena, struct merged_report *, CHAIN_COUNT),
                             .overflow.histogram = buffer_of(row->arena)};
     request.on_page = merge_page;
@@ -292,13 +298,14 @@ enum status info_truncate_histogram(struct session *session) {
 
 /* ---- tessera.statement_statistics ---- */
 
-static enum status emit_period(struct info_row *row, const char *name, enum digest_period period) {
-    enum { AT_DIGEST_TEXT = 4, AT_QUANTILES = 8, AT_SAMPLE_TEXT = 20 };
+static enum status emit_statistics(struct info_row *row, const char *name,
+                                   enum digest_period period) {
+    enum { AT_DIGEST_TEXT = 4, AT_QUANTILES = 8, AT_SAMPLE_TEXT = 21 };
     static const uint32_t quantiles[] = {500, 990};
-    static const uint8_t counts[] = {STATEMENT_ROWS_EXAMINED, STATEMENT_ROWS_SENT,
-                                     STATEMENT_ROWS_AFFECTED, STATEMENT_SHARDS,
-                                     STATEMENT_REQUESTS,      STATEMENT_NO_INDEX_USED,
-                                     STATEMENT_ERRORS,        STATEMENT_WARNINGS};
+    static const uint8_t counts[] = {
+        STATEMENT_ROWS_EXAMINED, STATEMENT_ROWS_SENT, STATEMENT_ROWS_AFFECTED,
+        STATEMENT_SHARDS,        STATEMENT_REQUESTS,  STATEMENT_EXTRA_COMMIT_SHARDS,
+        STATEMENT_NO_INDEX_USED, STATEMENT_ERRORS,    STATEMENT_WARNINGS};
     const struct statement_request request = {
         .subject = SUBJECT_DIGESTS,
         .since_wall_us = digest_period_start_us(period, row->session->server->wall_us),
@@ -306,8 +313,6 @@ static enum status emit_period(struct info_row *row, const char *name, enum dige
                   wish_for(row, AT_QUANTILES, ARRAY_COUNT(quantiles), DIGEST_WITH_HISTOGRAM) |
                   wish_for(row, AT_SAMPLE_TEXT, 1, DIGEST_WITH_SAMPLE)};
     struct merge merge;
-    row->values[0] = value_of_system_text(slice_of_text(name));
-    if (row->wants != NULL && !row->wants(row->to, row->values, 1)) return STATUS_OK;
     enum status status = merge_reports(row, request, &merge);
     for (uint32_t i = 0; i < merge.count && status == STATUS_OK; i++) {
         const struct digest_report *report = &merge.items[i]->report;
@@ -332,9 +337,94 @@ static enum status emit_period(struct info_row *row, const char *name, enum dige
     return status;
 }
 
-enum status info_statement_statistics(struct info_row *row) {
+typedef enum status period_emitter(struct info_row *row, const char *name,
+                                   enum digest_period period);
+
+/* The first column is the period's name. A period that the query excludes is not fetched. */
+static enum status emit_periods(struct info_row *row, period_emitter *emit_period) {
+    static const struct {
+        const char *name;
+        enum digest_period period;
+    } periods[] = {{"5m", DIGEST_LAST_MINUTES}, {"1h", DIGEST_LAST_HOUR}, {"all", DIGEST_ALL_TIME}};
     enum status status = privilege_check_global(row->session, PRIVILEGE(PROCESS));
-    if (status == STATUS_OK) status = emit_period(row, "5m", DIGEST_LAST_MINUTES);
-    if (status == STATUS_OK) status = emit_period(row, "1h", DIGEST_LAST_HOUR);
-    return status == STATUS_OK ? emit_period(row, "all", DIGEST_ALL_TIME) : status;
+    for (size_t i = 0; i < ARRAY_COUNT(periods) && status == STATUS_OK; i++) {
+        row->values[0] = value_of_system_text(slice_of_text(periods[i].name));
+        if (row->wants == NULL || row->wants(row->to, row->values, 1))
+            status = emit_period(row, periods[i].name, periods[i].period);
+    }
+    return status;
+}
+
+enum status info_statement_statistics(struct info_row *row) {
+    return emit_periods(row, emit_statistics);
+}
+
+/* ---- tessera.multi_shard_statements ---- */
+
+/* Adds the columns before table_schema. */
+static void add_shard_counts(struct info_row *row, const char *period,
+                             const struct digest_report *report) {
+    info_literal(row, period);
+    statement_table_text(row, report->database);
+    statement_table_text(row, report->name);
+    statement_table_text(row, report->text);
+    info_uint(row, report->totals.calls);
+    info_uint(row, latency_ps(report->totals.ns));
+    info_uint(row, report->totals.counts[STATEMENT_SHARDS]);
+    info_uint(row, report->totals.counts[STATEMENT_EXTRA_COMMIT_SHARDS]);
+}
+
+/* Emits a row for each advice that the reader may see, or else one row without advice. Advice names
+ * columns and keys, so it needs the same privilege as SHOW CREATE TABLE. */
+static enum status emit_advice(struct info_row *row, const char *period,
+                               const struct digest_report *report) {
+    struct session *session = row->session;
+    const struct shard_advice_reader reader = {session_cluster(session), session->schema,
+                                               session->waiter, row->arena};
+    enum status status = STATUS_OK;
+    bool has_row = false;
+    for (uint32_t i = 0; i < report->advice.count && status == STATUS_OK; i++) {
+        const struct shard_advice *advice = &report->advice.items[i];
+        const struct table *table = shard_advice_table(advice, session->schema);
+        if (table == NULL || !privilege_sees_definition(session, table->definition->database,
+                                                        table->definition->name))
+            continue;
+        const struct shard_advice_text text = shard_advice_describe(&reader, table, advice);
+        if (text.sentence.size == 0) continue;
+        add_shard_counts(row, period, report);
+        statement_table_text(row, table->definition->database);
+        statement_table_text(row, table->definition->name);
+        statement_table_text(row, text.sentence);
+        /* With '?' for a character of four bytes, the statement would name something else. */
+        const bool is_exact = charset_check(CHARSET_UTF8MB3, text.statement) == text.statement.size;
+        statement_table_text(row, is_exact ? text.statement : SLICE_EMPTY);
+        status = statement_table_emit(row);
+        has_row = true;
+    }
+    if (has_row) return status;
+    add_shard_counts(row, period, report);
+    while (row->at < row->count) info_null(row);
+    return statement_table_emit(row);
+}
+
+static enum status emit_multi_shard(struct info_row *row, const char *name,
+                                    enum digest_period period) {
+    enum { AT_DIGEST_TEXT = 3 };
+    const struct statement_request request = {
+        .subject = SUBJECT_DIGESTS,
+        .since_wall_us = digest_period_start_us(period, row->session->server->wall_us),
+        .wishes = DIGEST_WITH_ADVICE | wish_for(row, AT_DIGEST_TEXT, 1, DIGEST_WITH_TEXT)};
+    struct merge merge;
+    enum status status = merge_reports(row, request, &merge);
+    for (uint32_t i = 0; i < merge.count && status == STATUS_OK; i++) {
+        const struct digest_report *report = &merge.items[i]->report;
+        if (report->totals.counts[STATEMENT_SHARDS] > report->totals.calls ||
+            report->totals.counts[STATEMENT_EXTRA_COMMIT_SHARDS] > 0)
+            status = emit_advice(row, name, report);
+    }
+    return status;
+}
+
+enum status info_multi_shard_statements(struct info_row *row) {
+    return emit_periods(row, emit_multi_shard);
 }

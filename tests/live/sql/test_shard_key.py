@@ -7,6 +7,7 @@ from queries import error_of, run
 
 ER_DUP_FIELDNAME, ER_DUP_ENTRY, ER_KEY_COLUMN_DOES_NOT_EXITS = 1060, 1062, 1072
 ER_NO_REFERENCED_ROW_2, ER_ILLEGAL_HA_CREATE_OPTION, ER_ALTER_OPERATION_NOT_SUPPORTED = 1452, 1478, 1845
+ER_SPECIFIC_ACCESS_DENIED_ERROR = 1227
 SHARDS = 8
 SCHEMA = """CREATE DATABASE d; USE d; CREATE TABLE n (i INT PRIMARY KEY);
 INSERT INTO n WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 200) SELECT i FROM s;
@@ -83,8 +84,8 @@ def test_the_option_follows_the_changes_of_its_table(db):
             ("SHARD_KEY = DEFAULT REMOVE PARTITIONING", "", 0, "c = '8' AND a = 8"),
             ("SHARD_KEY = (c)", "SHARD_KEY=(`c`)", 0, "c = '8'"),
             ("RENAME COLUMN c TO `*/`", "", 1, "`*/` = '8' AND a = 8"),
-            ("RENAME COLUMN `*/` TO c, SHARD_KEY = (a)", "SHARD_KEY=(`a`)", 0, "a = 8"),
-            ("DROP a, ADD a INT", "", 1, "c = '8'"),
+            ("RENAME COLUMN `*/` TO c, SHARD_KEY = (a) SHARD_RUN_LENGTH = 2", "SHARD_KEY=(`a`) SHARD_RUN_LENGTH=2", 0, "a = 8"),
+            ("DROP a", "", 2, "c = '8'"),
             ("SHARD_KEY = (c), ALGORITHM = INSTANT", "SHARD_KEY=(`c`)", 0, "c = '8'")):
         run(db, f"ALTER TABLE t {change}")
         assert len(warnings(db)) == warning_count, change
@@ -143,3 +144,69 @@ def test_explain_advises_only_an_even_shard_key(db):
         run(db, f"EXPLAIN SELECT * FROM {table} WHERE o = 11")
         assert advice in warnings(db)[0], table
     run(db, "DELETE FROM orders WHERE id < 1000")
+
+
+def listed(db, sql):
+    """Returns the statement's shards, extra commit shards, advice and ALTER in tessera.multi_shard_statements."""
+    return run(db, "SELECT shards_asked, extra_commit_shards, advice, alter_statement FROM tessera.multi_shard_statements "
+                   f"WHERE period = '5m' AND digest = STATEMENT_DIGEST({db.escape(sql)})")
+
+
+def reset_digests(db):
+    run(db, "TRUNCATE performance_schema.events_statements_summary_by_digest")
+
+
+@pytest.mark.parametrize("definition, sql, change", (
+    ("(a INT, `b c` INT, n INT, PRIMARY KEY (a, `b c`, n))", "UPDATE {} SET n = n + 1 WHERE a = 1 AND `b c` = 2",
+     "SHARD_KEY = (`a`, `b c`)"),
+    ("(a INT, n INT, v INT, PRIMARY KEY (a, n), KEY (a, v))", "SELECT 1 FROM n STRAIGHT_JOIN {} ON a = i AND v = 1 WHERE i = 1",
+     "SHARD_KEY = (`a`)"),
+    ("(a INT, n INT, PRIMARY KEY (a, n)) ENGINE NDB PARTITION BY KEY ()", "SELECT n FROM {} WHERE a = 1", "PARTITION BY KEY (`a`)"),
+    ("(a INT PRIMARY KEY)", "SELECT a FROM {} WHERE a BETWEEN 1 AND 200", "SHARD_RUN_LENGTH = 256"),
+    (LINES + ")", "REPLACE {} (o, n) VALUES " + ", ".join(f"(1000, {n})" for n in range(30)),
+     "SHARD_KEY = (`o`) SHARD_RUN_LENGTH = 256")), ids=("update", "join", "ndb", "range", "insert"))
+def test_the_printed_alter_brings_a_statement_to_one_shard(cluster, db, definition, sql, change):
+    sql = sql.format("advised")
+    run(db, "DROP TABLE IF EXISTS advised")
+    run(db, f"CREATE TABLE advised {definition}")
+    reset_digests(db)
+    run(db, sql)
+    with connect(cluster.sql_ports()[1], database=None) as other:
+        ((shards, _, advice, alter),) = listed(other, sql)
+        assert shards > 1 and alter == f"ALTER TABLE `d`.`advised` {change}", advice
+        run(other, alter)
+        assert listed(other, sql)[0][2:] == (None, None)
+    reset_digests(db)
+    run(db, sql)
+    assert [row[:3] for row in listed(db, sql)] in ([], [(2, 0, None)] * ("JOIN" in sql))
+
+
+def test_a_shard_of_a_commit_counts_for_the_statement_that_first_used_it(db):
+    run(db, f"CREATE TABLE bought {LINES})")
+    insert = "INSERT INTO bought (o, n) VALUES (1000, {})"
+    reset_digests(db)
+    for n in range(100, 130):
+        run(db, insert.format(n))
+    assert [row[2] for row in listed(db, insert.format(0))] == [None]
+    reset_digests(db)
+    for sql in ("BEGIN", *map(insert.format, range(100)), "COMMIT"):
+        run(db, sql)
+    ((_, extra_shards, advice, _),) = listed(db, insert.format(0))
+    assert extra_shards == SHARDS - 1 and "SHARD_KEY = (`o`)" in advice
+    assert listed(db, "COMMIT") == ()
+
+
+def test_advice_is_shown_only_to_those_who_may_see_the_table(cluster, db):
+    sql = "SELECT n FROM front WHERE o = 1"
+    for statement in ("CREATE TABLE secret (o INT, n INT, PRIMARY KEY (o, n))", "CREATE VIEW front AS SELECT * FROM secret", sql,
+                      "CREATE USER watcher", "GRANT SELECT ON tessera.* TO watcher"):
+        run(db, statement)
+
+    def seen():
+        with connect(cluster.port, "watcher", None) as watcher:
+            return error_of(watcher, "TABLE tessera.multi_shard_statements") or listed(watcher, sql)[0][2] is not None
+
+    for grant, expected in (("SELECT ON d.front", ER_SPECIFIC_ACCESS_DENIED_ERROR), ("PROCESS ON *.*", False),
+                            ("SELECT (n) ON d.secret", False), ("SELECT ON d.secret", True)):
+        run(db, f"GRANT {grant} TO watcher")
+        assert seen() == expected, grant

@@ -28,6 +28,7 @@ console_pages = files(
     'query.js',
     'rates.js',
     'route.js',
+    'shard_advice.js',
     'sql.js',
     'statement.js',
     'statements.js',

@@ -7,6 +7,7 @@ import { listOr, numberColumn } from './grid.js';
 import { explainOf, isExplainable, planView } from './plan.js';
 import { editInQueryBox } from './query.js';
 import { link } from './route.js';
+import { shardAdviceCard } from './shard_advice.js';
 import { identifier, sql } from './sql.js';
 import { chosenPeriod, examinedPerRow, periodChoice } from './statements.js';
 import { content, errorText, feedCard } from './states.js';
@@ -112,6 +113,7 @@ export function statementPage(parameters) {
         backLink(link('statements', { period }), 'Statements'),
         heading('Statement', summary, periodChoice(period)),
         content(feed, details),
+        shardAdviceCard(name, period, isMeant),
         slowRunsCard(name, isMeant),
     ];
 }

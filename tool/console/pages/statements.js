@@ -9,6 +9,7 @@ import { OWN_COMMENT, query } from './feeds.js';
 import * as format from './format.js';
 import { chosenOrder, chosenRowCount, grid, gridFooter, numberColumn } from './grid.js';
 import { link, setParameters } from './route.js';
+import { manyShardsCard } from './shard_advice.js';
 import { contains, sql } from './sql.js';
 import { feedCard } from './states.js';
 import { badge, bar, choice, emptyState, figures, heading, muted, searchBox } from './widgets.js';
@@ -120,5 +121,6 @@ export function statementsPage(parameters) {
                 grid({ columns: columns(period), rows, order, keyOf }),
                 gridFooter(rows.length, rows[0].all_digests),
             ])),
+        !parameters.search && manyShardsCard(period),
     ];
 }
