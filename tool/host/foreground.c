@@ -128,6 +128,12 @@ int foreground_pid(const struct deployment *deployment) {
     return file_lock_holder(path);
 }
 
+bool foreground_is_waiting(const char *directory, char reason_out[FILE_STATUS_BYTES_MAX]) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX + sizeof WAITING_LOCK_FILE];
+    snprintf(path, sizeof path, "%s/" WAITING_LOCK_FILE, directory);
+    return file_lock_inspect(path, reason_out) != 0 && reason_out[0] != '\0';
+}
+
 int foreground_start_supervisor(const struct deployment *deployment,
                                 const struct deployment_node *node) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];

@@ -2,10 +2,14 @@
 #ifndef TOOL_HOST_FOREGROUND_H
 #define TOOL_HOST_FOREGROUND_H
 
+#include "io/file.h"
 #include "server/process/deployment.h"
 
 /* The file in the cluster's directory that the foreground process locks. */
 #define FOREGROUND_LOCK_FILE "foreground"
+/* The file that `tessera run` locks while it holds the SQL daemons back. Its status line is the
+ * reason, which continues the word "waiting". */
+#define WAITING_LOCK_FILE "waiting"
 
 /* Makes this process the cluster's foreground process. Returns false after printing a message. */
 bool foreground_claim(const struct deployment *deployment);
@@ -18,6 +22,8 @@ int foreground_run(const struct deployment *deployment, int starter_pid);
 
 /* Returns the id of the cluster's foreground process, or 0 if it has none. */
 int foreground_pid(const struct deployment *deployment);
+/* Returns whether `tessera run` still holds the SQL daemons of this directory back, and why. */
+bool foreground_is_waiting(const char *directory, char reason_out[FILE_STATUS_BYTES_MAX]);
 /* Lets the foreground process start the node's supervisor, and returns the supervisor's pid. On
  * failure it logs why and returns -1. */
 int foreground_start_supervisor(const struct deployment *deployment,

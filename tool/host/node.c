@@ -56,6 +56,7 @@ static bool call_fail(struct node_call *call) {
 }
 
 static bool call_read_deployment(struct node_call *call, const char *directory) {
+    char reason[FILE_STATUS_BYTES_MAX];
     if (!ownership_adopt(directory)) return call_fail(call);
     switch ((int)deployment_read(directory, &call->deployment)) {
     case STATUS_OK:
@@ -63,6 +64,11 @@ static bool call_read_deployment(struct node_call *call, const char *directory) 
                call_fail(call);
     case STATUS_DENIED: return call_fail(call);
     case STATUS_NOT_FOUND:
+        if (foreground_is_waiting(directory, reason)) { /* TOOL-RUN-8 */
+            log_error("there is no cluster in %s yet, because `tessera run` is waiting %s",
+                      directory, reason);
+            return call_fail(call);
+        }
         /* The service's directory is only suggested, so that a command in the wrong working
          * directory cannot stop the machine's database. */
         log_error("there is no cluster in %s. %s", directory,

@@ -281,6 +281,9 @@ static int up_first(struct up *up) {
     up->is_directory_new = !file_exists(up->directory);
     if (!up_make_directory(&up->deployment, up->directory)) return 1;
     if (!up_finds_nothing(up) || !deployment_check_for_start(&up->deployment)) return 1;
+    if (!up->only_prepares && foreground_pid(&up->deployment) != 0)
+        return up_refuse("`tessera run` is using this directory, and waits for its peers. Stop it "
+                         "first if you want a separate cluster here.");
     if (!up_lock(up) || !up_finds_nothing(up)) return 1;
     printf("creating a cluster in %s\n", up->deployment.directory);
     return up_run(up);

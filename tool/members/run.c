@@ -20,6 +20,8 @@
  *       form an etcd with it while the others still run the real cluster.
  *   (TOOL-RUN-7) A cluster that has never had a SQL daemon has no rows. If its founder stays empty,
  *       the other hosts set their files aside and are empty again, so that the founding restarts.
+ *   (TOOL-RUN-8) While the starter holds the SQL daemons back, other commands show its reason. They
+ *       would otherwise advise `tessera up` or `tessera start`, which could make a second cluster.
  */
 #include <dirent.h>
 #include <fnmatch.h>
@@ -63,7 +65,7 @@ static const char usage[] =
 #define DISCARDED    "discarded"
 #define RENEW_US     10000000 /* A host that stays cut off asks whether it is out of date. */
 
-enum { REPLICAS_DEFAULT = 2, OWN_SETTING_COUNT = 2, REASON_BYTES_MAX = 512, END_MS = 10000 };
+enum { REPLICAS_DEFAULT = 2, OWN_SETTING_COUNT = 2, END_MS = 10000 };
 
 struct run {
     struct up up;
@@ -77,19 +79,21 @@ struct run {
     bool began_without_rows, is_abandoned;
     uint64_t founder_empty_since_us; /* 0 unless the last probe has found it empty. */
     /* The present wait. */
-    char reason[REASON_BYTES_MAX];
+    char reason[FILE_STATUS_BYTES_MAX];
     uint64_t pause_us;
+    int waiting_fd; /* The lock on WAITING_LOCK_FILE, or -1 (TOOL-RUN-8). */
 };
 
 /* Logs the reason for a wait if it is a new one, and sleeps. */
 static void PRINTF_LIKE(2, 3) run_wait(struct run *run, const char *format, ...) {
-    char reason[REASON_BYTES_MAX];
+    char reason[sizeof run->reason];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
     if (strcmp(reason, run->reason) != 0) {
         log_info("waiting %s", strcpy(run->reason, reason));
+        if (run->waiting_fd >= 0) file_lock_set_status(run->waiting_fd, reason);
         run->pause_us = 0;
     }
     run->pause_us = backoff_next(run->pause_us, PAUSE_US_MIN, PAUSE_US_MAX);
@@ -459,6 +463,8 @@ static bool run_start(struct run *run) {
     while (!host_announce(deployment) || (up->is_new && !run_label_zone(up)))
         run_wait(run, "for this host's controller");
     if (run->peers.count > 1 && !run_await_founding(run)) return false;
+    if (run->waiting_fd >= 0) file_unlock(run->waiting_fd);
+    run->waiting_fd = -1;
     if (!run_start_nodes(run, RUN_AFTER_FOUNDING)) return false;
     while (!up->is_new && !run_label_zone(up)) run_wait(run, "for a leading controller");
     for (const struct deployment_node *node = up->nodes; node < up->nodes + up->node_count; node++)
@@ -475,10 +481,15 @@ static bool run_start(struct run *run) {
 
 /* The life of the starter (TOOL-RUN-1). Each attempt begins with the options as they were given. */
 static _Noreturn void run_starter(const struct run *given) {
+    char path[DEPLOYMENT_PATH_BYTES_MAX];
+    int waiting_fd;
     struct run *run = malloc(sizeof *run);
     if (run == NULL) die_no_memory("the command");
+    deployment_path(&given->place, NULL, WAITING_LOCK_FILE, path);
+    if (file_lock(path, &waiting_fd, NULL) != STATUS_OK) waiting_fd = -1; /* The disk is full. */
     do {
         *run = *given;
+        run->waiting_fd = waiting_fd;
         if (run_start(run)) _exit(0);
     } while (run->is_abandoned);
     _exit(1);

@@ -47,7 +47,10 @@ static const char *sql_node_obstacle(const struct deployment *deployment,
 static const char *ready_obstacle(const char *directory, struct arena *arena) {
     struct deployment deployment;
     struct deployment_node nodes[DEPLOYMENT_NODES_MAX];
+    char reason[FILE_STATUS_BYTES_MAX];
     const char *obstacle = "this host has no SQL daemon";
+    if (foreground_is_waiting(directory, reason))
+        return arena_printf(arena, "`tessera run` is waiting %s", reason);
     if (deployment_read(directory, &deployment) != STATUS_OK) return NO_CLUSTER;
     for (uint32_t i = deployment_nodes(&deployment, nodes); i-- > 0;) {
         if (nodes[i].role != ROLE_SQL) continue;

@@ -196,6 +196,15 @@ static const char *start_command(const struct deployment *deployment) {
                              : "up --background";
 }
 
+/* Returns `next`, which would start daemons of this host, unless `tessera run` holds them back
+ * (TOOL-RUN-8). */
+static const char *unless_waiting(struct status_report *report, const char *next) {
+    char reason[FILE_STATUS_BYTES_MAX];
+    if (!foreground_is_waiting(report->deployment.directory, reason)) return next;
+    return arena_printf(&report->arena, "check the other hosts, because tessera run is waiting %s",
+                        reason);
+}
+
 static const char *next_of(struct status_report *report, const struct cause *cause,
                            const char *data_option) {
     struct arena *arena = &report->arena;
@@ -208,8 +217,9 @@ static const char *next_of(struct status_report *report, const struct cause *cau
         return arena_printf(arena, "on the host %s, run tessera %s", cause->nodes[0]->host,
                             cause->problem == PROBLEM_DOWN ? start_command(&report->deployment)
                                                            : "status");
-    return arena_printf(arena, "tessera %s%s%s%s", command, is_for_all ? "" : " ",
-                        is_for_all ? "" : cause->nodes[0]->name, data_option);
+    const char *next = arena_printf(arena, "tessera %s%s%s%s", command, is_for_all ? "" : " ",
+                                    is_for_all ? "" : cause->nodes[0]->name, data_option);
+    return cause->problem == PROBLEM_DOWN ? unless_waiting(report, next) : next;
 }
 
 /* ---- shards ---- */
@@ -316,8 +326,10 @@ static struct verdict verdict_of_daemons(struct status_report *report, const cha
     if (cause.problem == PROBLEM_DOWN && cause.count == report->count && !report->is_remote) {
         const char *command =
             foreground_pid(&report->deployment) != 0 ? "start" : "up --background";
-        return (struct verdict){HEALTH_UNAVAILABLE, "no daemon is running",
-                                arena_printf(arena, "tessera %s%s", command, data_option), NULL};
+        return (struct verdict){
+            HEALTH_UNAVAILABLE, "no daemon is running",
+            unless_waiting(report, arena_printf(arena, "tessera %s%s", command, data_option)),
+            NULL};
     }
     if (report->etcd_problem != NULL && cause.problem >= PROBLEM_ETCD &&
         verdict.health != HEALTH_UNAVAILABLE)

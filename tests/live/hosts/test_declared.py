@@ -18,6 +18,7 @@ from live import wait_until
 
 pytestmark = needs_hosts
 STOP_ERRORS = {1053, 1105, 3032}  # ER_SERVER_SHUTDOWN, ER_UNKNOWN_ERROR, ER_SERVER_OFFLINE_MODE
+LOCK_FILES = {"foreground", "waiting"}
 
 
 def daemons(host):
@@ -76,7 +77,10 @@ def test_no_cluster_is_founded_until_all_peers_have_the_same_declaration():
             hosts.await_output(3, "has another secret or other --peers")
             assert wait_until(lambda: "10.0.3.1, which has another secret" in hosts.output(1)[-100:])
             hosts.stop(3)
-        assert [os.listdir(hosts.data_of(number)) for number in (1, 2, 3)] == [["foreground"]] * 3
+        for command in (("status",), ("health", "ready")):
+            assert "`tessera run` is waiting for 10.0.3.1, which" in hosts[1].tool(*command, check=False)
+        assert "waits for its peers" in hosts[1].tool("up", "--background", "--memory", "256M", check=False)
+        assert [set(os.listdir(hosts.data_of(number))) for number in (1, 2, 3)] == [LOCK_FILES] * 3
 
 
 def test_an_interrupted_first_start_still_generates_the_root_password():
@@ -212,7 +216,7 @@ def test_the_first_host_alone_takes_no_writes_and_returns_by_itself(check, age):
                 hosts.cut(1, 2, 3)
                 hosts.start(1)
                 hosts.await_output(1, "does not answer")
-                assert os.listdir(data) == ["foreground"]
+                assert set(os.listdir(data)) == LOCK_FILES
                 hosts.heal()
                 hosts.await_health(1)
                 hosts.wipe(1)
@@ -221,6 +225,7 @@ def test_the_first_host_alone_takes_no_writes_and_returns_by_itself(check, age):
             hosts.start(1)
             hosts.await_output(1, "waiting to admit clients")
             assert not wait_until(lambda: hosts.serves(1), 3)
+            assert "Next: check the other hosts, because tessera run is waiting to admit" in hosts[1].tool("status", check=False)
             if age == "single host":
                 meet_the_leader_while_leading_the_old_copy(hosts)
             hosts.heal()
