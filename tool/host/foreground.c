@@ -9,6 +9,8 @@
  *   (FOREGROUND-3) A cluster on one machine is ready for systemd when a SQL daemon serves. One host
  *       of several is also ready when its start has timed out. It may be waiting for hosts that
  *       boot later, and systemd would otherwise stop it for good. A witness has no SQL daemon.
+ *   (FOREGROUND-4) A stop finds the supervisors by their lock files. If the directory has been
+ *       deleted, the process stops those that it has started, because no command could do so later.
  */
 #include "tool/host/foreground.h"
 
@@ -57,8 +59,31 @@ bool foreground_claim(const struct deployment *deployment) {
     return status == STATUS_OK;
 }
 
+/* The children that have not been reaped. An unused entry is 0. */
+struct children {
+    int starter_pid;
+    int supervisor_pids[DEPLOYMENT_NODES_MAX]; /* FOREGROUND-4 */
+};
+
+static void children_replace_supervisor(struct children *children, int old_pid, int new_pid) {
+    for (uint32_t i = 0; i < DEPLOYMENT_NODES_MAX; i++) {
+        if (children->supervisor_pids[i] != old_pid) continue;
+        children->supervisor_pids[i] = new_pid;
+        return;
+    }
+}
+
+/* Returns whether all of them have exited. */
+static bool children_end_supervisors(const struct children *children) {
+    bool have_ended = true;
+    for (uint32_t i = 0; i < DEPLOYMENT_NODES_MAX; i++)
+        if (children->supervisor_pids[i] != 0)
+            have_ended &= process_end(children->supervisor_pids[i], SIGINT, END_TIMEOUT_MS);
+    return have_ended;
+}
+
 /* Starts the supervisors that other commands have requested (FOREGROUND-2). */
-static void foreground_serve_requests(const char *directory) {
+static void foreground_serve_requests(const char *directory, struct children *children) {
     char path[DEPLOYMENT_PATH_BYTES_MAX];
     const struct inherited inherited = {{-1, -1}, PROCESS_INHERITS_STDOUT};
     struct deployment deployment;
@@ -70,6 +95,7 @@ static void foreground_serve_requests(const char *directory) {
         request_path(&deployment, &nodes[i % count], path);
         if (unlink(path) != 0) continue;
         const int pid = process_start_supervisor(&deployment, &nodes[i % count], &inherited);
+        if (pid > 0) children_replace_supervisor(children, 0, pid);
         /* SIGTERM may come next, and the stop must find this supervisor. */
         start_await_supervisor(
             &deployment, &(struct start){.node = nodes[i % count], .supervisor_pid = MAX(pid, 0)});
@@ -90,10 +116,11 @@ static bool foreground_is_ready(const char *directory) {
 
 /* Reaps all children that have exited, which as PID 1 includes orphans. Returns false if the
  * starter has failed. */
-static bool foreground_reap(int *starter_pid_io) {
+static bool foreground_reap(struct children *children) {
     for (int pid, status; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
-        if (pid != *starter_pid_io) continue;
-        *starter_pid_io = 0;
+        children_replace_supervisor(children, pid, 0);
+        if (pid != children->starter_pid) continue;
+        children->starter_pid = 0;
         if (status != 0) return false;
     }
     return true;
@@ -101,6 +128,7 @@ static bool foreground_reap(int *starter_pid_io) {
 
 int foreground_run(const struct deployment *deployment, int starter_pid) {
     const struct timespec look_interval = {.tv_sec = 1};
+    struct children children = {.starter_pid = starter_pid};
     bool is_ready = false, has_failed = false;
     sigset_t set;
     foreground_signals(&set);
@@ -110,13 +138,14 @@ int foreground_run(const struct deployment *deployment, int starter_pid) {
             service_notify("READY=1");
         int number = sigtimedwait(&set, NULL, is_ready ? NULL : &look_interval);
         if (number == SIGINT || number == SIGTERM) break;
-        if (number == SIGUSR1) foreground_serve_requests(deployment->directory);
-        has_failed = !foreground_reap(&starter_pid);
+        if (number == SIGUSR1) foreground_serve_requests(deployment->directory, &children);
+        has_failed = !foreground_reap(&children);
     }
     service_notify("STOPPING=1");
-    if (starter_pid != 0) (void)process_end(starter_pid, SIGKILL, END_TIMEOUT_MS);
+    if (children.starter_pid != 0) (void)process_end(children.starter_pid, SIGKILL, END_TIMEOUT_MS);
     struct deployment stored; /* `tessera scale` may have added daemons. */
     bool is_read = deployment_read(deployment->directory, &stored) == STATUS_OK;
+    if (!is_read && !children_end_supervisors(&children)) has_failed = true;
     return tool_end_all(is_read ? &stored : deployment) && !has_failed ? 0 : 1;
 }
 

@@ -97,6 +97,15 @@ def test_an_interrupted_first_start_still_generates_the_root_password():
             hosts[1].connect()
 
 
+def test_sigterm_stops_the_daemons_of_a_deleted_directory():
+    with Declared(1) as hosts:
+        hosts.start(1)
+        hosts.await_output(1, "this host has started")
+        os.rename(hosts.data_of(1), hosts.data_of(1) + ".deleted")
+        hosts.stop(1)
+        assert "tessera" not in hosts[1].run("ps", "-e", "-o", "comm")
+
+
 @pytest.mark.slow
 def test_the_secret_admits_no_host_after_a_start_with_up():
     with Declared(3) as hosts:
