@@ -71,7 +71,8 @@ bool host_address_check(const char *option, const char *address) {
     const char *colon = strchr(address, ':');
     bool has_port = colon != NULL && strchr(colon + 1, ':') == NULL;
     if (!has_port && host_name_is_valid(slice_of_text(address))) return true;
-    log_error("%s must be an IP address or a DNS name without brackets or a port, not %s. The port "
+    log_error("%s must be an IP address or a DNS name without spaces, brackets or a port, not "
+              "\"%s\". The port "
               "is set with --cluster-port.",
               option, address);
     return false;

@@ -36,6 +36,7 @@
 #include "base/timeout.h"
 #include "io/entropy.h"
 #include "io/ownership.h"
+#include "io/resolver.h"
 #include "io/service.h"
 #include "io/topology.h"
 #include "row/json/json_build.h"
@@ -171,9 +172,16 @@ static struct founding_step run_await_peers(struct run *run) {
         [FOUNDING_PEER_STRANGER] = "has another secret or other --peers. Make them the same."};
     enum founding_peer states[HOSTS_MAX];
     struct founding_step step;
-    while ((step = run_survey(run, states)).kind == FOUNDING_WAIT)
-        run_wait(run, "for %s, which %s", run->peers.addresses[step.peer_index],
-                 reasons[states[step.peer_index]]);
+    while ((step = run_survey(run, states)).kind == FOUNDING_WAIT) {
+        struct resolved resolved;
+        const char *peer = run->peers.addresses[step.peer_index];
+        const enum founding_peer state = states[step.peer_index];
+        if (state == FOUNDING_PEER_SILENT && resolver_wait(peer, &resolved) != STATUS_OK)
+            run_wait(run, "for %s, whose name does not resolve. Start it, or correct --peers.",
+                     peer);
+        else
+            run_wait(run, "for %s, which %s", peer, reasons[state]);
+    }
     return step;
 }
 
@@ -243,7 +251,14 @@ static bool run_rejoin(struct run *run, bool (*join_step)(struct join_call *)) {
         die("cannot read the CA in %s: %s", path, certificate_status_text(status));
     run->peers.token.authority = authority.key; /* Another cluster may have the same secret. */
     const struct founding_step step = run_survey(run, states);
-    return step.kind == FOUNDING_JOIN && run_join(run, step.peer_index, join_step);
+    if (step.kind != FOUNDING_JOIN) return false;
+    if (!run_peers_has_other_authority(&run->peers, step.peer_index))
+        return run_join(run, step.peer_index, join_step);
+    log_error("%s belongs to another cluster than the peer %s. Check --data and --peers. To join "
+              "that peer without this directory's data, empty the directory. If this host has only "
+              "missed a new CA, use `tessera rotate-secret --import`.",
+              run->place.directory, run->peers.addresses[step.peer_index]);
+    return false;
 }
 
 /* Tells the cluster if this host's address has changed (N8a). */

@@ -52,12 +52,17 @@ bool run_peers_read_secret(struct run_peers *peers, const char *path) {
     uint8_t derived[DIGEST_SHA256_BYTES];
     struct slice secret;
     struct stat facts;
+    const bool has_facts = stat(path, &facts) == 0;
+    if (has_facts && S_ISDIR(facts.st_mode)) { /* Docker mounts one in place of a missing file. */
+        log_error("--secret-file must name a file, but %s is a directory", path);
+        return false;
+    }
     enum status status = file_read(path, SECRET_BYTES_MAX, &secret);
     if (status != STATUS_OK) {
         log_error("cannot read the secret in %s: %s", path, file_status_text(status));
         return false;
     }
-    if (stat(path, &facts) == 0 && (facts.st_mode & (S_IROTH | S_IWOTH)) != 0)
+    if (has_facts && (facts.st_mode & (S_IROTH | S_IWOTH)) != 0)
         log_warning("all users have access to %s, which opens the cluster to them. Unless this is "
                     "a container, run `chmod o-rw` on it.",
                     path);
@@ -122,13 +127,25 @@ static enum founding_peer probe_exchange(const struct run_peers *peers, uint32_t
                : FOUNDING_PEER_STRANGER;
 }
 
-enum founding_peer run_peers_probe(const struct run_peers *peers, uint32_t index) {
+static enum status probe_connect(const struct run_peers *peers, uint32_t index,
+                                 const struct fingerprint *authority,
+                                 struct daemon_link **link_out) {
     char endpoint[HOST_ENDPOINT_BYTES];
-    struct daemon_link *link = NULL;
     host_endpoint(slice_of_text(peers->addresses[index]), peers->port, endpoint);
-    if (daemon_link_open_as_guest(endpoint, NULL, timeout_scaled(peers->timeout_scale, PROBE_US),
-                                  &link) != STATUS_OK)
-        return FOUNDING_PEER_SILENT;
+    return daemon_link_open_as_guest(endpoint, authority,
+                                     timeout_scaled(peers->timeout_scale, PROBE_US), link_out);
+}
+
+bool run_peers_has_other_authority(const struct run_peers *peers, uint32_t index) {
+    struct daemon_link *link = NULL;
+    const enum status status = probe_connect(peers, index, &peers->token.authority, &link);
+    if (status == STATUS_OK) daemon_link_close(link);
+    return status == STATUS_DENIED;
+}
+
+enum founding_peer run_peers_probe(const struct run_peers *peers, uint32_t index) {
+    struct daemon_link *link = NULL;
+    if (probe_connect(peers, index, NULL, &link) != STATUS_OK) return FOUNDING_PEER_SILENT;
     const enum founding_peer state = probe_exchange(peers, index, link);
     daemon_link_close(link);
     return state;

@@ -23,6 +23,8 @@ uint32_t run_peers_find_own(struct run_peers *peers, const char *address);
 
 /* Asks a peer whether it is empty. It takes a few seconds at most. */
 enum founding_peer run_peers_probe(const struct run_peers *peers, uint32_t index);
+/* Returns whether a peer answers with a certificate that is not from the CA of the token. */
+bool run_peers_has_other_authority(const struct run_peers *peers, uint32_t index);
 /* Answers all probes on a listening socket with "empty". */
 _Noreturn void run_peers_answer(const struct run_peers *peers, int listening_fd);
 

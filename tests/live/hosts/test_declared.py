@@ -83,6 +83,26 @@ def test_no_cluster_is_founded_until_all_peers_have_the_same_declaration():
         assert [set(os.listdir(hosts.data_of(number))) for number in (1, 2, 3)] == [LOCK_FILES] * 3
 
 
+def test_mistakes_in_the_declaration_are_named():
+    with Declared(1) as hosts:
+        assert "is a directory" in hosts[1].tool("run", "--peers", "a,b,c", "--secret-file", DISK, check=False)
+        assert 'not " b"' in hosts[1].tool("run", "--peers", "a, b, c", check=False)
+        hosts.start(1, options=("--peers", "10.0.1.1,10.0..1,10.0.3.1"))
+        hosts.await_output(1, "10.0..1, whose name does not resolve")
+
+
+@pytest.mark.slow
+def test_a_host_with_a_cluster_of_its_own_neither_joins_nor_serves():
+    with Declared(3) as hosts:
+        for number in (1, 2):
+            hosts.start(number, options=("--peers", hosts[number].address))
+            hosts.await_output(number, "this host has started")
+        hosts.stop(1)
+        hosts.start(1)
+        hosts.await_output(1, "belongs to another cluster than the peer 10.0.2.1")
+        assert not hosts.serves(1)
+
+
 def test_an_interrupted_first_start_still_generates_the_root_password():
     with Declared(1, "--generate-root-password") as hosts:
         hosts.start(1)
