@@ -468,7 +468,7 @@ void deployment_client_settings(struct client_options *clients,
          .greatest = sizeof clients->bind_address - 1,
          .what = "HOST",
          .help = "The address on which to accept TCP clients, or 0.0.0.0 for all. Default: "
-                 "127.0.0.1."},
+                 "127.0.0.1, or all on a host with an --address."},
         {.name = "socket",
          .kind = SETTING_WORD,
          .value = clients->socket,
