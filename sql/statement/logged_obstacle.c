@@ -78,8 +78,9 @@ struct window {
     struct token tokens[3];
     /* One bit for each open parenthesis, which is set if it follows IN, ANY, SOME or ALL. */
     uint64_t comparisons;
+    int32_t depth;      /* The number of parentheses that are open before tokens[0]. */
+    bool defines_table; /* The tokens are in a CREATE or ALTER TABLE, and not in its query. */
     const struct lexer *lexer;
-    const struct ast_local_clauses *local_clauses;
     struct arena *arena;
 };
 
@@ -105,12 +106,17 @@ static const char *view_obstacle(const struct window *window) {
     return NULL;
 }
 
-/* SHARD_KEY is also a usual name for a column, so only the parser knows where it is the option. */
-static bool is_at_shard_key(const struct window *window) {
-    if (window->tokens[0].kind != TOKEN_SHARD_KEY) return false;
-    for (uint32_t i = 0; i < window->local_clauses->count; i++)
-        if (window->local_clauses->items[i] == window->tokens[0].data) return true;
-    return false;
+/* Returns whether tokens[1] is the option SHARD_KEY. The word is also a usual name. */
+static bool follows_shard_key(const struct window *window) {
+    static const uint16_t before_names[] = {TOKEN_TABLE,    TOKEN_EXISTS,  TOKEN_DOT,
+                                            TOKEN_KEY,      TOKEN_INDEX,   TOKEN_UNIQUE,
+                                            TOKEN_FULLTEXT, TOKEN_SPATIAL, TOKEN_REFERENCES};
+    const uint16_t kind = window->tokens[0].kind;
+    if (window->tokens[1].kind != TOKEN_SHARD_KEY || !window->defines_table || window->depth > 0)
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(before_names); i++)
+        if (window->tokens[2].kind == before_names[i]) return false;
+    return kind == TOKEN_EQ || kind == TOKEN_LP || kind == TOKEN_DEFAULT;
 }
 
 /* MySQL only parses the body of a stored program, but that includes the names of variables. */
@@ -126,7 +132,8 @@ static const char *program_obstacle(const struct window *window) {
         variable_find(name) != VARIABLE_COUNT)
         return "parse a system variable that only Tessera has";
     if (before == TOKEN_SHOW && slice_is_word(name, "SLAVE")) return "parse SHOW SLAVE";
-    if (kind == TOKEN_SHARD_RUN_LENGTH || kind == TOKEN_AUTO_ID_CACHE || is_at_shard_key(window) ||
+    if (kind == TOKEN_SHARD_RUN_LENGTH || kind == TOKEN_AUTO_ID_CACHE ||
+        follows_shard_key(window) ||
         (kind == TOKEN_GLOBAL && (before == TOKEN_RP || before == TOKEN_UNIQUE)))
         return "parse an option that only Tessera has";
     return NULL;
@@ -191,7 +198,7 @@ static const char *text_obstacle(struct session *session,
     const struct ast_statement *statement = session->frame->statement;
     struct lexer lexer = lexer_of(statement->source, 0, statement->parse_mode);
     struct window window = {.lexer = &lexer,
-                            .local_clauses = &statement->local_clauses,
+
                             .arena = session->frame->arena};
     const char *obstacle = NULL;
     lexer.in_executable = statement->begins_in_comment;
@@ -208,6 +215,12 @@ static const char *text_obstacle(struct session *session,
             before == TOKEN_IN || before == TOKEN_ANY || (before == TOKEN_ALL && !is_set_operation);
         if (token.kind == TOKEN_LP) window.comparisons = window.comparisons << 1 | compares;
         if (token.kind == TOKEN_RP) window.comparisons >>= 1;
+        window.depth += (before == TOKEN_LP) - (before == TOKEN_RP);
+        if (token.kind == TOKEN_TABLE)
+            window.defines_table =
+                before == TOKEN_CREATE || before == TOKEN_TEMPORARY || before == TOKEN_ALTER;
+        if (token.kind == TOKEN_SELECT || token.kind == TOKEN_SEMICOLON)
+            window.defines_table = false;
         obstacle = obstacle_of(&window);
     }
     return obstacle;
