@@ -98,14 +98,20 @@ void lock_fetch(const struct lock_table *table, struct lock_name name);
 void lock_fetch_first(const struct lock_table *table, struct lock_name name);
 /* Returns the mode in which the owner holds the lock, or LOCK_NONE. */
 enum lock_mode lock_held(const struct lock_table *table, struct lock_name name, uint32_t owner);
-/* For a request that cannot be granted, lock_blockers stores up to LOCK_BLOCKERS_MAX other owners
- * that hold or await the lock in a conflicting mode. It returns their number, or
- * LOCK_BLOCKERS_MAX + 1 if there are more. */
+/* Iterates over the other owners that hold or await the lock of a request that cannot be granted,
+ * in a conflicting mode. The holders come first. The table must not change meanwhile. */
+struct lock_blockers {
+    const struct lock_table *table;
+    const struct lock_request *request;
+    uint32_t inline_owner;     /* the only holder of a lock without a queue, or UINT32_MAX */
+    uint32_t granted, waiting; /* the next entry of each list */
+};
+struct lock_blockers lock_blockers_of(const struct lock_table *table,
+                                      const struct lock_request *request);
+bool lock_blockers_next(struct lock_blockers *blockers, uint32_t *owner_out);
+/* Stores up to LOCK_BLOCKERS_MAX other holders of the lock that `waiter` waits for. Returns their
+ * number, or LOCK_BLOCKERS_MAX + 1 if there are more. */
 #define LOCK_BLOCKERS_MAX 16
-uint32_t lock_blockers(const struct lock_table *table, const struct lock_request *request,
-                       uint32_t *owners_out);
-/* Like lock_blockers, for the lock that `waiter` waits for, but reports only the other holders and
- * not the waiters. */
 uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
                               uint32_t *owners_out);
 /* Marks the owner's lock as belonging to a row that it has written. The logged write implies the

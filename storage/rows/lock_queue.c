@@ -178,39 +178,44 @@ uint32_t lock_wait_count(const struct lock_table *table) { return table->waiting
 
 /* ---- the owners that a request waits for ---- */
 
-static uint32_t blockers_add(const struct lock_table *table, uint32_t first,
-                             const struct lock_request *request, uint32_t *owners, uint32_t count) {
-    for (uint32_t at = first; at != MEMORY_NONE && count <= LOCK_BLOCKERS_MAX;
-         at = lock_entry_at(table, at)->next) {
-        const struct lock_holding *other = &lock_entry_at(table, at)->holding;
-        if (other->owner == request->owner) continue;
-        if (other->mode == LOCK_SHARED && request->mode == LOCK_SHARED) continue;
-        if (count < LOCK_BLOCKERS_MAX) owners[count] = other->owner;
-        count++;
+struct lock_blockers lock_blockers_of(const struct lock_table *table,
+                                      const struct lock_request *request) {
+    struct lock_blockers blockers = {table, request, UINT32_MAX, MEMORY_NONE, MEMORY_NONE};
+    uint32_t handle = lock_find(table, request->name);
+    if (handle == MEMORY_NONE) return blockers;
+    const struct lock *lock = lock_at(table, handle);
+    if (!lock->holding.is_inline) {
+        blockers.granted = lock->granted_first;
+        blockers.waiting = lock->waiting_first;
+    } else if (lock->holding.owner != request->owner) {
+        blockers.inline_owner = lock->holding.owner;
     }
-    return count;
+    return blockers;
 }
 
-uint32_t lock_blockers(const struct lock_table *table, const struct lock_request *request,
-                       uint32_t *owners_out) {
-    uint32_t handle = lock_find(table, request->name);
-    if (handle == MEMORY_NONE) return 0;
-    const struct lock *lock = lock_at(table, handle);
-    if (lock->holding.is_inline) {
-        owners_out[0] = lock->holding.owner;
-        return lock->holding.owner != request->owner;
+bool lock_blockers_next(struct lock_blockers *blockers, uint32_t *owner_out) {
+    *owner_out = blockers->inline_owner;
+    blockers->inline_owner = UINT32_MAX;
+    if (*owner_out != UINT32_MAX) return true;
+    const struct lock_request *request = blockers->request;
+    while (blockers->granted != MEMORY_NONE || blockers->waiting != MEMORY_NONE) {
+        uint32_t *at = blockers->granted != MEMORY_NONE ? &blockers->granted : &blockers->waiting;
+        const struct lock_entry *entry = lock_entry_at(blockers->table, *at);
+        *at = entry->next;
+        *owner_out = entry->holding.owner;
+        const bool is_shared = entry->holding.mode == LOCK_SHARED && request->mode == LOCK_SHARED;
+        if (*owner_out != request->owner && !is_shared) return true;
     }
-    uint32_t count = blockers_add(table, lock->granted_first, request, owners_out, 0);
-    return blockers_add(table, lock->waiting_first, request, owners_out, count);
+    return false;
 }
 
 uint32_t lock_awaited_holders(const struct lock_table *table, uint32_t waiter,
                               uint32_t *owners_out) {
-    uint32_t entry = owner_at(table, waiter)->waiting;
-    if (entry == MEMORY_NONE) return 0;
-    const struct lock *lock = lock_at(table, lock_entry_at(table, entry)->lock);
-    const struct lock_request any = {.owner = waiter, .mode = LOCK_EXCLUSIVE};
-    return blockers_add(table, lock->granted_first, &any, owners_out, 0);
+    if (owner_at(table, waiter)->waiting == MEMORY_NONE) return 0;
+    uint32_t count = 0, cursor = MEMORY_NONE, holder;
+    for (; count <= LOCK_BLOCKERS_MAX && lock_holder_next(table, waiter, &cursor, &holder); count++)
+        if (count < LOCK_BLOCKERS_MAX) owners_out[count] = holder;
+    return count;
 }
 
 bool lock_waits_for(const struct lock_table *table, uint32_t waiter, uint32_t holder) {

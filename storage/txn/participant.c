@@ -170,12 +170,10 @@ void participant_on_freed(struct shard *shard) {
 
 static enum blocker_stage blocker_stage_of(const struct shard *shard,
                                            const struct lock_request *request) {
-    uint32_t owners[LOCK_BLOCKERS_MAX];
-    uint32_t count = lock_blockers(shard->locks, request, owners);
-    if (count > LOCK_BLOCKERS_MAX) return BLOCKER_OPEN;
     enum blocker_stage stage = BLOCKER_DECIDED;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct shard_txn *txn = shard->participants->by_slot[owners[i]];
+    struct lock_blockers blockers = lock_blockers_of(shard->locks, request);
+    for (uint32_t owner; lock_blockers_next(&blockers, &owner);) {
+        const struct shard_txn *txn = shard->participants->by_slot[owner];
         if (txn == NULL || txn->machine.state < TXN_COMMITTING) return BLOCKER_OPEN;
         if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return BLOCKER_OPEN;
         if (txn->machine.state != TXN_STAMPING) stage = BLOCKER_COMMITTING;
