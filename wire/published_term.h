@@ -4,7 +4,8 @@
  * confirm that no later term exists (T10). A backup also publishes the term that it would confirm,
  * whenever that changes (EFFECT_PUBLISH_TERM). If the SQL daemon runs on the same host, its driver
  * answers the CHECK_LEADER from the published term, and the backup is not woken. If the driver
- * cannot see the published term, or the term differs, it sends the message as usual.
+ * cannot see the published term, or the term differs, it sends the message as usual. A storage
+ * daemon that fetches a floor (T4) is answered in the same way.
  *
  *   (PUBLISHED-TERM-1) A new published term is visible to all readers before any message of the
  *       same step is sent.

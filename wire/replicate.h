@@ -56,8 +56,8 @@
 #define COPY_READ_FIELDS(F)  F(u8, status) F(u32, file_index) F(u64, offset) F(u32, size)
 #define COPY_PIECE_FIELDS(F) F(u32, file_index) F(u64, offset) F(bytes, bytes)
 
-/* CHECK_LEADER: SQL daemon -> in-sync backup. It asks whether the term in the header is the newest
- * that the backup knows (T10). If so, the reply LEADER_CHECKED has the status OK. */
+/* CHECK_LEADER: SQL or storage daemon -> in-sync backup. It asks whether the term in the header is
+ * the newest that the backup knows (T10). If so, the reply LEADER_CHECKED has the status OK. */
 #define CHECK_LEADER_FIELDS(F)   F(u64, round)
 #define LEADER_CHECKED_FIELDS(F) F(u8, status) F(u64, round)
 

@@ -40,7 +40,8 @@
 
 /* FENCE: a new primary -> system shard. It reads the snapshot counter and increments the fence,
  * which is the cluster's count of failovers (T9). FETCH only reads the snapshot counter, as a lower
- * bound for commit timestamps (T4). The reply to both is FENCED. */
+ * bound for commit timestamps (T4). The reply to both is FENCED, and goes to from_shard. That is 0
+ * if a storage daemon asks for all of its shards. */
 #define FENCE_FIELDS(F)  F(u16, from_shard)
 #define FETCH_FIELDS(F)  F(u16, from_shard)
 #define FENCED_FIELDS(F) F(u8, status) F(u64, counter) F(u64, fence)

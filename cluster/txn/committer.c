@@ -51,9 +51,28 @@ static const struct machine_state states[] = {
 
 /* ---- creating and freeing ---- */
 
+/* Returns whether the shard's primary is on the same node as that of the system shard. */
+static bool shard_is_beside_system(const struct cluster *cluster, uint16_t shard) {
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    const struct route_shard *system = route_shard_find(&cluster->route, SHARD_SYSTEM);
+    return route != NULL && system != NULL && route->node == system->node;
+}
+
+/* Returns the shard whose prepare record will list all participants, or 0 if none has writes. It
+ * also fetches the floor (T4), which is cheapest beside the system shard. */
+static uint16_t txn_first_shard(const struct txn *txn) {
+    uint16_t first = 0;
+    for (uint32_t i = 0; i < txn->shard_count; i++) {
+        const uint16_t shard = txn->shards[i].shard;
+        if (!txn->shards[i].has_written) continue;
+        if (txn->shard_count == 1 || shard_is_beside_system(txn->cluster, shard)) return shard;
+        if (first == 0) first = shard;
+    }
+    return first;
+}
+
 /* Creates the coordinator for a commit or rollback, which takes over the transaction's number and
- * its list of shards. The first shard in that list that has writes becomes first_shard, whose
- * prepare record lists all participants. */
+ * its list of shards. */
 static struct committer *committer_open(struct txn *txn, enum committer_state first,
                                         struct committer_result *result) {
     struct cluster *cluster = txn->cluster;
@@ -82,10 +101,9 @@ static struct committer *committer_open(struct txn *txn, enum committer_state fi
         shard->shard = txn->shards[i].shard;
         shard->request_count = txn->shards[i].request_count;
         shard->rpc.owner = RPC_OF_COMMITTER;
-        if (!txn->shards[i].has_written) continue;
-        if (!committer->has_written) committer->first_shard = shard->shard;
-        committer->has_written = true;
     }
+    committer->first_shard = txn_first_shard(txn);
+    committer->has_written = committer->first_shard != 0;
     low_watermark_move(&txn->watermark_entry, &committer->watermark_entry);
     txn->shard_count = 0;
     row_cache_clear(txn);

@@ -69,8 +69,9 @@ static void liveness_monitor_open_page(struct liveness_monitor *liveness_monitor
     char path[PATH_BYTES_MAX];
     if (known->incarnation == node->incarnation || !page_path(node->address, path)) return;
     liveness_unmap(known->page);
-    *known = (struct known_page){
-        node->incarnation, liveness_monitor->options.role == ROLE_SQL ? liveness_map(path) : NULL};
+    const bool checks_leaders = liveness_monitor->options.role == ROLE_SQL ||
+                                liveness_monitor->options.role == ROLE_STORAGE;
+    *known = (struct known_page){node->incarnation, checks_leaders ? liveness_map(path) : NULL};
     if (liveness_monitor->watcher != NULL)
         liveness_watch(liveness_monitor->watcher, path,
                        (uint64_t)node->node << 32 | node->incarnation);

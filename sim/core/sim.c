@@ -290,6 +290,10 @@ static void send_between(struct sim *sim, const struct message *message, uint32_
     if (message->header.kind == MESSAGE_UNLOCK &&
         sim_with_probability(sim, sim->faults.slow_unlock_rate))
         event.at_us += random_below(&sim->random, 150000);
+    /* Later commits and snapshots must often overtake a floor, to test its rounds (FLOOR-1). */
+    if (message->header.kind == MESSAGE_FENCED &&
+        sim_with_probability(sim, 10 * sim->faults.slow_message_rate))
+        event.at_us += random_below(&sim->random, 40000);
     if (outcome_is_delayed(sim, &message->header)) {
         event.at_us += sim->outcomes_from_us - sim->now_us;
     } else if (!sim_with_probability(sim, sim->faults.reorder_rate)) {

@@ -20,7 +20,7 @@
 #include "storage/txn/inherited_range.h"
 
 #define FETCH_RETRY_US 20000
-/* Reads of the cluster's timestamp counter use ids from here on, apart from those of commits. */
+/* Reads of the cluster's timestamp counter use ids from here on, unlike those of failovers. */
 #define FETCH_ID_FIRST ((uint64_t)1 << 63)
 
 static const struct machine_state states[] = {

@@ -11,6 +11,8 @@
  *   (STORE-3) The store refuses a request that no shard can take, because it is recovering, the
  *       request names another incarnation, or the shard is unknown. Without a refusal, the sender
  *       would wait forever on an open connection.
+ *   (STORE-4) If this daemon asks itself for a floor, the end of the turn waits for one more step.
+ *       The commits that get the floor by then share the write and the messages of the others.
  *
  * Code that finds a fatal error sets stop_reason, and the step then ends with a STOP effect.
  */
@@ -34,6 +36,7 @@
 #include "storage/rows/fragment_persist.h"
 #include "storage/shard/hand_over.h"
 #include "storage/state/refusal.h"
+#include "storage/txn/floor.h"
 #include "storage/txn/follower_read.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/participant.h"
@@ -153,6 +156,7 @@ struct store *store_open(const struct store_options *options, uint64_t now_us,
                                 .source = options->source};
     store->common.redo = redo_open(&store->common.store_arena, &redo);
     store_open_files(&store->common);
+    store->common.floors = arena_new(&store->common.store_arena, struct floors);
     store->checkpoint_scan = arena_new(&store->common.store_arena, struct checkpoint_scan);
     struct space_options space = {store->common.redo, store->common.checkpoint, store->common.lsm,
                                   options->disk_reserve_bytes};
@@ -608,12 +612,28 @@ static void store_on_log_release(struct store *store, const struct message *mess
     }
 }
 
+static void store_on_floor(struct store *store, const struct message *message,
+                           struct effects *out) {
+    if (!floors_on_reply(&store->common, message) || store->drain.sealed_us != 0) return;
+    LIST_EACH(link, &store->schedule.active) {
+        struct shard *shard = SCHEDULE_SHARD(link);
+        if (list_is_empty(&shard->participants->awaiting_floor)) continue;
+        schedule_enter(store, shard);
+        participant_on_floor(shard, out);
+        participant_run(shard, out);
+    }
+}
+
 static void store_on_message(struct store *store, const struct message *message,
                              struct effects *out) {
     bool is_ours = message->header.to_incarnation == 0 || store->common.incarnation == 0 ||
                    message->header.to_incarnation == store->common.incarnation;
     if (!is_ours) {
         store_refuse(message, out);
+        return;
+    }
+    if (floors_await(message)) {
+        store_on_floor(store, message, out);
         return;
     }
     if (message->header.shard == 0 && message->header.kind == MESSAGE_HORIZON) {
@@ -711,6 +731,12 @@ static void store_on_disk_done(struct store *store, const struct event *event,
 
 /* Runs the due timers, and flushes the log at the end of an event loop iteration (STORE-1). */
 static void store_on_deadline(struct store *store, const struct event *event, struct effects *out) {
+    const bool is_floor_local = floors_fetch(&store->common, out);
+    store->is_flush_postponed = is_floor_local && !store->is_flush_postponed; /* STORE-4 */
+    if (store->is_flush_postponed) {
+        store_want_turn_end(&store->common);
+        return;
+    }
     defragment_on_deadline(store);
     bool is_turn_end = store->schedule.is_turn_end_due;
     agent_on_deadline(store, out);
@@ -732,6 +758,7 @@ static void store_end_step(struct store *store, struct effects *out) {
     lsm_end_step(store->common.lsm, store->common.now_us, out);
     effects_deadline(out, agent_deadline(store));
     effects_deadline(out, redo_deadline_us(store->common.redo));
+    effects_deadline(out, floors_deadline(store->common.floors));
     effects_deadline(out, defragment_deadline(store));
     effects_deadline(out, drain_deadline(store));
     effects_deadline(out, checkpoint_deadline_us(store->common.checkpoint));

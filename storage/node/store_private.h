@@ -33,6 +33,7 @@ struct store {
     uint64_t written_lsn, synced_lsn; /* the redo log's progress as last reported to the shards */
     enum lsm_pressure pressure;       /* the highest since the waiting work was last retried */
     uint32_t first_woken;             /* selects the shard whose work is retried first */
+    bool is_flush_postponed;          /* The end of the turn waits for a local floor (STORE-4). */
     struct checkpoint_scan *checkpoint_scan;
     struct recovery *recovery; /* NULL once recovery has finished */
     uint64_t damaged_file;     /* a sorted file that recovery has found damaged or missing, or 0 */

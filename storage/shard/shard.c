@@ -410,7 +410,6 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     follower_read_work(shard, out);
     if (shard_leads(shard)) {
         participant_run(shard, out);
-        participant_turn_end(shard, out);
         system_turn_end(shard, out);
         shard_role_turn_end(shard, out);
         if (participant_take_daemon_over(shard))

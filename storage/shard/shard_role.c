@@ -110,9 +110,6 @@ static void shard_ask_fence(struct shard *shard, struct effects *out) {
     uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
     if (node == 0) return;
     struct message *message = shard_message(shard, MESSAGE_FENCE, node, SHARD_SYSTEM, out);
-    /* FENCE announces this failover and asks for the snapshot counter. Commits ask for the counter
-     * too (FETCH) and get the same kind of reply, so an odd request id marks this one. */
-    message->header.request_id = 1;
     message->fence.from_shard = shard->id;
 }
 
@@ -209,19 +206,14 @@ void shard_on_fenced(struct shard *shard, const struct message *message, struct 
     CHECK(message->header.kind == MESSAGE_FENCED);
     const struct fenced *fenced = &message->fenced;
     if (move_on_counter(shard, message)) return;
-    if (fenced->status != STATUS_OK || !shard_leads(shard)) return;
+    if (fenced->status != STATUS_OK || shard->role.state != SHARD_FENCING) return;
     if (fenced->counter > TIMESTAMP_MAX) return;
-    bool is_fence = message->header.request_id % 2 == 1;
     /* The old primary may have served reads at any snapshot up to the counter. Raising the max read
      * timestamp to it makes all new commits invisible to those snapshots (T9). */
-    if (is_fence && shard->role.state == SHARD_FENCING) {
-        times_raise_max_read(&shard->times, fenced->counter);
-        times_raise_fence(&shard->times, fenced->fence);
-        shard->failover->fence_asked_us = 0;
-        shard_serve(shard, out);
-    } else if (!is_fence) {
-        participant_on_floor(shard, message, out);
-    }
+    times_raise_max_read(&shard->times, fenced->counter);
+    times_raise_fence(&shard->times, fenced->fence);
+    shard->failover->fence_asked_us = 0;
+    shard_serve(shard, out);
 }
 
 void shard_wait_for_role(struct shard *shard, const struct message *message, struct effects *out) {

@@ -14,6 +14,7 @@
 #include "wire/leader.h"
 #include "wire/node_clock.h"
 
+struct floors;
 struct lsm;
 struct redo;
 struct shard;
@@ -35,6 +36,7 @@ struct store_common {
     struct redo *redo;
     struct checkpoint *checkpoint;
     struct lsm *lsm;
+    struct floors *floors;
     bool has_filled_memory; /* whether rows have ever been left out of memory for lack of it */
     struct group_disks disks;
     struct leader leader; /* the controller to which requests go */

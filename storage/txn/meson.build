@@ -5,6 +5,7 @@ sources = files(
     'carry.c',
     'chain.c',
     'dictionary.c',
+    'floor.c',
     'hot_keys.c',
     'inherited_range.c',
     'lock_description.c',

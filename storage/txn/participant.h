@@ -112,6 +112,8 @@ struct shard_txn {
     uint32_t table_count, table_capacity;
     uint32_t tables_inline[4];
     uint64_t floor;
+    /* In TXN_AWAIT_TIMESTAMP, the round that will supply the floor, and when the wait began. */
+    uint64_t floor_round, floor_since_us;
     /* this shard's proposal, and later the commit timestamp (0 after an abort) */
     uint64_t timestamp;
     uint64_t position;           /* the position of its latest PART, COMMIT or PREPARE record */
@@ -212,10 +214,7 @@ struct participants {
     uint32_t slot_count_max; /* the limit to which the writer slots may grow */
     struct list transactions;
     uint64_t opened_count;
-    /* The commits in TXN_AWAIT_TIMESTAMP, which need the system shard's snapshot counter as a lower
-     * bound for their timestamp. floor_requested waits for the FETCH request in flight, and
-     * floor_next for the next one. */
-    struct list floor_requested, floor_next;
+    struct list awaiting_floor; /* the commits in TXN_AWAIT_TIMESTAMP, oldest first */
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
@@ -244,9 +243,6 @@ struct participants {
     /* Set during a hand-over once the open transactions are serialized for the new primary. They
      * must not change then, so no waiting request may run or time out (HAND-OVER-1). */
     bool is_frozen;
-    /* when the outstanding request for the snapshot counter (FETCH) was sent, or 0 */
-    uint64_t floor_requested_us;
-    uint64_t floor_request_id;
     /* The log position at which this primary has created the dictionary's tables, or 0. */
     uint64_t dictionary_created_at;
     struct wait_report report;
@@ -280,10 +276,8 @@ void participant_on_freed(struct shard *shard);
 void participant_on_tree(struct shard *shard, struct effects *out);
 /* Continues the transaction whose COMMIT, PREPARE or COMPLETE record has been confirmed. */
 void participant_on_confirmed(struct shard *shard, struct log_waiter *waiter, struct effects *out);
-/* Handles the system shard's reply to FETCH, which carries the snapshot counter. The commits that
- * waited for it take that value as the lower bound (floor) of their timestamp, and are logged (T4).
- */
-void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out);
+/* Logs the commits whose floor, the lower bound of their timestamp, has arrived (floor.h). */
+void participant_on_floor(struct shard *shard, struct effects *out);
 /* Retries the commits in participants->awaiting_log while the redo buffer has space. */
 void participant_log_waiting(struct shard *shard, struct effects *out);
 /* Finishes the commits that wrote nothing, once the backups have confirmed this primary (X6). */
@@ -344,9 +338,6 @@ bool participant_has_stamped(const struct shard *shard, uint64_t position);
 MUST_USE enum status participant_take_over(struct shard *shard);
 uint64_t participant_deadline(const struct shard *shard);
 void participant_on_deadline(struct shard *shard, struct effects *out);
-/* Sends one FETCH request to the system shard, unless one is in flight. Its reply gives all waiting
- * commits the snapshot counter as the lower bound of their timestamp (T4). */
-void participant_turn_end(struct shard *shard, struct effects *out);
 /* Makes the shard ask the other participants for a prepared transaction's outcome no later than
  * `at_us` (orphan_resolver.h). */
 void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us);

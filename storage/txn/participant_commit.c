@@ -39,6 +39,7 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
+#include "storage/txn/floor.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "wire/binlog_budget.h"
@@ -469,24 +470,22 @@ static void txn_log_with_floor(struct shard *shard, struct shard_txn *txn, struc
     } else {
         machine_move(&txn->machine, TXN_AWAIT_TIMESTAMP);
         txn_time_wait(shard, txn);
-        list_push_last(&shard->participants->floor_next, &txn->work_link);
-        store_want_turn_end(shard->store);
+        txn->floor_round = floors_request(shard->store);
+        txn->floor_since_us = shard->store->now_us;
+        list_push_last(&shard->participants->awaiting_floor, &txn->work_link);
     }
 }
 
-void participant_on_floor(struct shard *shard, const struct message *message, struct effects *out) {
-    struct participants *participants = shard->participants;
-    CHECK(message->header.kind == MESSAGE_FENCED);
-    if (message->header.request_id != participants->floor_request_id) return;
-    participants->floor_requested_us = 0;
-    LIST_EACH(link, &participants->floor_requested) {
+void participant_on_floor(struct shard *shard, struct effects *out) {
+    const struct floors *floors = shard->store->floors;
+    LIST_EACH(link, &shard->participants->awaiting_floor) {
         struct shard_txn *txn = CONTAINER_OF(link, struct shard_txn, work_link);
         CHECK(txn->machine.state == TXN_AWAIT_TIMESTAMP);
+        if (txn->floor_round > floors->granted) return; /* FLOOR-1 */
         list_remove(&txn->work_link);
-        txn->floor = MAX(txn->floor, message->fenced.counter);
+        txn->floor = MAX(txn->floor, floors->counter);
         txn_log(shard, txn, out);
     }
-    if (!list_is_empty(&participants->floor_next)) store_want_turn_end(shard->store);
 }
 
 /* ---- requests ---- */

@@ -24,11 +24,11 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/chain.h"
+#include "storage/txn/floor.h"
 #include "storage/txn/inherited_range.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
-#define FLOOR_RETRY_US      20000
 #define MEMORY_RENEWALS_MAX 50 /* of the wait for memory, while some is being freed */
 #define MEMORY_WAIT_US      1000000
 #define TIME_OUTS_AT_ONCE   128
@@ -204,12 +204,12 @@ void participant_step_down(struct shard *shard, struct effects *out) {
     txn_step_down(shard, CONTAINER_OF(link, struct shard_txn, link));
     bucket_use_unwatch(shard);
     inherited_range_step_down(shard);
-    participants->floor_requested_us = participants->dictionary_created_at = 0;
+    participants->dictionary_created_at = 0;
     participants->report.at_us = UINT64_MAX;
     outcome_forget_ended(&shard->outcomes);
     participant_leave(shard);
     CHECK(list_is_empty(&participants->memory_waiting));
-    CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->floor_requested));
+    CHECK(list_is_empty(&participants->stamping) && list_is_empty(&participants->awaiting_floor));
 }
 
 static enum status restore_lock(struct shard *shard, struct shard_txn *txn, struct lock_name name,
@@ -528,6 +528,25 @@ static uint64_t memory_deadline(const struct participants *participants) {
     return CONTAINER_OF(link, struct request, link)->since_us + MEMORY_WAIT_US;
 }
 
+/* Returns when the oldest commit that waits for its floor times out. */
+static uint64_t floor_deadline(const struct shard *shard) {
+    const struct list_link *link = list_first(&shard->participants->awaiting_floor);
+    if (link == NULL) return UINT64_MAX;
+    return CONTAINER_OF(link, struct shard_txn, work_link)->floor_since_us +
+           floors_timeout_us(shard->store);
+}
+
+/* Aborts the commits that have had no floor for too long, so that their locks are released and
+ * their clients get an error while the system shard is unavailable (T4). */
+static void participant_expire_floors(struct shard *shard, struct effects *out) {
+    for (uint32_t i = 0; i < TIME_OUTS_AT_ONCE && floor_deadline(shard) <= shard->store->now_us;
+         i++) {
+        struct list_link *link = list_first(&shard->participants->awaiting_floor);
+        participant_end(shard, CONTAINER_OF(link, struct shard_txn, work_link), STATUS_ABORTED,
+                        out);
+    }
+}
+
 void participant_on_deadline(struct shard *shard, struct effects *out) {
     struct participants *participants = shard->participants;
     uint64_t now_us = shard->store->now_us;
@@ -555,13 +574,7 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
         if (txn->machine.state == TXN_PREPARED && shard_leads(shard))
             orphan_resolver_finish(shard, txn, out);
     }
-    if (participants->floor_requested_us != 0 &&
-        now_us >= participants->floor_requested_us + FLOOR_RETRY_US) {
-        /* The request for the snapshot counter (FETCH) was lost, or the system shard failed over.
-         * Send it again. */
-        participants->floor_requested_us = 0;
-        store_want_turn_end(shard->store);
-    }
+    participant_expire_floors(shard, out);
 }
 
 uint64_t participant_deadline(const struct shard *shard) {
@@ -576,30 +589,5 @@ uint64_t participant_deadline(const struct shard *shard) {
         earliest = deadline_min(earliest, participants->damage_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
-    if (participants->floor_requested_us != 0)
-        earliest = deadline_min(earliest, participants->floor_requested_us + FLOOR_RETRY_US);
-    return earliest;
-}
-
-void participant_turn_end(struct shard *shard, struct effects *out) {
-    struct participants *participants = shard->participants;
-    /* Only one request for the snapshot counter is in flight at a time. */
-    if (participants->floor_requested_us != 0) return;
-    /* FETCH asks the system shard for the snapshot counter. A repeated FETCH keeps its request id
-     * and its list of waiting commits, so that a slow reply to the first one still counts. */
-    if (list_is_empty(&participants->floor_requested)) {
-        if (list_is_empty(&participants->floor_next)) return;
-        list_append(&participants->floor_requested, &participants->floor_next);
-        /* These requests use even ids, because a new primary's announcement of its failover gets
-         * the same kind of reply and uses an odd one. */
-        participants->floor_request_id += 2;
-    }
-    CHECK(shard->id != SHARD_SYSTEM);
-    uint16_t node = store_primary_of(shard->store, SHARD_SYSTEM);
-    participants->floor_requested_us = MAX(shard->store->now_us, (uint64_t)1);
-    if (node == 0) return;
-    struct message *fetch = shard_message(shard, MESSAGE_FETCH, node, SHARD_SYSTEM, out);
-    fetch->header.request_id = participants->floor_request_id;
-    fetch->fetch.from_shard = shard->id;
-    leader_check_confirm_own(shard->store, fetch);
+    return deadline_min(earliest, floor_deadline(shard));
 }

@@ -52,8 +52,7 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
         arena_array(&store->store_arena, struct shard_txn *, transaction_count_max);
     memset(participants->by_slot, 0, transaction_count_max * sizeof(struct shard_txn *));
     list_open(&participants->transactions);
-    list_open(&participants->floor_requested);
-    list_open(&participants->floor_next);
+    list_open(&participants->awaiting_floor);
     list_open(&participants->awaiting_log);
     list_open(&participants->stamping);
     list_open(&participants->memory_waiting);

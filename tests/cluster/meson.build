@@ -5,6 +5,7 @@ cluster_tests = [
     'txn/bulk',
     'txn/change',
     'txn/durable',
+    'txn/floor',
     'cluster',
     'dictionary/backfill',
     'dictionary/constraint',
