@@ -516,6 +516,8 @@ static void on_message(struct cluster *cluster, const struct message *message) {
         sql_peer_on_query(cluster, message);
     else if (message->header.kind == MESSAGE_DEADLOCK_SIDE)
         lock_report_on_deadlock_side(cluster, message);
+    else if (message->header.kind == MESSAGE_EXPEDITE)
+        committers_on_expedite(cluster, message);
     else if (message->header.kind == MESSAGE_RETURNED)
         recall_on_returned(cluster, message);
     else

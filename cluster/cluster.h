@@ -47,6 +47,9 @@ struct cluster_options {
     uint32_t batch_rows;
     /* Tests lower the memory for copies of fully replicated tables. 0 selects 64 MiB. */
     uint32_t copy_bytes_max;
+    /* How many commits are not lazy after a request has waited for one (X22). Tests lower it, so
+     * that requests often meet lazy commits. 0 selects the normal number. */
+    uint32_t prompt_commit_count;
     uint8_t format_level_max; /* Tests set this to stand in for another release. */
     uint32_t timeout_scale;   /* The factor for all failure timeouts (N7). 0 means 1. */
 };

@@ -78,6 +78,8 @@ struct cluster {
     struct list free_txns, free_scans, free_parts, free_committers;
     struct list open_scans, open_calls, free_calls;
     struct list committers;
+    /* The two-phase commits since a request last had to wait for a lazy one (COMMITTER-3). */
+    uint64_t undisturbed_count;
     struct list change_waiters; /* The fibers that wait in cluster_wait_change. */
     /* Queries from other SQL daemons that the answering fiber has not taken yet. */
     struct list incoming_queries;

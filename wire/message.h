@@ -48,6 +48,7 @@
     M(12, DONE, done, DONE_FIELDS)                                                                 \
     M(13, QUERY_OUTCOME, query_outcome, QUERY_OUTCOME_FIELDS)                                      \
     M(14, OUTCOME, outcome, OUTCOME_FIELDS)                                                        \
+    M(195, EXPEDITE, expedite, EXPEDITE_FIELDS)                                                    \
     M(15, SNAPSHOT, snapshot, SNAPSHOT_FIELDS)                                                     \
     M(16, SNAPSHOT_REPLY, snapshot_reply, SNAPSHOT_REPLY_FIELDS)                                   \
     M(17, SEQUENCE, sequence, SEQUENCE_FIELDS)                                                     \

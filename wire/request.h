@@ -317,17 +317,18 @@ enum met_range {
  * For an XA branch, `branch` holds the XID, and the transaction then waits for its transaction
  * manager (X13). branch_owner is the account that prepared the branch, which the shard only stores
  * and reports. The reply is PREPARED, with the shard's proposed commit timestamp, once the prepare
- * record is confirmed.
+ * record is confirmed. is_lazy lets the shard delay the second phase (X22).
  */
 #define PREPARE_FIELDS(F)                                                                          \
     F(u32, incarnation)                                                                            \
     F(u64, txn_number)                                                                             \
     F(u32, request_count)                                                                          \
     F(u16, first_shard)                                                                            \
+    F(u8, is_lazy)                                                                                 \
     F(bytes, participants)                                                                         \
     F(bytes, branch) F(bytes, branch_owner) F(bytes, annotation)
-/* is_durable is 0 if a power failure could still lose the prepare record. The SQL daemon must then
- * send QUERY_OUTCOME, whose reply waits for the sync, before it sends COMPLETE (D5). */
+/* is_durable is 0 if a power failure could still lose the prepare record. The shard then sends a
+ * second PREPARED after the sync, for which the SQL daemon waits before it sends COMPLETE (D5). */
 #define PREPARED_FIELDS(F)                                                                         \
     F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable) WAITS_FIELD(F)
 
@@ -336,6 +337,10 @@ enum met_range {
  * participants have replied, the SQL daemon lets them forget the transaction, so the outcome must
  * be durable by then (X5). */
 #define COMPLETE_FIELDS(F) F(u32, incarnation) F(u64, txn_number) F(u64, timestamp)
+
+/* EXPEDITE: a participant -> SQL daemon -> the other participants. A request waits for a lazy
+ * commit, which should therefore finish without delay (X22). There is no reply. */
+#define EXPEDITE_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
 
 /* ABORT: rolls back an unprepared transaction and releases its locks. The reply is DONE. */
 #define ABORT_FIELDS(F) F(u32, incarnation) F(u64, txn_number)
@@ -546,6 +551,7 @@ MESSAGE_STRUCT(commit, COMMIT_FIELDS)
 MESSAGE_STRUCT(prepare, PREPARE_FIELDS)
 MESSAGE_STRUCT(prepared, PREPARED_FIELDS)
 MESSAGE_STRUCT(complete, COMPLETE_FIELDS)
+MESSAGE_STRUCT(expedite, EXPEDITE_FIELDS)
 MESSAGE_STRUCT(abort, ABORT_FIELDS)
 MESSAGE_STRUCT(done, DONE_FIELDS)
 MESSAGE_STRUCT(query_outcome, QUERY_OUTCOME_FIELDS)

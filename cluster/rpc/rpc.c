@@ -176,6 +176,16 @@ struct message *rpc_to_member(struct cluster *cluster, struct rpc *rpc, enum mes
     return message;
 }
 
+void rpc_reopen(struct cluster *cluster, struct rpc *rpc) {
+    struct rpc_table *rpcs = &cluster->rpcs;
+    const uint32_t slot = (uint32_t)rpc->id & (SLOT_COUNT_MAX - 1);
+    CHECK(rpc->state == RPC_ANSWERED && rpcs->free_slots[rpcs->free_count - 1] == slot);
+    rpcs->free_count--;
+    rpcs->slots[slot] = rpc;
+    rpc->state = RPC_SENT;
+    rpc->answer.header.kind = 0;
+}
+
 void rpc_forget(struct cluster *cluster, struct rpc *rpc) {
     if (rpc->state == RPC_SENT) rpc_give_slot(&cluster->rpcs, rpc);
     rpc->state = RPC_IDLE;

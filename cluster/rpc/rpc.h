@@ -89,6 +89,9 @@ struct message *rpc_to_controller(struct cluster *cluster, struct rpc *rpc, enum
 /* Starts an RPC to a node itself and not to one of its shards, like rpc_to_shard. */
 struct message *rpc_to_member(struct cluster *cluster, struct rpc *rpc, enum message_kind kind,
                               const struct configuration_node *node);
+/* Makes an RPC wait for a further reply. Call it when the RPC has just been answered, before any
+ * other RPC begins or ends. */
+void rpc_reopen(struct cluster *cluster, struct rpc *rpc);
 /* Abandons the RPC, so that a later reply is ignored. It is safe to call in any state. */
 void rpc_forget(struct cluster *cluster, struct rpc *rpc);
 

@@ -38,9 +38,10 @@ enum wait_reason rpc_time_reason_of(uint8_t listed_kind) {
 struct waiter *rpc_time_waiter(const struct rpc *rpc) {
     if (rpc->owner == RPC_OF_FIBER) return rpc->waiter;
     if (rpc->owner != RPC_OF_COMMITTER) return NULL;
-    const struct committer *committer =
-        CONTAINER_OF((struct rpc *)rpc, struct committer_shard, rpc)->committer;
-    return committer->result == NULL ? NULL : committer->result->waiter;
+    const struct committer_shard *shard =
+        CONTAINER_OF((struct rpc *)rpc, struct committer_shard, rpc);
+    const struct committer_result *result = shard->committer->result;
+    return result == NULL || committer_shard_awaits_sync(shard) ? NULL : result->waiter;
 }
 
 void rpc_time_refine(const struct rpc *rpc, enum wait_reason reason, uint64_t us, uint64_t now_us) {

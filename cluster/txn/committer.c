@@ -8,7 +8,8 @@
  *     resolving   QUERY_OUTCOME, which lets an unprepared shard log an abort marker (X4)
  *     held        QUERY_OUTCOME to the first shard from time to time, without an abort marker,
  *                 because the XA branch may be decided through another SQL daemon
- *     syncing     QUERY_OUTCOME, whose reply waits until the prepare record is synced (D5)
+ *     syncing     the PREPARE, whose second reply waits until the prepare record is synced (D5),
+ *                 or QUERY_OUTCOME if that reply is lost
  *     completing  COMPLETE with the commit timestamp
  *     aborting    ABORT, or COMPLETE with timestamp 0 if the shard may be prepared
  *
@@ -27,6 +28,9 @@
 #define HELD_US       500000
 #define HELD_US_MAX   10000000
 #define ABORT_WAIT_US 1000000
+/* This many commits are prompt after a request has waited for a lazy one. If all commits conflict,
+ * only one in this many thus delays a request by the time that it takes to expedite it. */
+#define PROMPT_COMMIT_COUNT 32
 
 enum committer_state {
     COMMITTER_COMMITTING,
@@ -207,6 +211,7 @@ static void shard_send_prepare(struct committer_shard *shard) {
         .txn_number = committer->watermark_entry.number,
         .request_count = shard->request_count,
         .first_shard = committer->first_shard,
+        .is_lazy = committer->is_lazy,
         .participants = needs_list ? committer_participants(committer) : SLICE_EMPTY,
         .branch = arena_copy(committer->cluster->out->arena, committer->branch),
         .annotation = shard_annotation(shard),
@@ -302,11 +307,11 @@ static void committer_doubt(struct committer *committer) {
 }
 
 /* Changes the committer's state, abandons the requests of the old state, and sends those of the new
- * one. */
+ * one. While it syncs, the PREPAREs stay open for their second replies. */
 static void committer_move(struct committer *committer, enum committer_state to) {
     machine_move(&committer->machine, (uint8_t)to);
     if (to == COMMITTER_RESOLVING) committer_doubt(committer);
-    for (uint32_t i = 0; i < committer->shard_count; i++)
+    for (uint32_t i = 0; i < committer->shard_count && to != COMMITTER_SYNCING; i++)
         rpc_forget(committer->cluster, &committer->shards[i].rpc);
     committer_send_all(committer);
 }
@@ -433,7 +438,22 @@ static void on_prepared(struct committer *committer, struct committer_shard *sha
     shard->is_prepared = true;
     shard->is_durable = shard->rpc.answer.prepared.is_durable != 0;
     shard->timestamp = shard->rpc.answer.prepared.timestamp;
+    if (!shard->is_durable) rpc_reopen(committer->cluster, &shard->rpc);
     if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
+}
+
+/* Handles the second reply to a PREPARE. Its loss or a refusal puts nothing in doubt, because the
+ * participant is prepared. The committer then asks for the sync with QUERY_OUTCOME. */
+static void on_prepared_again(struct committer *committer, struct committer_shard *shard) {
+    if (shard_said_ok(shard)) {
+        shard->is_durable = shard->rpc.answer.prepared.is_durable != 0;
+        if (!shard->is_durable) rpc_reopen(committer->cluster, &shard->rpc); /* a duplicate */
+    }
+    if (committer->machine.state != COMMITTER_SYNCING) return;
+    if (COMMITTER_ALL(committer, is_durable))
+        committer_complete(committer, committer_maximum(committer));
+    else
+        shard_send(shard);
 }
 
 /* Schedules another query for the outcome. A prepared XA branch uses exponential backoff, because
@@ -508,6 +528,10 @@ static void on_end_answer(struct committer *committer, struct committer_shard *s
 void committer_on_answer(struct rpc *rpc) {
     struct committer_shard *shard = CONTAINER_OF(rpc, struct committer_shard, rpc);
     struct committer *committer = shard->committer;
+    if (committer_shard_awaits_sync(shard)) {
+        on_prepared_again(committer, shard);
+        return;
+    }
     switch ((enum committer_state)committer->machine.state) {
     case COMMITTER_COMMITTING: on_commit_answer(committer, shard); return;
     case COMMITTER_PREPARING: on_prepared(committer, shard); return;
@@ -580,6 +604,30 @@ void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64
     }
 }
 
+/* Passes an EXPEDITE on to the participants whose syncs the commit still needs. */
+static void committer_expedite(struct committer *committer, uint16_t from_shard) {
+    struct cluster *cluster = committer->cluster;
+    committer->is_lazy = false;
+    for (uint32_t i = 0; i < committer->shard_count; i++) {
+        const struct committer_shard *shard = &committer->shards[i];
+        const struct route_shard *route = route_shard_find(&cluster->route, shard->shard);
+        if (shard->is_durable || shard->shard == from_shard) continue;
+        if (route == NULL || !route->is_reachable) continue;
+        cluster_message_to_shard(cluster, MESSAGE_EXPEDITE, route)->expedite =
+            (struct expedite){committer->incarnation, committer->watermark_entry.number};
+    }
+}
+
+void committers_on_expedite(struct cluster *cluster, const struct message *message) {
+    cluster->undisturbed_count = 0;
+    LIST_EACH(link, &cluster->committers) {
+        struct committer *committer = CONTAINER_OF(link, struct committer, link);
+        if (committer->watermark_entry.number != message->expedite.txn_number) continue;
+        if (committer->is_lazy) committer_expedite(committer, message->header.shard);
+        return;
+    }
+}
+
 void committers_forget(struct cluster *cluster) {
     LIST_EACH(link, &cluster->committers)
     committer_give_up(CONTAINER_OF(link, struct committer, link));
@@ -587,11 +635,18 @@ void committers_forget(struct cluster *cluster) {
 
 /* ---- entry points ---- */
 
+/* Counts a two-phase commit, and returns whether it is lazy (COMMITTER-3). */
+static bool cluster_next_is_lazy(struct cluster *cluster) {
+    const uint32_t count = cluster->options.prompt_commit_count;
+    return ++cluster->undisturbed_count > (count == 0 ? PROMPT_COMMIT_COUNT : count);
+}
+
 void committer_commit(struct txn *txn, struct committer_result *result) {
     bool has_written = txn_has_written(txn);
     bool is_one = txn->shard_count == 1 || !has_written;
     struct committer *committer =
         committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
+    committer->is_lazy = !is_one && cluster_next_is_lazy(committer->cluster);
     committer_send_all(committer);
     committer_check_lost(committer);
 }

@@ -25,6 +25,8 @@
  *       the outcome has been in doubt is limited.
  *   (COMMITTER-2) COMPLETE with a commit timestamp is sent only when every prepare record is
  *       durable. With `replicated` durability, the fiber is told of the commit before that (D5).
+ *   (COMMITTER-3) A commit is lazy, so that its second phase shares the work of others, unless a
+ *       request has lately had to wait for a lazy commit of this daemon (X22).
  */
 #ifndef CLUSTER_TXN_COMMITTER_H
 #define CLUSTER_TXN_COMMITTER_H
@@ -65,6 +67,12 @@ struct committer_shard {
     uint64_t timestamp; /* The commit timestamp that this participant has proposed. */
 };
 
+/* Returns whether the participant's RPC is a PREPARE that has succeeded. It stays open for a second
+ * reply, which reports the sync (D5). */
+static inline bool committer_shard_awaits_sync(const struct committer_shard *shard) {
+    return shard->is_prepared && shard->rpc.kind == MESSAGE_PREPARE;
+}
+
 struct committer {
     struct list_link link; /* In cluster->committers or cluster->free_committers. */
     struct machine machine;
@@ -75,6 +83,7 @@ struct committer {
     uint64_t timestamp;
     uint16_t first_shard;
     bool has_written;
+    bool is_lazy; /* COMMITTER-3 */
     /* The XID of an XA branch, in committer_arena. It is empty for other transactions. */
     struct slice branch;
     struct slice branch_owner; /* The account that prepared the XA branch, in committer_arena. */
@@ -115,6 +124,8 @@ bool committers_are_idle(const struct cluster *cluster);
 /* Tells the committer of a prepared XA branch that a session of this daemon has decided the branch,
  * so that it fetches the outcome at once. */
 void committers_on_decided(struct cluster *cluster, uint32_t incarnation, uint64_t txn_number);
+/* Handles a participant's report that a request waits for a lazy commit. */
+void committers_on_expedite(struct cluster *cluster, const struct message *message);
 /* Handles the reply to a committer's RPC, or its loss. */
 void committer_on_answer(struct rpc *rpc);
 void committers_on_deadline(struct cluster *cluster);

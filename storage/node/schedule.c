@@ -77,6 +77,7 @@ void schedule_turn_end(struct store *store, struct effects *out) {
         store->schedule.is_turn_end_due |= store->common.is_turn_end_wanted;
         store->common.is_turn_end_wanted = false;
     }
+    store->common.has_appended = false;
 }
 
 static void shard_end_step(struct store *store, struct shard *shard, struct effects *out) {

@@ -55,6 +55,12 @@ void durable_sync_early(struct shard *shard) {
         sync_appended(shard);
 }
 
+void durable_expedite(struct shard *shard, uint64_t position) {
+    if (position <= MAX(shard->replication->durable, shard->replication->urgent)) return;
+    durable_sync_early(shard);
+    store_want_turn_end(shard->store);
+}
+
 void durable_confirm_early(struct shard *shard) {
     if (shard->configured.durability == DURABILITY_SYNC || replica_is_alone(shard))
         sync_appended(shard);

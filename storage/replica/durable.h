@@ -30,6 +30,8 @@ bool durable_covers(const struct shard *shard, uint64_t position);
 /* Makes all replicas sync the records appended so far at once, instead of within 10 ms. The request
  * travels with the last record, so call this in the step that appends it. */
 void durable_sync_early(struct shard *shard);
+/* Does the same in a later step, unless the record at `position` needs it no more. */
+void durable_expedite(struct shard *shard, uint64_t position);
 /* Lets the PART record that was just appended be confirmed without waiting for a periodic sync. */
 void durable_confirm_early(struct shard *shard);
 /* Sends a copy of the message once the log is durable up to `position`. If too many wait, a reply

@@ -143,6 +143,7 @@ uint64_t replica_append(struct shard *shard, struct record *record, struct effec
     struct buffer bytes = buffer_of(out->arena);
     struct slice appended = record_append(&bytes, record);
     shard_log_append(shard, appended);
+    shard->store->has_appended = true;
     pace_on_append(shard, appended.size);
     CHECK(shard->log.appended == record->position);
     return record->position;
@@ -253,6 +254,7 @@ struct append *replica_begin_append(struct shard *shard, struct replica_peer *pe
                               .confirmed_position = replica_may_apply(shard, peer),
                               .urgent_position = replication->urgent};
     peer->told = append->confirmed_position;
+    peer->urged = replication->urgent;
     peer->round_sent = replication->round;
     if (peer->asked_us == 0) peer->asked_us = shard->store->now_us;
     return append;
@@ -273,7 +275,7 @@ static void replica_send(struct shard *shard, struct replica_peer *peer, struct 
     if (peer->sent < log->appended) store_want_turn_end(shard->store);
 }
 
-/* Returns whether the peer needs an APPEND now, for records, a leader check or a confirmed
+/* Returns whether the peer needs an APPEND now, for records, a leader check, a sync or a confirmed
  * position. */
 static bool replica_is_due(const struct shard *shard, const struct replica_peer *peer) {
     CHECK(peer->sent <= shard->log.appended);
@@ -282,6 +284,8 @@ static bool replica_is_due(const struct shard *shard, const struct replica_peer 
     if (peer->is_closed) return false;
     if (replica_is_required(peer) && peer->round_sent < replication->round) return true;
     if (!peer->is_matched) return peer->asked_us == 0;
+    if (replica_is_required(peer) && MAX(peer->urged, peer->synced) < replication->urgent)
+        return true;
     if (replica_is_required(peer) &&
         peer->told < MIN(replica_may_apply(shard, peer), replication->awaited))
         return true;

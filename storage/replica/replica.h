@@ -93,6 +93,7 @@ struct replica_peer {
     uint64_t base;      /* the log position from which the peer began to catch up */
     uint64_t joined_at; /* a learner's own log is known to have all records after this position */
     uint64_t told;      /* the last confirmed position that was announced to the peer */
+    uint64_t urged;     /* the last position that it was asked to sync at once */
     /* The numbers of the last leader check that was sent to the peer, and of the last one that it
      * confirmed (REPLICA-3). */
     uint64_t round_sent, round_confirmed;

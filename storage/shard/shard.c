@@ -30,6 +30,7 @@
 #include "storage/txn/dictionary.h"
 #include "storage/txn/follower_read.h"
 #include "storage/txn/inherited_range.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/lock_report.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -381,6 +382,7 @@ void shard_on_message(struct shard *shard, const struct message *message, struct
     case MESSAGE_CESSION:
     case MESSAGE_QUERY_CESSION:
     case MESSAGE_CESSION_TAKEN: move_on_message(shard, message, out); return;
+    case MESSAGE_EXPEDITE: lazy_commit_on_expedite(shard, &message->expedite, out); return;
     case MESSAGE_VICTIM: wait_report_on_victim(shard, message, out); return;
     case MESSAGE_AWAIT_REVISION: system_on_await_revision(shard, message, out); return;
     case MESSAGE_HAS_REVISION: system_on_has_revision(shard, &message->has_revision); return;
@@ -410,6 +412,7 @@ void shard_turn_end(struct shard *shard, struct effects *out) {
     follower_read_work(shard, out);
     if (shard_leads(shard)) {
         participant_run(shard, out);
+        participant_turn_end(shard, out);
         system_turn_end(shard, out);
         shard_role_turn_end(shard, out);
         if (participant_take_daemon_over(shard))

@@ -63,6 +63,7 @@ struct store_common {
      * delivered. */
     bool is_turn_end_wanted;
     bool is_checkpoint_wanted;
+    bool has_appended;       /* whether a primary has appended a record in this turn */
     const char *stop_reason; /* if it is set, the current step ends with a STOP effect */
     enum stop_kind stop_kind;
     /* A lower bound for the snapshot counter, so that no timestamp is reused after disaster

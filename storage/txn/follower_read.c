@@ -26,6 +26,7 @@
 
 #include "base/planted.h"
 #include "storage/replica/backup_replica.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/run.h"
 #include "wire/pack.h"
 
@@ -243,6 +244,7 @@ static void batch_ask(struct shard *shard, struct effects *out) {
     reads->asked_us = shard->store->now_us;
     if (shard_is_primary(shard)) { /* it waits for the end of its own log (FOLLOWER-READ-6) */
         times_raise_max_read(&shard->times, reads->snapshot);
+        lazy_commit_expedite_all(shard, out);
         reads->position = shard->log.appended;
         machine_move(&reads->machine, APPLYING);
         store_want_turn_end(shard->store);
@@ -261,6 +263,7 @@ void follower_read_on_read_index(struct shard *shard, const struct message *mess
     if (message->read_index.snapshot > TIMESTAMP_MAX) return;
     /* Later commits must stay invisible to the backup replica's readers (T2). */
     times_raise_max_read(&shard->times, message->read_index.snapshot);
+    lazy_commit_expedite_all(shard, out); /* The backup waits for their outcomes. */
     shard_answer_open(shard, message, MESSAGE_READ_INDEX_REPLY, &answer);
     answer.read_index_reply.position = shard->log.appended;
     replica_announce_soon(shard);

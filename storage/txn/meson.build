@@ -8,6 +8,7 @@ sources = files(
     'floor.c',
     'hot_keys.c',
     'inherited_range.c',
+    'lazy_commit.c',
     'lock_description.c',
     'lock_report.c',
     'orphan_resolver.c',

@@ -17,6 +17,7 @@
 #include "storage/replica/durable.h"
 #include "storage/replica/replica.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/run.h"
 
 #define ORPHAN_COUNT_MAX    TXN_COUNT_MAX /* any transaction may be a prepared XA branch */
@@ -508,6 +509,8 @@ static void orphan_resolver_answer(struct shard *shard, const struct message *me
                                    struct writer_id id, enum marker_policy marker_policy,
                                    struct effects *out) {
     CHECK(id.txn_number != 0);
+    struct shard_txn *txn = participant_find(shard, id);
+    if (txn != NULL) lazy_commit_expedite(shard, txn, out); /* The reply may wait for a sync. */
     struct verdict verdict = verdict_of(shard, id);
     bool is_unknown = !verdict.must_wait && verdict.state == OUTCOME_UNKNOWN;
     if (is_unknown && outcome_is_over(&shard->outcomes, id)) {

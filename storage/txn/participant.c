@@ -12,6 +12,7 @@
 #include "storage/txn/branch.h"
 #include "storage/txn/bucket_use.h"
 #include "storage/txn/hot_keys.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/lock_report.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
@@ -488,6 +489,7 @@ static void run_wait_for_lock(const struct run *run, struct request *request) {
     awaited->key = arena_copy(&request->request_arena, awaited->key);
     hot_keys_count_wait(run->shard, awaited);
     wait_report_want(run->shard);
+    lazy_commit_expedite_holders(run->shard, run->txn, run->out);
     txn_break_deadlocks(run->shard, run->txn, run->out);
 }
 
@@ -571,6 +573,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
         request_wait_in(&other->waiters, request, REQUEST_OUTCOME);
         request_wait_until(&participants->requests, request,
                            run->shard->store->now_us + run_lock_timeout_us(run->message));
+        lazy_commit_expedite(run->shard, other, run->out);
         if (other->machine.state == TXN_PREPARED)
             participant_finish_by(run->shard, other,
                                   run->shard->store->now_us + ORPHAN_RESOLVER_QUERY_US);

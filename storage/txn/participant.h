@@ -92,6 +92,13 @@ struct table_intention {
     uint32_t table_id;
     enum lock_mode mode;
 };
+/* How far a transaction in several shards is through a lazy second phase (lazy_commit.h). */
+enum laziness {
+    LAZINESS_NONE,
+    LAZINESS_ALLOWED,        /* Its PREPARE is lazy, but the record is not appended yet. */
+    LAZINESS_AWAITS_OUTCOME, /* It is in participants->lazy. */
+    LAZINESS_HAS_OUTCOME,    /* It is in participants->delayed. */
+};
 struct shard_txn {
     struct machine machine; /* enum transaction_state */
     struct list_link link;  /* in participants->transactions, oldest first */
@@ -114,6 +121,8 @@ struct shard_txn {
     uint64_t floor;
     /* In TXN_AWAIT_TIMESTAMP, the round that will supply the floor, and when the wait began. */
     uint64_t floor_round, floor_since_us;
+    enum laziness laziness;
+    uint64_t delayed_timestamp; /* the commit timestamp, in LAZINESS_HAS_OUTCOME */
     /* this shard's proposal, and later the commit timestamp (0 after an abort) */
     uint64_t timestamp;
     uint64_t position;           /* the position of its latest PART, COMMIT or PREPARE record */
@@ -215,6 +224,10 @@ struct participants {
     struct list transactions;
     uint64_t opened_count;
     struct list awaiting_floor; /* the commits in TXN_AWAIT_TIMESTAMP, oldest first */
+    /* The lazy commits that wait for their outcome, and those whose outcome is known and must be
+     * logged by delayed_until_us (lazy_commit.h). */
+    struct list lazy, delayed;
+    uint64_t delayed_until_us;
     /* Commits that wait to append their next log record. */
     struct list awaiting_log;
     struct list stamping; /* decided transactions whose row versions and locks need more cleanup */
@@ -338,6 +351,8 @@ bool participant_has_stamped(const struct shard *shard, uint64_t position);
 MUST_USE enum status participant_take_over(struct shard *shard);
 uint64_t participant_deadline(const struct shard *shard);
 void participant_on_deadline(struct shard *shard, struct effects *out);
+/* Logs the delayed outcomes if the daemon writes and sends other records in this turn anyway. */
+void participant_turn_end(struct shard *shard, struct effects *out);
 /* Makes the shard ask the other participants for a prepared transaction's outcome no later than
  * `at_us` (orphan_resolver.h). */
 void participant_finish_by(struct shard *shard, struct shard_txn *txn, uint64_t at_us);

@@ -40,6 +40,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/dictionary.h"
 #include "storage/txn/floor.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "wire/binlog_budget.h"
@@ -283,7 +284,7 @@ static enum log_waiter_kind txn_append(struct shard *shard, struct shard_txn *tx
     txn->position = replica_append(shard, &record, out);
     times_raise_max_logged(&shard->times, txn->timestamp);
     if (!txn->is_for_prepare) return WAITER_COMMIT;
-    durable_sync_early(shard); /* sync soon, because the locks are held until then (D5) */
+    lazy_commit_on_prepare(shard, txn, out);
     struct slice bytes = log_tail_record(&shard->log.tail, txn->position);
     txn->prepare_record = arena_copy(&txn->transaction_arena, bytes);
     return WAITER_PREPARE;
@@ -607,6 +608,7 @@ struct run_end participant_on_prepare(struct run *run) {
     txn->is_for_prepare = true;
     if (run_waits(run) != NULL) txn->waits = *run_waits(run);
     txn->first_shard = prepare->first_shard;
+    if (prepare->is_lazy) txn->laziness = LAZINESS_ALLOWED;
     txn_keep_annotation(txn, prepare->annotation);
     if (prepare->participants.size > 0)
         txn->other_shard_count = (uint16_t)(prepare->participants.size / sizeof(uint16_t) - 1);
@@ -625,6 +627,7 @@ void participant_complete(struct shard *shard, struct shard_txn *txn, uint64_t t
     /* The commit timestamp is the largest that any participant proposed, so it is never below this
      * shard's (T3). */
     CHECK(timestamp == 0 || timestamp >= txn->timestamp);
+    lazy_commit_forget(txn);
     struct record record = {.kind = RECORD_COMPLETE};
     record.complete = (struct record_complete){txn->id.incarnation, txn->id.txn_number, timestamp};
     replica_append(shard, &record, out);
@@ -667,7 +670,8 @@ struct run_end participant_on_complete(struct run *run) {
         txn->reply = run->message->header;
         txn->reply_kind = MESSAGE_DONE;
     }
-    if (is_prepared) participant_complete(run->shard, txn, complete->timestamp, run->out);
+    if (is_prepared && !lazy_commit_delay_outcome(run->shard, txn, complete->timestamp))
+        participant_complete(run->shard, txn, complete->timestamp, run->out);
     return run_done();
 }
 

@@ -23,6 +23,7 @@
 #include "storage/rows/fragment_spill.h"
 #include "storage/state/rows.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -40,6 +41,7 @@ static uint64_t txn_reply_position(const struct shard *shard, const struct shard
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
                struct effects *out) {
     if (txn->reply_kind == 0) return;
+    const uint64_t position = status == STATUS_OK ? txn_reply_position(shard, txn) : 0;
     struct message request = {.header = txn->reply};
     struct message answer;
     shard_answer_open(shard, &request, (enum message_kind)txn->reply_kind, &answer);
@@ -54,7 +56,8 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         answer.prepared = (struct prepared){.status = (uint8_t)status,
                                             .txn_number = txn->id.txn_number,
                                             .timestamp = txn->timestamp,
-                                            .is_durable = durable_covers(shard, txn->position)};
+                                            .is_durable = position == txn->position ||
+                                                          durable_covers(shard, txn->position)};
         break;
     default:
         answer.done = (struct done){.status = (uint8_t)status,
@@ -63,9 +66,14 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
     }
     *message_waits(&answer) = wait_list_encode(shard, &txn->waits, out->arena);
     txn->waits = (struct wait_clock){0};
-    uint64_t position = status == STATUS_OK ? txn_reply_position(shard, txn) : 0;
     txn->reply_kind = 0;
     durable_send(shard, &answer, position, ANSWER_NOW, out);
+    if (status != STATUS_OK || answer.header.kind != MESSAGE_PREPARED || answer.prepared.is_durable)
+        return;
+    /* The SQL daemon waits for a second reply, which reports the sync (D5). */
+    answer.prepared.is_durable = 1;
+    answer.prepared.waits = SLICE_EMPTY;
+    durable_send(shard, &answer, PLANTED(EARLY_OUTCOME) ? 0 : txn->position, ANSWER_NOW, out);
 }
 
 /* ---- decided ---- */
@@ -234,6 +242,7 @@ void participant_end(struct shard *shard, struct shard_txn *txn, enum status sta
     CHECK(txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn) ||
           txn->machine.state == TXN_AWAIT_LEADER_CHECK);
     txn_refuse_requests(shard, txn, status, out);
+    lazy_commit_forget(txn);
     if (list_holds(&txn->work_link)) list_remove(&txn->work_link);
     if (list_holds(&txn->leader_check.link)) list_remove(&txn->leader_check.link);
     if (txn->reply_kind != 0) {

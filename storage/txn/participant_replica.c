@@ -26,6 +26,7 @@
 #include "storage/txn/chain.h"
 #include "storage/txn/floor.h"
 #include "storage/txn/inherited_range.h"
+#include "storage/txn/lazy_commit.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 
@@ -168,6 +169,7 @@ static void txn_drop_slot(struct shard *shard, struct shard_txn *txn) {
 
 static void txn_step_down(struct shard *shard, struct shard_txn *txn) {
     CHECK(list_is_empty(&txn->queued));
+    lazy_commit_forget(txn);
     if (list_holds(&txn->waiter.link)) list_remove(&txn->waiter.link);
     if (list_holds(&txn->work_link)) list_remove(&txn->work_link);
     if (list_holds(&txn->leader_check.link)) list_remove(&txn->leader_check.link);
@@ -575,6 +577,7 @@ void participant_on_deadline(struct shard *shard, struct effects *out) {
             orphan_resolver_finish(shard, txn, out);
     }
     participant_expire_floors(shard, out);
+    if (lazy_commit_deadline(participants) <= now_us) lazy_commit_log_outcomes(shard, out);
 }
 
 uint64_t participant_deadline(const struct shard *shard) {
@@ -589,5 +592,10 @@ uint64_t participant_deadline(const struct shard *shard) {
         earliest = deadline_min(earliest, participants->damage_retry_us);
     earliest = deadline_min(earliest, inherited_range_deadline(shard));
     earliest = deadline_min(earliest, deadline_earliest_us(&participants->requests.timeout));
+    earliest = deadline_min(earliest, lazy_commit_deadline(participants));
     return deadline_min(earliest, floor_deadline(shard));
+}
+
+void participant_turn_end(struct shard *shard, struct effects *out) {
+    if (shard->store->has_appended) lazy_commit_log_outcomes(shard, out);
 }

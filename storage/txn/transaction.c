@@ -53,6 +53,8 @@ struct participants *participants_open(struct shard *shard, uint32_t transaction
     memset(participants->by_slot, 0, transaction_count_max * sizeof(struct shard_txn *));
     list_open(&participants->transactions);
     list_open(&participants->awaiting_floor);
+    list_open(&participants->lazy);
+    list_open(&participants->delayed);
     list_open(&participants->awaiting_log);
     list_open(&participants->stamping);
     list_open(&participants->memory_waiting);

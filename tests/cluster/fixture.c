@@ -156,6 +156,7 @@ static void node_open(struct test_cluster *test_cluster, struct test_cluster_nod
                                   .seed = test_cluster->nonce,
                                   .row_bytes_max = test_cluster->options.row_bytes_max,
                                   .batch_rows = test_cluster->options.batch_rows,
+                                  .prompt_commit_count = test_cluster->options.prompt_commit_count,
                                   .part_bytes = test_cluster->options.part_bytes};
     switch (node->kind) {
     case TEST_CLUSTER_META:

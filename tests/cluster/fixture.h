@@ -71,6 +71,7 @@ struct test_cluster_options {
     uint32_t storage_nodes, replicas, shards_per_node, sql_nodes;
     enum durability durability;
     uint32_t row_bytes_max, part_bytes, batch_rows; /* Passed on to struct cluster_options. */
+    uint32_t prompt_commit_count;                   /* The same. */
     uint32_t dictionary_part_bytes;                 /* Passed on to struct controller_options. */
 };
 

@@ -189,14 +189,19 @@ enum status test_cluster_get(struct test_cluster_fiber *fiber, struct txn *txn,
     return get_value(fiber, txn, table, &spec, value_out);
 }
 
+enum status test_cluster_lock_as(struct test_cluster_fiber *fiber, struct txn *txn,
+                                 const struct scan_spec *how, int64_t id, int64_t *value_out) {
+    struct scan_spec spec = *how;
+    spec.position_kind = POSITION_POINTS;
+    spec.positions = point_of(fiber, how->table, id);
+    spec.position_count = 1;
+    return get_value(fiber, txn, how->table, &spec, value_out);
+}
+
 enum status test_cluster_lock(struct test_cluster_fiber *fiber, struct txn *txn,
                               const struct table *table, int64_t id, int64_t *value_out) {
-    struct scan_spec spec = {.table = table,
-                             .position_kind = POSITION_POINTS,
-                             .positions = point_of(fiber, table, id),
-                             .position_count = 1,
-                             .lock_mode = LOCK_EXCLUSIVE};
-    return get_value(fiber, txn, table, &spec, value_out);
+    const struct scan_spec how = {.table = table, .lock_mode = LOCK_EXCLUSIVE};
+    return test_cluster_lock_as(fiber, txn, &how, id, value_out);
 }
 
 /* Locks and reads one row, and then applies `write` to it. */

@@ -47,6 +47,10 @@ MUST_USE enum status test_cluster_get(struct test_cluster_fiber *fiber, struct t
 /* Reads the value of one row with an exclusive lock. */
 MUST_USE enum status test_cluster_lock(struct test_cluster_fiber *fiber, struct txn *txn,
                                        const struct table *table, int64_t id, int64_t *value_out);
+/* Does the same with the table, lock_mode and wait_policy of `how`. */
+MUST_USE enum status test_cluster_lock_as(struct test_cluster_fiber *fiber, struct txn *txn,
+                                          const struct scan_spec *how, int64_t id,
+                                          int64_t *value_out);
 /* The ids and values that a full scan has returned, in the order of the scan. */
 struct test_cluster_rows {
     int64_t ids[16384], values[16384];

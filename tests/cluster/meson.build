@@ -6,6 +6,7 @@ cluster_tests = [
     'txn/change',
     'txn/durable',
     'txn/floor',
+    'txn/lazy_commit',
     'cluster',
     'dictionary/backfill',
     'dictionary/constraint',

@@ -29,11 +29,6 @@ static void create(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
 }
 
-static void insert_one(struct test_cluster_fiber *fiber) {
-    const struct table *table = test_cluster_table(fiber->cluster, "t");
-    CHECK(test_cluster_insert_now(fiber, table, ROW_COUNT, 0) == STATUS_OK);
-}
-
 static void insert_many(struct test_cluster_fiber *fiber) {
     const struct table *table = test_cluster_table(fiber->cluster, "t");
     struct txn *txn = test_cluster_begin(fiber, TXN_EXPLICIT);
@@ -70,15 +65,13 @@ Test(durable, a_commit_is_acknowledged_before_the_sync_and_completed_after_it) {
     test_cluster_close(test_cluster);
 }
 
-Test(durable, only_a_commit_in_several_shards_asks_for_the_sync) {
+Test(durable, the_shards_report_their_syncs_unasked) {
     struct traffic traffic = {0};
     struct test_cluster *test_cluster = open_watched(&traffic);
-    test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_one, NULL);
-    test_cluster_run_for(test_cluster, 50000);
-    cr_assert_eq(traffic.queries, 0);
     test_cluster_call(test_cluster, NODE_SQL_FIRST, insert_many, NULL);
     test_cluster_run_for(test_cluster, 50000);
-    cr_assert_leq(traffic.queries, traffic.prepares);
+    cr_assert_eq(traffic.queries, 0);
+    cr_assert_geq(traffic.prepares, 2);
     cr_assert_eq(traffic.completes, traffic.prepares);
     test_cluster_close(test_cluster);
 }
