@@ -62,6 +62,9 @@ bool dictionary_salvage_may_lag(const struct controller *controller);
 /* Returns the image's pairs with the marks of row/table/salvage_mark.h, for a new system shard. */
 struct config_store_pair *dictionary_salvage_list(struct controller *controller,
                                                   struct arena *arena);
+/* Returns the write that marks the objects of a dictionary that has gone back in time (R9). It also
+ * stores the dictionary's counters. */
+struct link_write dictionary_salvage_marks(const struct slice_map *loaded, struct arena *arena);
 void dictionary_salvage_work(struct controller *controller);
 bool dictionary_salvage_on_reply(struct controller *controller, const struct message *message);
 

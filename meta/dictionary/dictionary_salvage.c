@@ -124,25 +124,45 @@ bool dictionary_salvage_may_lag(const struct controller *controller) {
            controller->state.placement.has_lagging_copy;
 }
 
-static bool key_needs_mark(const struct controller *controller, struct slice key) {
-    if (slice_has_prefix(key, SLICE_LITERAL("object/mysql\0account/")))
-        return dictionary_salvage_may_lag(controller) && !PLANTED(TRUST_OLD_ACCOUNTS);
+static bool key_is_of_account(struct slice key) {
+    return slice_has_prefix(key, SLICE_LITERAL("object/mysql\0account/"));
+}
+
+/* Returns whether the object keeps its progress in the system shard. */
+static bool key_is_of_channel_or_event(struct slice key) {
     if (slice_has_prefix(key, SLICE_LITERAL("object/mysql\0replica/"))) return true;
     if (!slice_has_prefix(key, SLICE_LITERAL("object/"))) return false;
     const size_t name_at = strnlen((const char *)key.data, key.size);
     return slice_has_prefix(slice_part(key, name_at, key.size), SLICE_LITERAL("\0event/"));
 }
 
+static void pair_mark(struct config_store_pair *pair, struct arena *arena) {
+    struct buffer marked = buffer_of(arena);
+    buffer_append(&marked, pair->value);
+    buffer_append_byte(&marked, SALVAGE_MARK);
+    pair->value = buffer_slice(&marked);
+}
+
 struct config_store_pair *dictionary_salvage_list(struct controller *controller,
                                                   struct arena *arena) {
     const struct slice_map *image = &controller->dictionary_store->copies.image;
+    const bool suspends = dictionary_salvage_may_lag(controller) && !PLANTED(TRUST_OLD_ACCOUNTS);
     struct config_store_pair *pairs = pair_set_list(image, arena);
-    for (uint32_t i = 0; i < image->count; i++) {
-        if (!key_needs_mark(controller, pairs[i].key)) continue;
-        struct buffer marked = buffer_of(arena);
-        buffer_append(&marked, pairs[i].value);
-        buffer_append_byte(&marked, SALVAGE_MARK);
-        pairs[i].value = buffer_slice(&marked);
-    }
+    for (uint32_t i = 0; i < image->count; i++)
+        if (key_is_of_account(pairs[i].key) ? suspends : key_is_of_channel_or_event(pairs[i].key))
+            pair_mark(&pairs[i], arena);
     return pairs;
+}
+
+struct link_write dictionary_salvage_marks(const struct slice_map *loaded, struct arena *arena) {
+    struct config_store_pair *pairs = pair_set_list(loaded, arena);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < loaded->count; i++) {
+        if (key_is_of_account(pairs[i].key) || key_is_of_channel_or_event(pairs[i].key))
+            pair_mark(&pairs[i], arena);
+        else if (!slice_equal(pairs[i].key, STATE_KEY_DICTIONARY))
+            continue;
+        pairs[count++] = pairs[i];
+    }
+    return (struct link_write){.pairs = pairs, .pair_count = count};
 }

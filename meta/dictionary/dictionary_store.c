@@ -7,7 +7,8 @@
  *     waiting    for the configuration store to commit this controller's epoch
  *     claiming   writes the epoch into the dictionary, which ends the writes of earlier controllers
  *     reading    loads the rows in pieces
- *     creating   writes the empty dictionary of a new cluster, or a copy into a new system shard
+ *     creating   writes the empty dictionary of a new cluster, or a copy into a new system shard.
+ *                It also suspends the accounts after a recovery from an old log (R9).
  *     marking    waits for the configuration store to record that, and for the copies (R16)
  *     writing    commits a decision
  *     copying    waits until the other node groups have the decision
@@ -122,8 +123,12 @@ void dictionary_store_decide_placement(struct controller *controller, struct dec
         decision->is_placement_changed = true;
     }
     if (store->machine.state >= MARKING) dictionary_copies_decide_placement(controller, decision);
-    if (store->machine.state != MARKING || proposed->has_dictionary) return;
-    proposed->has_dictionary = decision->is_placement_changed = true;
+    if (store->machine.state != MARKING) return;
+    if (proposed->is_dictionary_rolled_back) {
+        proposed->is_dictionary_rolled_back = false;
+        decision_put_copies(decision);
+    }
+    if (!proposed->has_dictionary) proposed->has_dictionary = decision->is_placement_changed = true;
 }
 
 /* ---- loading ---- */
@@ -165,6 +170,23 @@ bool dictionary_store_salvage(struct controller *controller) {
     return true;
 }
 
+/* Makes an outdated dictionary continue above the versions and table ids that may have been used.
+ * */
+static void counters_raise(struct controller *controller, struct slice_map *pairs) {
+    struct reader old = reader_of(pair_set_value(pairs, STATE_KEY_DICTIONARY));
+    struct buffer counters = buffer_of(&controller->dictionary_store->decision_arena);
+    pack_u32(&counters, reader_u32(&old) + VERSION_GAP);
+    const uint32_t next_table_id = reader_u32(&old);
+    pack_u32(&counters, MAX(next_table_id, controller->state.placement.table_id_floor + 1));
+    (void)pair_set_put(pairs, STATE_KEY_DICTIONARY, buffer_slice(&counters));
+}
+
+static void log_suspension(struct controller *controller) {
+    store_log(controller, LOG_LEVEL_WARNING,
+              "all accounts are suspended, because their surviving copy may be outdated. Run "
+              "`tessera reset-root`, and then check and unlock the others.");
+}
+
 /* Writes the salvaged dictionary into a new system shard (R16). */
 static void seed_begin(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
@@ -174,25 +196,32 @@ static void seed_begin(struct controller *controller) {
         store->link.again_us = controller->now_us + SALVAGE_AGAIN_US;
         return;
     }
-    if (dictionary_salvage_may_lag(controller))
-        store_log(controller, LOG_LEVEL_WARNING,
-                  "all accounts are suspended, because their surviving copy may be outdated. Run "
-                  "`tessera reset-root`, and then check and unlock the others.");
-    struct reader old = reader_of(pair_set_value(image, STATE_KEY_DICTIONARY));
-    struct buffer counters = buffer_of(&store->decision_arena);
-    pack_u32(&counters, reader_u32(&old) + VERSION_GAP);
-    const uint32_t next_table_id = reader_u32(&old);
-    pack_u32(&counters, MAX(next_table_id, controller->state.placement.table_id_floor + 1));
-    (void)pair_set_put(image, STATE_KEY_DICTIONARY, buffer_slice(&counters));
+    if (dictionary_salvage_may_lag(controller)) log_suspension(controller);
+    counters_raise(controller, image);
     write_begin(
         controller, CREATING,
         (struct link_write){.pairs = dictionary_salvage_list(controller, &store->decision_arena),
                             .pair_count = image->count});
 }
 
+/* No statement can unlock an account before the placement has recorded this write, so a later claim
+ * may simply repeat it. */
+static void suspension_begin(struct controller *controller) {
+    struct dictionary_store *store = controller->dictionary_store;
+    log_suspension(controller);
+    counters_raise(controller, &store->read);
+    write_begin(controller, CREATING,
+                dictionary_salvage_marks(&store->read, &store->decision_arena));
+    store->suspension_revision = store->link.write.revision;
+}
+
 static void read_end(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
-    if (slice_map_find(&store->read, STATE_KEY_DICTIONARY) != NULL) {
+    const bool exists = slice_map_find(&store->read, STATE_KEY_DICTIONARY) != NULL;
+    if (exists && controller->state.placement.is_dictionary_rolled_back &&
+        store->link.revision != store->suspension_revision) {
+        suspension_begin(controller);
+    } else if (exists) {
         dictionary_copies_on_load(controller, &store->read);
         machine_move(&store->machine, MARKING);
         controller->is_decision_wanted = true;
@@ -365,11 +394,13 @@ static void epoch_await(struct controller *controller) {
 
 void dictionary_store_work(struct controller *controller) {
     struct dictionary_store *store = controller->dictionary_store;
+    const struct placement *placement = &controller->state.placement;
     if (store->machine.state == WAITING) epoch_await(controller);
     dictionary_salvage_work(controller);
     const bool is_copied = store->machine.state >= MARKING && dictionary_copies_work(controller);
     if (is_copied && store->machine.state == COPYING) decision_apply(controller);
-    if (is_copied && store->machine.state == MARKING && controller->state.placement.has_dictionary)
+    if (is_copied && store->machine.state == MARKING && placement->has_dictionary &&
+        !placement->is_dictionary_rolled_back)
         load_finish(controller);
     if (store->machine.state == READY) dictionary_work(controller);
     controller_schedule_decisions(controller);

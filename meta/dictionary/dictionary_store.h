@@ -19,7 +19,9 @@ struct dictionary_store {
     enum status refusal;    /* The error with which the system shard refused the last write. */
     uint64_t again_us;      /* The earliest time of the next decision. */
     uint64_t stalled_at_us; /* When waiting DDL requests fail if the system shard stays silent. */
-    bool is_full;           /* The error that the system shard is out of memory has been logged. */
+    /* The revision of the write with which this controller has suspended the accounts, or 0. */
+    uint64_t suspension_revision;
+    bool is_full; /* The error that the system shard is out of memory has been logged. */
 };
 
 void dictionary_store_open(struct controller *controller);

@@ -169,9 +169,7 @@ static void plan_add_system_shard(const struct meta_state *state, enum definitio
         age == DEFINITIONS_CURRENT
             ? "Definitions and accounts lose nothing."
             : "WARNING: definitions, passwords and privileges may lack the latest changes. Start "
-              "all remaining hosts first.\n"
-              "ALL ACCOUNTS WILL BE SUSPENDED. Run `tessera reset-root` afterwards, check each "
-              "account, and admit it with ALTER USER .. ACCOUNT UNLOCK.");
+              "all remaining hosts first.\n" SUSPENSION_TEXT);
 }
 
 static struct slice plan_text(const struct decision *decision, uint16_t group,

@@ -21,6 +21,10 @@
 
 struct pending_request;
 
+#define SUSPENSION_TEXT                                                                            \
+    "ALL ACCOUNTS WILL BE SUSPENDED. Run `tessera reset-root` afterwards, check each account, "    \
+    "and admit it with ALTER USER .. ACCOUNT UNLOCK."
+
 enum definitions_age { DEFINITIONS_CURRENT, DEFINITIONS_MAY_LAG };
 
 /* Returns the group that an ADMIN_GIVE_UP names. If that cannot be given up, it returns 0, and the

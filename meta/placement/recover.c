@@ -279,6 +279,7 @@ static void placement_rebuild(struct controller *controller, struct decision *de
     /* A shard that loses commits may lose those of its copy of the dictionary too (R16). */
     proposed->has_lagging_copy |=
         !inventory->is_placement_current || controller->recover->plan.state == RECOVER_LOSSY;
+    proposed->is_dictionary_rolled_back |= inventory->rolls_dictionary_back;
     decision_put_copies(decision);
     proposed->dictionary_id = inventory->cluster_id;
     /* If the system shard has lost commits, the other shards may be ahead of its counters. */

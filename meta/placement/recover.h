@@ -28,6 +28,8 @@ struct recover_inventory {
     const struct cluster_configuration *newest;
     struct inventory_node nodes[NODES_MAX]; /* Indexed by node_storage_index. */
     uint16_t *chosen; /* For each shard of `newest`, the node whose log it continues from, or 0. */
+    /* No intact replica of the system shard was in sync, so its accounts may be outdated. */
+    bool rolls_dictionary_back;
     /* The highest values that any node has seen. The rebuilt placement continues above them. */
     uint64_t revision_max, timestamp_max;
     uint32_t term_max, incarnation_max, table_id_max;

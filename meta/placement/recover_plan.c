@@ -9,6 +9,8 @@
  *       replica must be intact, because any of them may have been the last in-sync replica.
  *   (RECOVER-PLAN-2) The id of a plan is a hash of its text. A confirmation therefore applies only
  *       to what the operator has read.
+ *   (RECOVER-PLAN-3) The accounts are suspended if the system shard loses commits and no intact
+ *       replica is known to have been in sync. A dropped account could otherwise log in again.
  */
 #include "base/hash.h"
 #include "base/planted.h"
@@ -16,6 +18,7 @@
 #include "meta/core/placement_store.h"
 #include "meta/core/request.h"
 #include "meta/member/registration.h"
+#include "meta/placement/lost_group.h"
 #include "meta/placement/recover.h"
 #include "wire/bucket_set.h"
 
@@ -25,7 +28,7 @@ struct recover_planner {
     struct recover_inventory *inventory;
     struct arena *arena;
     struct buffer text, losses;
-    bool is_needed;
+    bool is_needed, may_lose_accounts;
 };
 
 static const struct register_node *report_of(const struct recover_planner *planner,
@@ -210,6 +213,7 @@ static uint16_t replica_choose(const struct recover_planner *planner, uint16_t s
 struct commit_holders {
     struct buffer flawed_names;
     uint32_t intact_count, flawed_count, absent_count;
+    bool has_intact_in_sync; /* According to the newest configuration, which may be outdated. */
 };
 
 static struct commit_holders holders_of(const struct recover_planner *planner,
@@ -223,6 +227,8 @@ static struct commit_holders holders_of(const struct recover_planner *planner,
         if (inventory->is_placement_current && configuration_replica_find(shard, number) == NULL)
             continue;
         holders.intact_count += node->flaw == NULL;
+        holders.has_intact_in_sync |=
+            node->flaw == NULL && configuration_replica_find(shard, number) != NULL;
         if (node->flaw == NULL) continue;
         const struct register_node *report = report_of(planner, node_storage_index(number));
         holders.absent_count += report == NULL || (node->report == NULL && report->cluster_id != 0);
@@ -241,6 +247,10 @@ static void shard_judge(struct recover_planner *planner, const struct configurat
     if (holders.flawed_count == 0 || (has_member && is_sync)) return;
     struct buffer *losses = &planner->losses;
     planner->is_needed |= !has_member || holders.absent_count > 0;
+    if (shard->shard == SHARD_SYSTEM && !has_member) { /* RECOVER-PLAN-3 */
+        planner->may_lose_accounts = true;
+        planner->inventory->rolls_dictionary_back = !holders.has_intact_in_sync;
+    }
     buffer_printf(losses, "  shard %u: the commits after position %llu that only ", shard->shard,
                   (unsigned long long)log->position);
     buffer_append(losses, buffer_slice(&holders.flawed_names));
@@ -350,6 +360,12 @@ static enum recover_state plan_conclude(struct recover_planner *planner) {
     buffer_printf(text,
                   "Shard 1 also holds definitions, accounts and AUTO_INCREMENT counters.\n"
                   "A daemon that is not intact is rebuilt, even if its files turn up later.\n");
+    if (planner->inventory->rolls_dictionary_back)
+        buffer_printf(text, SUSPENSION_TEXT "\nReplication channels are stopped, and preserved "
+                                            "one-time events are disabled.\n");
+    else if (planner->may_lose_accounts)
+        buffer_printf(text, "WARNING: if shard 1 loses commits, dropped accounts and old passwords "
+                            "work again. Check the accounts before clients can connect.\n");
     return RECOVER_LOSSY;
 }
 

@@ -174,7 +174,8 @@ void decision_put_wanted(struct decision *decision) {
 
 void decision_put_copies(struct decision *decision) {
     struct buffer value = buffer_of(decision->arena);
-    put_u8(&value, decision->proposed.has_lagging_copy);
+    put_u8(&value, (uint8_t)(decision->proposed.has_lagging_copy |
+                             decision->proposed.is_dictionary_rolled_back << 1));
     decision_put(decision, SLICE_LITERAL("copies"), buffer_slice(&value));
     decision->is_placement_changed = true;
 }

@@ -331,7 +331,9 @@ static enum status apply_rebalance(struct meta_state *state, struct reader *read
 }
 
 static enum status apply_copies(struct meta_state *state, struct reader *reader) {
-    state->placement.has_lagging_copy = reader_u8(reader) != 0;
+    const uint8_t flags = reader_u8(reader);
+    state->placement.has_lagging_copy = (flags & 1) != 0;
+    state->placement.is_dictionary_rolled_back = (flags & 2) != 0;
     return read_end(reader);
 }
 

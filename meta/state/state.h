@@ -153,6 +153,8 @@ struct placement {
     uint64_t dictionary_id;
     bool has_dictionary;   /* The system shard has the whole dictionary. */
     bool has_lagging_copy; /* Another group's copy of the dictionary may lack a change (R16). */
+    /* The system shard continues from an old log, and its accounts are not suspended yet (R9). */
+    bool is_dictionary_rolled_back;
     /* After `tessera recover`, new timestamps and table ids must exceed these, to avoid reuse. */
     uint64_t timestamp_floor;
     uint32_t table_id_floor;

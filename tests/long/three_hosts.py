@@ -767,7 +767,13 @@ def lost_last_replica(day):
     day.put(host, store)
     partner.tool("start", "--timeout=2", check=False)
     host.tool("down")
-    host.tool("recover", "--accept-loss")
+    is_suspended = "SUSPENDED" in host.tool("recover", "--accept-loss")
+    if is_suspended:
+        for command in [day.spawn(each, "up", "--background") for each in day.members]:
+            command.communicate()
+        password = re.search(r"root@localhost is (\S+)", host.tool("reset-root"))[1]
+        with host.connect(password=password) as connection:
+            connection.query("ALTER USER CURRENT_USER() IDENTIFIED BY ''")
     day.up(host)
     day.up(*day.others(host))
 

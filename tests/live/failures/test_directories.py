@@ -65,6 +65,7 @@ def test_an_unrecognized_old_copy_does_not_overwrite_the_other_replica(cluster):
     shutil.rmtree(cluster.path("store1"))
     cluster.tool("recover", "--accept-loss")
     cluster.up()
+    cluster.regain_root()
     assert cluster.has_all_rows()
 
 

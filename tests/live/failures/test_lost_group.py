@@ -140,24 +140,11 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
         assert wait_until(lambda: ":" in query(connection, "SELECT @@gtid_executed")[0])
 
 
-def log_in(cluster, user, password=""):
-    return pymysql.connect(host="127.0.0.1", port=cluster.port, user=user, password=password, autocommit=True)
-
-
-def regain_root(cluster):
-    """Checks that root is suspended, and then leaves it usable without a password."""
-    with pytest.raises(pymysql.OperationalError, match="Account is locked"):
-        log_in(cluster, "root")
-    password = re.search(r"root@localhost is (\S+)", cluster.tool("reset-root"))[1]
-    with log_in(cluster, "root", password) as connection:
-        query(connection, "ALTER USER CURRENT_USER() IDENTIFIED BY ''")
-
-
 def test_an_outdated_copy_of_the_accounts_gives_no_access():
     with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--sql", "1") as cluster:
         cluster.mysql("CREATE USER former; GRANT ALL ON *.* TO former; CREATE ROLE reader; GRANT SELECT ON d.* TO reader; "
                       "CREATE USER app DEFAULT ROLE reader; CREATE DEFINER = former PROCEDURE d.escalate() CREATE USER intruder")
-        former = log_in(cluster, "former")
+        former = cluster.log_in("former")
         cluster.tool("kill", "store2")
         cluster.mysql("DROP USER former; ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
         for node in ("meta1", "store1"):
@@ -168,16 +155,16 @@ def test_an_outdated_copy_of_the_accounts_gives_no_access():
         for sql in ("SELECT id FROM d.t", "ALTER USER former ACCOUNT UNLOCK", "SET PASSWORD = 'mine'"):
             with pytest.raises(pymysql.MySQLError, match="denied|matching row"):
                 query(former, sql)
-        regain_root(cluster)
+        cluster.regain_root()
         assert "tessera reset-root" in plan
-        root = log_in(cluster, "root")
+        root = cluster.log_in("root")
         query(root, "REVOKE FILE ON *.* FROM former")
         with pytest.raises(pymysql.OperationalError, match="Account is locked"):
-            log_in(cluster, "former")
+            cluster.log_in("former")
         with pytest.raises(pymysql.MySQLError, match="denied"):
             query(root, "CALL d.escalate()")
         query(root, "ALTER USER app ACCOUNT UNLOCK")
-        assert 25 < len(query(log_in(cluster, "app"), "SELECT id FROM d.t")) < 75
+        assert 25 < len(query(cluster.log_in("app"), "SELECT id FROM d.t")) < 75
 
 
 @pytest.mark.slow
@@ -193,7 +180,7 @@ def test_a_group_that_continues_from_an_old_directory_has_an_outdated_copy():
         cluster.tool("recover", "--accept-loss")
         assert "accounts lose nothing" not in cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         cluster.up()
-        regain_root(cluster)
+        cluster.regain_root()
 
 
 @pytest.mark.slow
@@ -212,7 +199,7 @@ def test_a_newer_copy_counts_although_it_turns_up_after_a_dry_run():
             assert wait_until(lambda: cluster.node("meta1")["detail"]["shards"][-1]["primary"] in cluster.node("meta1")["detail"]["live"])
             cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         cluster.up()
-        regain_root(cluster)
+        cluster.regain_root()
         assert "newer" in cluster.mysql("SHOW DATABASES")
 
 
@@ -233,7 +220,7 @@ def test_channels_and_events_do_not_repeat_their_work():
         shutil.rmtree(cluster.path("store1"))
         cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         cluster.up()
-        connection = log_in(cluster, "root")
+        connection = cluster.log_in("root")
         query(connection, "CREATE EVENT d.later ON SCHEDULE AT NOW() + INTERVAL 3 SECOND DO CREATE DATABASE later")
         assert wait_until(lambda: "later" in query(connection, "SHOW DATABASES"))
         assert (query(connection, "SELECT COUNT(*) > 25 FROM moved.t"), query(connection, "SELECT DISTINCT b FROM d.t")) == ([1], [b"x"])
@@ -253,7 +240,7 @@ def test_a_group_is_given_up_after_the_placement_was_lost_with_it(lost):
         assert "is given up" in cluster.tool("recover", "--give-up", lost, "--accept-loss")
         cluster.up()
         if lost == "store1":
-            regain_root(cluster)
+            cluster.regain_root()
         assert 25 < len(cluster.ids()) < 75
         cluster.insert()
 

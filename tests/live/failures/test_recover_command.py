@@ -91,7 +91,30 @@ def test_going_on_without_the_last_in_sync_replica_needs_a_confirmation():
         cluster.put(lost, "store2")
         cluster.up()
         assert cluster.path("store2/discarded").is_dir()
+        cluster.regain_root()
+        cluster.mysql("ALTER USER ann ACCOUNT UNLOCK")
         assert_has_everything(cluster)
+
+
+def test_an_old_directory_of_the_system_shard_revives_no_account():
+    with Directories("--storage", "2", "--replicas", "1") as cluster:
+        cluster.mysql("CREATE USER former; CREATE USER app")
+        cluster.tool("down")
+        old = cluster.copy("store1")
+        cluster.up()
+        cluster.mysql("DROP USER former; ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
+        cluster.tool("down")
+        cluster.put(old, "store1")
+        plan = cluster.tool("recover", "--accept-loss")
+        cluster.up()
+        with pytest.raises(pymysql.OperationalError, match="Account is locked"):
+            cluster.log_in("former")
+        assert "tessera reset-root" in plan
+        cluster.regain_root()
+        cluster.mysql("ALTER USER app ACCOUNT UNLOCK")
+        cluster.restart()  # The next controller must not suspend them again.
+        cluster.log_in("app").close()
+        assert cluster.has_all_rows()
 
 
 def test_other_groups_keep_their_rows_when_the_system_shard_goes_back():
@@ -111,6 +134,7 @@ def test_other_groups_keep_their_rows_when_the_system_shard_goes_back():
         assert "is an old copy" in cluster.fails("up", "--background")
         cluster.tool("recover", "--accept-loss")
         cluster.up()
+        cluster.regain_root()
         ids = cluster.ids()
         assert ids[:kept] == list(range(1, kept + 1)) and kept < len(ids) < cluster.row_count
         assert cluster.mysql("CREATE TABLE d.fresh (id INT PRIMARY KEY); SELECT COUNT(*) FROM d.fresh", "-N") == "0\n"
@@ -128,6 +152,8 @@ def recover_from_a_copy_before_scaling(cluster, node, storage):
     cluster.put(old, node)
     assert "rows that have moved" in cluster.tool("recover", "--accept-loss")
     cluster.up()
+    if node == "store1":
+        cluster.regain_root()
     assert wait_until(lambda: cluster.node("meta1")["detail"]["meta"]["rebalancing"]["is_complete"], 60)
     return before
 

@@ -1,10 +1,14 @@
 """Helpers for tests that copy, exchange and destroy the directories of a cluster's daemons."""
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
 from pathlib import Path
+
+import pymysql
+import pytest
 
 from live import Cluster, wait_until
 
@@ -73,6 +77,17 @@ class Directories(Cluster):
                 return
             self.up()
         raise AssertionError("the replicas do not stay in sync")
+
+    def log_in(self, user, password=""):
+        return pymysql.connect(host="127.0.0.1", port=self.port, user=user, password=password, autocommit=True)
+
+    def regain_root(self):
+        """Checks that root is suspended, and then leaves it usable without a password."""
+        with pytest.raises(pymysql.OperationalError, match="Account is locked"):
+            self.log_in("root")
+        password = re.search(r"root@localhost is (\S+)", self.tool("reset-root"))[1]
+        with self.log_in("root", password) as connection:
+            connection.query("ALTER USER CURRENT_USER() IDENTIFIED BY ''")
 
     def fails(self, *arguments):
         """Runs a command that must fail, and returns its output."""
