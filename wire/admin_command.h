@@ -53,7 +53,7 @@ enum admin_command {
     /* To any daemon. It exits with EXIT_HOST_DOWN, and its supervisor stops the whole host. */
     ADMIN_STOP_HOST = 28,
     /* Gives up the lost node group of the storage daemon `name` (R15), if `number` is the id of the
-     * plan for that. With 0, the reply's payload is that id as a u64, and then the plan's text. */
+     * plan for that. With 0, the reply's payload is the plan (meta/placement/lost_group.h). */
     ADMIN_GIVE_UP = 29,
     /* Makes the shard `number` the wanted owner of the set of buckets in the payload. That lasts
      * until the cluster next changes its shape, or rebalancing is paused or resumed. */

@@ -58,6 +58,12 @@ enum node_action departure_action(struct controller *controller, const struct me
     const struct placement *placement = &controller->state.placement;
     if (placement->intact_table_id_min != 0 &&
         directory_has_lost_shard(placement, &member->directory)) {
+        /* Files that are set aside are deleted on a disk without room for a second copy. */
+        if (state == DIRECTORY_STALE && !PLANTED(DISCARD_GIVEN_UP)) {
+            *reason_out = "the directory has rows of a node group that was given up, and may be "
+                          "their last copy. Move it away or delete it, and start the daemon again.";
+            return NODE_ACTION_REFUSE;
+        }
         *reason_out = "this daemon's node group no longer exists. It sets its files aside.";
         return NODE_ACTION_REBUILD;
     }

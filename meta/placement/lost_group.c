@@ -22,6 +22,25 @@ static const struct meta_node *node_named(const struct placement *placement, str
     return NULL;
 }
 
+/* Returns false only if the node's last process has reported a directory without rows, and has not
+ * been given any since. */
+static bool node_may_have_rows(struct controller *controller, const struct placement *placement,
+                               const struct meta_node *node) {
+    const struct member *member = member_of(controller, node->node);
+    if (member == NULL || directory_state_of(controller, node) == DIRECTORY_UNKNOWN) return true;
+    for (uint32_t i = 0; i < member->directory.store_count; i++)
+        if (member->directory.stores[i].position != 0) return true;
+    for (uint32_t i = 0; i < placement->shard_count; i++) {
+        const struct configuration_replica *replica =
+            configuration_replica_find(&placement->shards[i], node->node);
+        if (replica != NULL && replica->incarnation == node->incarnation) return true;
+    }
+    /* It has started empty, but has been in sync since. */
+    for (uint32_t i = 0; i < member->directory.floor_count; i++)
+        if (member->directory.floors[i].incarnation == node->incarnation) return true;
+    return false;
+}
+
 /* Returns a member that runs, and that has rows or is still reading its files, or NULL. */
 static const struct meta_node *group_find_survivor(struct controller *controller,
                                                    const struct placement *placement,
@@ -31,19 +50,8 @@ static const struct meta_node *group_find_survivor(struct controller *controller
         if (node->group != group) continue;
         const struct member *member = member_of(controller, node->node);
         if (member == NULL) return node;
-        if (!node->is_live && !member->is_connected) continue;
-        const enum directory_state state = directory_state_of(controller, node);
-        if (state == DIRECTORY_UNKNOWN || !node->is_live) return node;
-        for (uint32_t k = 0; k < member->directory.store_count; k++)
-            if (member->directory.stores[k].position != 0) return node;
-        for (uint32_t k = 0; k < placement->shard_count; k++) {
-            const struct configuration_replica *replica =
-                configuration_replica_find(&placement->shards[k], node->node);
-            if (replica != NULL && replica->incarnation == node->incarnation) return node;
-        }
-        /* It has started empty, but has been in sync since. */
-        for (uint32_t k = 0; k < member->directory.floor_count; k++)
-            if (member->directory.floors[k].incarnation == node->incarnation) return node;
+        if (node->is_live ? node_may_have_rows(controller, placement, node) : member->is_connected)
+            return node;
     }
     return NULL;
 }
@@ -172,21 +180,47 @@ static void plan_add_system_shard(const struct meta_state *state, enum definitio
               "all remaining hosts first.\n" SUSPENSION_TEXT);
 }
 
-static struct slice plan_text(const struct decision *decision, uint16_t group,
-                              enum definitions_age age) {
+/* Returns the names of the members that may still have rows, with commas between them. After
+ * lost_group_check, none of these runs (LOST-GROUP-7). */
+static struct slice members_unheard(struct controller *controller,
+                                    const struct placement *placement, uint16_t group,
+                                    struct arena *arena) {
+    struct buffer names = buffer_of(arena);
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->group != group || !node_may_have_rows(controller, placement, node)) continue;
+        if (names.size > 0) buffer_append_byte(&names, ',');
+        buffer_append(&names, node->name);
+    }
+    return buffer_slice(&names);
+}
+
+static void plan_add_members(struct controller *controller, const struct placement *placement,
+                             uint16_t group, struct buffer *text) {
+    buffer_printf(text, "No running daemon has the rows of node group %u.\n", group);
+    for (uint32_t i = 0; i < placement->node_count; i++) {
+        const struct meta_node *node = &placement->nodes[i];
+        if (node->group != group) continue;
+        buffer_printf(text, "%s on the host %s %s.\n", arena_text(text->arena, node->name),
+                      arena_text(text->arena, node->host),
+                      node_may_have_rows(controller, placement, node)
+                          ? "does not run, so ITS FILES MAY BE INTACT"
+                          : "has started without them");
+    }
+}
+
+static struct slice plan_text(struct controller *controller, const struct decision *decision,
+                              uint16_t group, enum definitions_age age) {
     const struct placement *placement = &decision->proposed;
     const uint16_t *counts = bucket_map_counts(placement, decision->arena);
     struct buffer text = buffer_of(decision->arena);
     uint32_t bucket_count = 0;
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (placement->shards[i].group == group) bucket_count += counts[placement->shards[i].shard];
-    buffer_printf(&text, "No running daemon has the rows of node group %u:", group);
-    for (uint32_t i = 0; i < placement->node_count; i++)
-        if (placement->nodes[i].group == group)
-            buffer_printf(&text, " %s", arena_text(text.arena, placement->nodes[i].name));
-    buffer_printf(
-        &text, ".\nThese tables lose their rows in %u of %u buckets, about %u%% of each:\n",
-        bucket_count, BUCKET_COUNT, (bucket_count * 100 + BUCKET_COUNT / 2) / BUCKET_COUNT);
+    plan_add_members(controller, placement, group, &text);
+    buffer_printf(&text, "These tables lose their rows in %u of %u buckets, about %u%% of each:\n",
+                  bucket_count, BUCKET_COUNT,
+                  (bucket_count * 100 + BUCKET_COUNT / 2) / BUCKET_COUNT);
     plan_add_tables(decision->state, MAP_DEFAULT, &text);
     if (group_has_system_shard(placement, group))
         plan_add_system_shard(decision->state, age, &text);
@@ -306,11 +340,15 @@ void lost_group_decide(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request, enum definitions_age age) {
     const struct admin *request = &pending_request->message->admin;
     const uint16_t group = node_named(&decision->proposed, request->name)->group;
-    const struct slice text = plan_text(decision, group, age);
+    const struct slice text = plan_text(controller, decision, group, age);
     const uint64_t id = hash_bytes(text) | 1; /* RECOVER-PLAN-2 */
     if (request->number == 0) {
         struct buffer payload = buffer_of(&pending_request->pending_request_arena);
         pack_u64(&payload, id);
+        const struct slice unheard =
+            members_unheard(controller, &decision->proposed, group, decision->arena);
+        pack_u32(&payload, (uint32_t)unheard.size);
+        buffer_append(&payload, unheard);
         buffer_append(&payload, text);
         pending_request->payload = buffer_slice(&payload);
     } else if (request->number == id) {

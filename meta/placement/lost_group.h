@@ -9,10 +9,14 @@
  *       row are in different buckets.
  *   (LOST-GROUP-3) The incarnations of all SQL daemons end, so no transaction spans the loss.
  *   (LOST-GROUP-4) The members become spares. Their files count as an old copy if they turn up, so
- *       they are set aside and not erased (N4a).
+ *       they are not used (N4a). They may be the last copy, so the daemon is then refused, and only
+ *       the operator removes them.
  *   (LOST-GROUP-5) The binlog begins anew, because it has no events for the lost rows.
  *   (LOST-GROUP-6) A lost system shard is not removed. It begins again in a surviving group, as a
  *       loading shard without buckets and with a higher term (R16).
+ *
+ *   (LOST-GROUP-7) A member that does not run may only be unable to start. The plan names such
+ *       members, and the tool goes on only if the operator declares each of them destroyed.
  */
 #ifndef META_PLACEMENT_LOST_GROUP_H
 #define META_PLACEMENT_LOST_GROUP_H
@@ -32,7 +36,8 @@ enum definitions_age { DEFINITIONS_CURRENT, DEFINITIONS_MAY_LAG };
 uint16_t lost_group_check(struct controller *controller, const struct placement *placement,
                           struct pending_request *pending_request);
 /* Answers such a request with the plan, or carries the plan out. The dictionary must be loaded or
- * salvaged. */
+ * salvaged. The reply has the plan's id as a u64, the names of LOST-GROUP-7 after their u32 size,
+ * and then the text. */
 void lost_group_decide(struct controller *controller, struct decision *decision,
                        struct pending_request *pending_request, enum definitions_age age);
 

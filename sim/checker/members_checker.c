@@ -65,6 +65,7 @@ void members_checker_observe(struct members_checker *checker, uint16_t node,
         }
         uint32_t store = (uint32_t)node - NODE_STORAGE_FIRST;
         if (effect->kind != EFFECT_STOP || store >= MEMBERS_STORES_MAX) continue;
+        checker->set_aside_count += effect->stop_kind == STOP_REBUILD;
         if (effect->stop_kind != STOP_ERASE && effect->stop_kind != STOP_REMOVED) continue;
         checker->erased_count += effect->stop_kind == STOP_ERASE;
         if (effect->stop_kind == STOP_ERASE) checker->erased |= BIT(store);

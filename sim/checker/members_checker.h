@@ -34,7 +34,8 @@ struct members_checker {
     /* The last final answer to a command of the operator. */
     uint64_t reply_nonce;
     enum status reply_status;
-    uint64_t reply_number; /* The first eight bytes of its payload, or 0. */
+    uint64_t reply_number;    /* The first eight bytes of its payload, or 0. */
+    uint64_t set_aside_count; /* How often a storage node has set its files aside. */
     uint64_t added_count, released_count, erased_count;
 };
 

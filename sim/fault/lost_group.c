@@ -1,7 +1,7 @@
 /* lost_group.c: loses either node group in the middle of a commit or of DDL, and gives it up.
  *
  * sim/workload/survivor_client.h checks the remaining rows. The lost nodes then return with their
- * old files, and the client checks the rows again.
+ * old files, which they must keep, and the client checks the rows again.
  */
 #include "sim/fault/lost_group.h"
 
@@ -106,11 +106,11 @@ void lost_group_run(struct sim_cluster *sim_cluster) {
         !client_run(sim_cluster, SURVIVOR_REPAIRS, 1))
         return;
     sim_cluster_survivor_history(sim_cluster)->is_wanted = false;
-    for (uint32_t i = 0; i < 2; i++) { /* A node exits once, to set its files aside. */
-        outage_start_all(sim_cluster);
-        outage_wait(sim_cluster, RETURN_US);
-    }
-    if (sim_cluster_members(sim_cluster)->erased_count > 0)
-        history_violation(history, FOUND_COPIES, "a node has erased the rows of the lost group");
+    const struct members_checker *members = sim_cluster_members(sim_cluster);
+    const uint64_t set_aside_count = members->set_aside_count;
+    outage_start_all(sim_cluster);
+    outage_wait(sim_cluster, RETURN_US);
+    if (members->erased_count > 0 || members->set_aside_count > set_aside_count)
+        history_violation(history, FOUND_COPIES, "a node has discarded the rows of the lost group");
     (void)client_run(sim_cluster, SURVIVOR_CHECKS, 1);
 }

@@ -2,7 +2,8 @@
  *
  * The controller must work for that. `tessera up` fails while a shard is lost, so the command
  * starts this host's controller and storage daemons if they are down, and stops them again at its
- * end. A daemon that was only stopped thus also shows that it still has the rows.
+ * end. A daemon that was only stopped thus also shows that it still has the rows. The operator must
+ * name each member that does not run, because it may only lack its master key (LOST-GROUP-7).
  */
 #include "tool/members/give_up.h"
 
@@ -94,18 +95,65 @@ static bool buckets_await(struct give_up *give_up) {
     return false;
 }
 
+struct give_up_plan {
+    uint64_t id;
+    struct slice text;
+    const char *unheard; /* The members that do not run, with commas between them. */
+};
+
+static bool names_have(struct arena *arena, const char *names, const char *name) {
+    return strstr(arena_printf(arena, ",%s,", names), arena_printf(arena, ",%s,", name)) != NULL;
+}
+
+/* Returns whether a member is missing from the plan although the command has just started it. */
+static bool plan_is_early(struct give_up *give_up, const struct give_up_plan *plan) {
+    for (uint32_t i = 0; i < give_up->start_count; i++)
+        if (names_have(&give_up->arena, plan->unheard, give_up->starts[i].node.name) &&
+            deployment_node_pid(give_up->deployment, &give_up->starts[i].node) != 0)
+            return true;
+    return false;
+}
+
+static bool plan_fetch(struct give_up *give_up, struct give_up_plan *plan_out) {
+    for (const uint64_t until_us = clock_monotonic_us() + SETTLE_US;; usleep(LOOK_US)) {
+        const struct admin_result result = give_up_request(give_up, 0);
+        if (result.status != STATUS_OK) return false;
+        struct reader reader = reader_of(result.payload);
+        plan_out->id = reader_u64(&reader);
+        plan_out->unheard = arena_text(&give_up->arena, reader_slice32(&reader));
+        plan_out->text = reader_take(&reader, reader_left(&reader));
+        if (reader.failed) return false;
+        if (!plan_is_early(give_up, plan_out) || clock_monotonic_us() >= until_us) return true;
+    }
+}
+
+/* Returns false after a message unless the operator has named each member that does not run. */
+static bool plan_check_unheard(struct give_up *give_up, const struct give_up_plan *plan) {
+    const char *destroyed = give_up->options->destroyed == NULL ? "" : give_up->options->destroyed;
+    char *rest = arena_printf(&give_up->arena, "%s", plan->unheard);
+    for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
+        if (name[0] == '\0' || names_have(&give_up->arena, destroyed, name)) continue;
+        log_error("nothing was changed, because %s has not shown that its rows are lost. It may "
+                  "only be unable to start, for example with a wrong master key. Start it on its "
+                  "host, and read the error. If the files are really gone, add --destroyed %s.",
+                  name, plan->unheard);
+        return false;
+    }
+    return true;
+}
+
 static bool give_up_confirm(struct give_up *give_up) {
     const struct give_up_options *options = give_up->options;
-    const struct admin_result plan = give_up_request(give_up, 0);
-    if (plan.status != STATUS_OK || plan.payload.size < sizeof(uint64_t)) return false;
-    const struct slice text = slice_part(plan.payload, sizeof(uint64_t), plan.payload.size);
-    printf("%.*s", (int)text.size, (const char *)text.data);
+    struct give_up_plan plan;
+    if (!plan_fetch(give_up, &plan)) return false;
+    printf("%.*s", (int)plan.text.size, (const char *)plan.text.data);
     fflush(stdout);
+    if (!options->is_dry_run && !plan_check_unheard(give_up, &plan)) return false;
     if (options->is_dry_run || (options->is_accepted != NULL && !options->is_accepted())) {
         printf("Nothing was changed.\n");
         return options->is_dry_run;
     }
-    if (give_up_request(give_up, load_le64(plan.payload.data)).status != STATUS_OK) return false;
+    if (give_up_request(give_up, plan.id).status != STATUS_OK) return false;
     const bool serves = buckets_await(give_up);
     printf("The node group is given up. %s\n",
            serves
@@ -117,7 +165,7 @@ static bool give_up_confirm(struct give_up *give_up) {
 int give_up_run(const struct deployment *deployment, const struct give_up_options *options) {
     struct heap heap;
     struct give_up give_up = {.deployment = deployment, .options = options};
-    /* A daemon that cannot decrypt its rows exits, and would count as lost. */
+    /* A daemon that cannot decrypt its rows exits. This check says why. */
     if (!up_key_check(deployment)) return 1;
     heap_open(&heap);
     arena_open(&give_up.arena, &heap.source, 0);

@@ -6,6 +6,8 @@
 
 struct give_up_options {
     const char *daemon; /* The name of any member of the group. */
+    /* The members whose files the operator knows to be gone, with commas between them, or NULL. */
+    const char *destroyed;
     bool is_dry_run;
     bool (*is_accepted)(void); /* Asks the operator after the plan is printed. NULL means yes. */
 };

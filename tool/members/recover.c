@@ -268,7 +268,7 @@ static bool recover_lock(const struct deployment *deployment) {
 
 int tool_recover(int argument_count, char **arguments) {
     struct recover_flags flags = {0};
-    char *lost_daemon = NULL;
+    char *lost_daemon = NULL, *destroyed = NULL;
     struct node_call call = {
         .name = "tessera recover",
         .usage =
@@ -290,13 +290,20 @@ int tool_recover(int argument_count, char **arguments) {
              .value = &lost_daemon,
              .what = "NODE",
              .help = "Go on without the rows of this storage daemon's node group, of which all "
-                     "replicas are lost. The cluster may be running."}}};
+                     "replicas are lost. The cluster may be running."},
+            tool_text_setting("destroyed", &destroyed, "NODE,...",
+                              "With --give-up, the members that do not run and whose files you "
+                              "know to be gone.")}};
     if (!tool_read_call(&call, argument_count, arguments)) return call.exit_status;
+    if (destroyed != NULL && lost_daemon == NULL) {
+        log_error("--destroyed needs --give-up. See `tessera recover --help`.");
+        return 1;
+    }
     if (!deployment_check_for_start(&call.deployment)) return 1;
     if (flags.is_for_etcd) return recover_etcd(&call.deployment, flags);
     if (lost_daemon != NULL)
         return give_up_run(&call.deployment, &(struct give_up_options){
-                                                 lost_daemon, flags.is_dry_run,
+                                                 lost_daemon, destroyed, flags.is_dry_run,
                                                  flags.accepts_loss ? NULL : recover_is_accepted});
     if (!recover_check_host(&call.deployment)) return 1;
     struct tool_recover *recover = calloc(1, sizeof *recover);

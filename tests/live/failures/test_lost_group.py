@@ -1,6 +1,7 @@
 """Tests `tessera recover --give-up`, which goes on without a node group (R15, R16)."""
 import functools
 import glob
+import os
 import re
 import shutil
 
@@ -11,7 +12,7 @@ import ledger
 from cluster.test_cluster_stop import commit_again, load
 from declared import Declared
 from directories import Directories
-from hosts import needs_hosts
+from hosts import DISK, Hosts, needs_hosts
 from live import EMBEDDED, Cluster, wait_until
 
 SCHEMA = """USE d;
@@ -95,9 +96,12 @@ def test_the_surviving_rows_serve_after_a_group_is_given_up(check):
         after = load(cluster.port)
         for node in LOST:
             cluster.put(copies[node], node)
+            assert "may be their last copy" in cluster.fails("start", node)
+            cluster.tool("kill", node, check=False)
+            assert not cluster.path(f"{node}/discarded").exists() and any(cluster.path(f"{node}/sorted").iterdir())
+            shutil.rmtree(cluster.path(node))
         cluster.up()
         assert wait_until(lambda: cluster.node("meta1")["detail"]["meta"]["shards"][-1]["shard"] > 10, 60)
-        assert all(cluster.path(f"{node}/discarded").exists() for node in LOST)
         assert cluster.ids() == ids
         ledger.verify(cluster.port, [after], check)
 
@@ -108,7 +112,7 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
         cluster.mysql(SCHEMA)
         cluster.mysql("USE d; CREATE TABLE numbered (id INT AUTO_INCREMENT PRIMARY KEY); CREATE TABLE keyless (id INT); "
                       "INSERT INTO numbered SELECT id * 10000 FROM t; INSERT INTO keyless SELECT id FROM t; CREATE USER former")
-        cluster.tool("scale", "--pause")  # The emptied daemon must stay a spare until its files return.
+        cluster.tool("scale", "--pause")  # The emptied daemon stays a spare.
         # A new controller must find out what the copy of the dictionary has missed.
         cluster.tool("kill", "store2")
         cluster.mysql("DROP USER former")
@@ -116,14 +120,11 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
         cluster.up()
         cluster.mysql("RENAME TABLE d.keyless TO d.renamed; ALTER USER CURRENT_USER() IDENTIFIED BY 'secret'")
         cluster.tool("down")
-        lost = cluster.copy("store1")
         shutil.rmtree(cluster.path("store1"))
 
         plan = cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         assert "lose ALL their rows.\n  d.everywhere\n" in plan and "Definitions and accounts lose nothing" in plan
-        cluster.put(lost, "store1")
         cluster.up()
-        assert cluster.path("store1/discarded").exists()
         with pytest.raises(pymysql.OperationalError, match="Access denied"):
             ledger.connect(cluster.port, "d")
         connection = pymysql.connect(host="127.0.0.1", port=cluster.port, user="root", password="secret", database="d", autocommit=True)
@@ -254,10 +255,42 @@ def test_a_group_that_was_only_stopped_is_not_given_up():
         assert cluster.has_all_rows()
 
 
-# ---- a declared cluster ----
+# ---- several hosts ----
 
 ERRORS = ledger.LOST | {1053, 1105, 3032}
 MEMBERS = range(10000, 1000001, 10000)  # Consecutive AUTO_INCREMENT values would share a bucket.
+
+
+@needs_hosts
+def test_a_host_with_the_wrong_master_key_does_not_count_as_lost():
+    def write_key(host, digit):
+        with open(f"{host.directory}/key", "w") as file:
+            os.fchmod(file.fileno(), 0o600)
+            file.write(digit * 64 + "\n")
+
+    with Hosts(2) as hosts:
+        key = ("--master-key", f"{DISK}/key")
+        for host in hosts:
+            write_key(host, "1")
+        hosts[1].found("--storage", "1", "--replicas", "1", "--shards", "1", *key, rebalances=True)
+        hosts[2].join(hosts[1].invite(), *key)
+        assert wait_until(lambda: len(hosts[1].query("SELECT * FROM tessera.shards WHERE buckets > 0")) == 2 and is_balanced(hosts[1]), 120)
+        hosts[1].query("CREATE DATABASE d")
+        hosts[1].query("CREATE TABLE d.t (id INT PRIMARY KEY)")
+        hosts[1].query("INSERT INTO d.t VALUES " + ", ".join(f"({i})" for i in MEMBERS))
+        [daemon] = [node["name"] for node in hosts[1].status()["nodes"] if node["shards"] and node["host"] == hosts[2].address]
+        hosts[2].tool("down")
+        write_key(hosts[2], "2")
+        assert "master key" in hosts[2].tool("up", "--background", check=False)
+        said = hosts[1].tool("recover", "--give-up", daemon, "--accept-loss", check=False)
+        assert "ITS FILES MAY BE INTACT" in said and f"--destroyed {daemon}" in said, said
+        write_key(hosts[2], "1")
+        hosts[2].tool("up", "--background")
+        assert hosts[1].query("SELECT COUNT(*) FROM d.t") == ((len(MEMBERS),),)
+
+        hosts[2].power_off()
+        assert "is given up" in hosts[1].tool("recover", "--give-up", daemon, "--destroyed", daemon, "--accept-loss")
+
 
 
 def groups(hosts):
@@ -297,7 +330,7 @@ def test_one_command_leads_to_the_surviving_rows(check, lost_index):
         hosts.wipe(gone)
         shutil.rmtree(f"{hosts.data_of(kept)}/{lost[kept]}")
         hosts.start(kept)
-        give_up = functools.partial(host.tool, "recover", "--give-up", lost[gone])
+        give_up = functools.partial(host.tool, "recover", "--give-up", lost[gone], "--destroyed", lost[gone])
         assert wait_until(lambda: "ledger.member (needs REPAIR TABLE)" in give_up("--dry-run", check=False), 120), give_up("--dry-run")
         assert ("holds shard 1" in give_up("--accept-loss")) == (lost_index == 0)
         assert ledger.stall([before]) < 60
