@@ -164,12 +164,16 @@ static void plan_add_tables(const struct meta_state *state, uint32_t map, struct
     if (listed < count) buffer_printf(text, "  and up to %u more\n", count - listed);
 }
 
-static void plan_add_system_shard(const struct meta_state *state, enum definitions_age age,
-                                  struct buffer *text) {
+static void plan_add_system_tables(const struct meta_state *state, struct buffer *text) {
     buffer_printf(text,
                   "The group holds shard 1, so fully replicated tables and the stored tables of "
                   "`mysql` lose ALL their rows.\n");
     plan_add_tables(state, MAP_SYSTEM, text);
+    buffer_printf(
+        text, "Only shard 1 stores these rows. The caches of SQL daemons cannot restore them.\n");
+}
+
+static void plan_add_system_shard(enum definitions_age age, struct buffer *text) {
     buffer_printf(
         text,
         "AUTO_INCREMENT continues after the largest surviving value of each table.\n"
@@ -218,12 +222,14 @@ static struct slice plan_text(struct controller *controller, const struct decisi
     for (uint32_t i = 0; i < placement->shard_count; i++)
         if (placement->shards[i].group == group) bucket_count += counts[placement->shards[i].shard];
     plan_add_members(controller, placement, group, &text);
+    /* This list comes first, so that the limit on the plan's size cannot hide a total loss. */
+    if (group_has_system_shard(placement, group)) plan_add_system_tables(decision->state, &text);
     buffer_printf(&text, "These tables lose their rows in %u of %u buckets, about %u%% of each:\n",
                   bucket_count, BUCKET_COUNT,
                   (bucket_count * 100 + BUCKET_COUNT / 2) / BUCKET_COUNT);
     plan_add_tables(decision->state, MAP_DEFAULT, &text);
     if (group_has_system_shard(placement, group))
-        plan_add_system_shard(decision->state, age, &text);
+        plan_add_system_shard(age, &text);
     else
         buffer_printf(&text, "Definitions, accounts and fully replicated tables lose nothing.\n");
     buffer_printf(
@@ -232,7 +238,8 @@ static struct slice plan_text(struct controller *controller, const struct decisi
         "Open transactions are rolled back, as may be prepared ones that used the group.\n"
         "The daemons become spares. Their files are not used, even if they turn up later.\n");
     if (binlog_is_on(&placement->binlog))
-        buffer_printf(&text, "The binlog begins anew, so its consumers need a new copy.\n");
+        buffer_printf(&text, "The binlog begins anew, so its consumers need a new copy. Its "
+                             "present files are deleted, although they may have lost rows.\n");
     return buffer_slice(&text);
 }
 

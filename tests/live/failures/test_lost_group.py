@@ -124,6 +124,7 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
 
         plan = cluster.tool("recover", "--give-up", "store1", "--accept-loss")
         assert "lose ALL their rows.\n  d.everywhere\n" in plan and "Definitions and accounts lose nothing" in plan
+        assert plan.index("d.everywhere") < plan.index("d.child") and "Its present files are deleted" in plan
         cluster.up()
         with pytest.raises(pymysql.OperationalError, match="Access denied"):
             ledger.connect(cluster.port, "d")
