@@ -241,6 +241,18 @@ static bool relies_on_caller(const struct ddl_change *change) {
            (change->holds_lock || change->copying != NULL || change->kind == DDL_ALTER_TABLE);
 }
 
+/* Returns whether the change must reach a shard that has long been out of reach. Its job would wait
+ * for that shard, and hold a slot and the table's name meanwhile. */
+static bool meets_outage(const struct cluster *cluster, const struct ddl_change *change) {
+    const struct route *route = &cluster->route;
+    if (change->definition == NULL || table_is_in_system_shard(change->definition)) return false;
+    for (uint32_t i = 0; route->configuration != NULL && i < route->configuration->shard_count; i++)
+        if (reach_has_timed_out(cluster, route->shards[i].shard) &&
+            route_needs_shard(route, route->shards[i].shard))
+            return true;
+    return false;
+}
+
 enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
                         const struct ddl_change *change) {
     struct call_arena *memory = call_arena_take(cluster);
@@ -275,9 +287,12 @@ enum status cluster_ddl(struct cluster *cluster, struct waiter *waiter,
         .logged = arena_copy(arena, change->logged),
         .is_marked = cluster_format_level(cluster) >= FORMAT_LEVEL_ARTIFICIAL,
     };
+    const bool is_blocked = meets_outage(cluster, change);
     if (change->held != NULL) schema_release(cluster, change->held);
     bool is_too_large = call.ddl.definition.size + call.ddl.rename.size > DEFINITION_BYTES_MAX;
-    enum status status = is_too_large ? STATUS_TOO_LARGE : ddl_run(&call);
+    enum status status = is_too_large ? STATUS_TOO_LARGE
+                         : is_blocked ? STATUS_UNAVAILABLE
+                                      : ddl_run(&call);
     call_arena_give(cluster, memory);
     if (change->refused_out != NULL) *change->refused_out = call.done.table_id;
     if (status == STATUS_DENIED && change->excess_out != NULL)

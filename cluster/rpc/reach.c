@@ -117,13 +117,13 @@ static uint16_t fault_shard(const struct cluster_fault *fault) {
     return fault->kind == CLUSTER_FAULT_SHARD ? fault->shard : SHARD_SYSTEM;
 }
 
-static bool shard_has_timed_out(const struct cluster *cluster, uint16_t shard) {
+bool reach_has_timed_out(const struct cluster *cluster, uint16_t shard) {
     return shard <= SHARDS_TOTAL_MAX && cluster->reach.blocked_ticks[shard] == TIMEOUT_TICKS &&
            reach_is_blocked(cluster, shard);
 }
 
 bool cluster_fault_has_lasted(const struct cluster *cluster, const struct cluster_fault *fault) {
-    return shard_has_timed_out(cluster, fault_shard(fault));
+    return reach_has_timed_out(cluster, fault_shard(fault));
 }
 
 /* Names the primary that has refused a request for lack of memory. */
@@ -220,7 +220,7 @@ bool reach_is_controller_mute(const struct reach *reach) {
 }
 
 bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint16_t shard) {
-    return (kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE) && shard_has_timed_out(cluster, shard);
+    return (kind == MESSAGE_WRITE || kind == MESSAGE_CHANGE) && reach_has_timed_out(cluster, shard);
 }
 
 /* Returns whether any shard is blocked. */

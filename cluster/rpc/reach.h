@@ -46,6 +46,8 @@ static inline uint64_t reach_due_us(const struct reach *reach) {
 }
 void reach_on_deadline(struct cluster *cluster);
 bool reach_is_blocked(const struct cluster *cluster, uint16_t shard);
+/* Returns whether the shard has been blocked for as long as a request waits (REACH-1). */
+bool reach_has_timed_out(const struct cluster *cluster, uint16_t shard);
 /* Returns whether a request must not even be sent. A write to a shard that has long been blocked
  * could only end with an unknown outcome, whereas an unsent one fails with a clear error. */
 bool reach_withholds(const struct cluster *cluster, enum message_kind kind, uint16_t shard);

@@ -214,8 +214,9 @@ enum status cluster_branch_tables(struct cluster *cluster, struct waiter *waiter
     for (uint32_t i = 0; i < count; i++) {
         if (rpcs[i].state == RPC_ANSWERED && rpc_status(&rpcs[i]) == STATUS_OK)
             tables_add(&tables, rpcs[i].answer.branch_list.list);
-        else if (status == STATUS_OK && shard_may_have_branches(cluster, rpcs[i].shard))
-            status = STATUS_BUSY;
+        else if ((status == STATUS_OK || status == STATUS_BUSY) &&
+                 shard_may_have_branches(cluster, rpcs[i].shard))
+            status = reach_has_timed_out(cluster, rpcs[i].shard) ? STATUS_UNAVAILABLE : STATUS_BUSY;
         rpc_forget(cluster, &rpcs[i]);
     }
     *list_out = (struct branch_table_list){(struct branch_table *)tables.data,

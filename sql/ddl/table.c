@@ -9,6 +9,7 @@
  */
 #include "cluster/table.h"
 #include "cluster/dictionary.h"
+#include "cluster/fault.h"
 #include "sql/catalog/privilege.h"
 #include "sql/catalog/storage_option.h"
 #include "sql/catalog/unfinished.h"
@@ -344,6 +345,13 @@ enum status ddl_change_locked(struct session *session, enum ddl_lock_kind kind, 
 enum status ddl_refused(struct session *session, enum status status) {
     /* Keep an error that is already reported, such as that of a failed wait for a table lock. */
     if (session->frame->diagnostics->error.number != 0) return status;
+    struct cluster_reason reason;
+    if (status == STATUS_UNAVAILABLE && !cluster_is_cut_off(session_cluster(session), &reason) &&
+        !cluster_reaches_all_data(session_cluster(session), &reason))
+        return diagnostics_error_text(
+            session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,
+            "The data dictionary cannot be changed now, because %s; try restarting transaction",
+            reason.text);
     if (status == STATUS_UNAVAILABLE)
         return diagnostics_error_text(
             session->frame->diagnostics, ER_LOCK_WAIT_TIMEOUT,

@@ -190,15 +190,17 @@ enum status table_wait_sleep(struct session *session, struct table_wait *wait, c
 
 /* Removes the table lock of a dead SQL daemon (TABLE-LOCK-OBJECT-1). That daemon may only be paused
  * and could still send writes, so all shards are queried first, which makes sure that they refuse
- * it. A failure needs no handling, because the caller then finds the lock again and retries. */
-static void remove_abandoned(struct session *session, struct table_lock_owner owner) {
+ * it. Returns false if a shard has long been out of reach. Other failures need no handling, because
+ * the caller then finds the lock again and retries. */
+static bool remove_abandoned(struct session *session, struct table_lock_owner owner) {
     struct cluster *cluster = session_cluster(session);
     struct arena *scratch = &session->table_locks->scratch;
     struct branch_table_list unused;
     const struct ddl_change change = change_of(session, DDL_DROP_OBJECT, owner);
-    if (cluster_branch_tables(cluster, session->waiter, scratch, &unused) == STATUS_OK)
-        (void)!cluster_ddl(cluster, session->waiter, &change);
+    const enum status status = cluster_branch_tables(cluster, session->waiter, scratch, &unused);
+    if (status == STATUS_OK) (void)!cluster_ddl(cluster, session->waiter, &change);
     arena_reset(scratch);
+    return status != STATUS_UNAVAILABLE;
 }
 
 enum status table_wait_for(struct session *session, struct table_wait *wait,
@@ -207,7 +209,7 @@ enum status table_wait_for(struct session *session, struct table_wait *wait,
     bool is_abandoned =
         cluster_incarnation_is_over(session_cluster(session), lock->owner.incarnation);
     metadata_wait_set_blocker(session, is_abandoned ? 0 : lock->owner.session_id);
-    if (is_abandoned) remove_abandoned(session, lock->owner);
+    if (is_abandoned && !remove_abandoned(session, lock->owner)) return STATUS_UNAVAILABLE;
     return table_wait_sleep(session, wait, state);
 }
 

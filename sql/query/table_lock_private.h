@@ -145,7 +145,7 @@ const char *table_wait_state(const struct table_access *object);
 MUST_USE enum status table_wait_sleep(struct session *session, struct table_wait *wait,
                                       const char *state);
 /* Sleeps like table_wait_sleep for a lock that blocks the session. First removes that lock if its
- * SQL daemon is dead. */
+ * SQL daemon is dead, and returns UNAVAILABLE if an outage of a shard prevents that. */
 MUST_USE enum status table_wait_for(struct session *session, struct table_wait *wait,
                                     const struct table_lock *lock);
 /* Reports the failure of a lock wait in the diagnostics. TIMEOUT becomes ER_LOCK_WAIT_TIMEOUT

@@ -179,7 +179,8 @@ static const struct branch_table *branch_in(const struct schema *schema,
 enum branch_search { ANY_BRANCH, SAME_BRANCH };
 
 /* Returns BUSY if a prepared XA branch holds locks in the requested tables, and OK if none does.
- * SAME_BRANCH considers only the branch that was found last. */
+ * SAME_BRANCH considers only the branch that was found last. Returns UNAVAILABLE if a shard has
+ * long been unable to answer. */
 static enum status poll_shards(struct acquisition *acquisition, enum branch_search search) {
     struct session *session = acquisition->session;
     struct arena *scratch = &session->table_locks->scratch;
@@ -188,6 +189,8 @@ static enum status poll_shards(struct acquisition *acquisition, enum branch_sear
     struct branch_table_list list;
     enum status status =
         cluster_branch_tables(session_cluster(session), session->waiter, scratch, &list);
+    /* A job may have worked for hours, so it outwaits an outage. */
+    if (status == STATUS_UNAVAILABLE && request->has_job) status = STATUS_BUSY;
     session_renew_schema(session);
     for (uint32_t i = 0; search == SAME_BRANCH && i < list.count; i++)
         if (list.items[i].incarnation == acquisition->branch.incarnation &&

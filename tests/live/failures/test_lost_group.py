@@ -142,6 +142,24 @@ def test_definitions_accounts_and_counters_outlast_the_system_shard():
         assert wait_until(lambda: ":" in query(connection, "SELECT @@gtid_executed")[0])
 
 
+def test_ddl_fails_and_names_the_shard_while_a_group_is_down():
+    with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--sql", "1") as cluster:
+        cluster.mysql("CREATE PROCEDURE d.p() DO 1; CREATE VIEW d.v AS SELECT 1")
+        connection = cluster.log_in("root")
+        query(connection, "SET lock_wait_timeout = 60")
+        cluster.tool("kill", "store2")
+        changes = ("DROP PROCEDURE d.p", "DROP VIEW d.v", "CREATE TABLE d.fresh (id INT)", "ALTER TABLE d.t ADD c INT",
+                   "ALTER TABLE d.t MODIFY id BIGINT", "TRUNCATE d.t", "RENAME TABLE d.t TO d.u", "DROP DATABASE d")
+        for sql in (*changes, "LOCK TABLES d.t WRITE", "FLUSH TABLES WITH READ LOCK"):
+            with pytest.raises(pymysql.MySQLError, match="because store2, the primary of shard ., is down"):
+                query(connection, sql)
+        query(connection, "CREATE USER ann")
+        cluster.up()
+        assert cluster.has_all_rows()
+        for sql in changes:
+            query(connection, sql)
+
+
 def test_an_outdated_copy_of_the_accounts_gives_no_access():
     with Directories("--storage", "2", "--replicas", "1", "--shards", "2", "--sql", "1") as cluster:
         cluster.mysql("CREATE USER former; GRANT ALL ON *.* TO former; CREATE ROLE reader; GRANT SELECT ON d.* TO reader; "
