@@ -71,7 +71,9 @@ static bool sync_contradicts(struct controller *controller, const struct meta_no
                2 * sync_us < SLOW_FACTOR * peer_sync_us(controller, node);
     if (sync_us < SLOW_SYNC_US) return false;
     if (sync_us == STALLED_SYNC_US) /* REPAIR-8 */
-        return node_is_copying(&controller->state.placement, node) || PLANTED(SKIP_COMPARISON);
+        return (node_is_copying(&controller->state.placement, node) &&
+                !PLANTED(IGNORE_STALLED_DISK)) ||
+               PLANTED(SKIP_COMPARISON);
     const uint64_t peer_us = peer_sync_us(controller, node);
     return (peer_us != 0 && sync_us >= SLOW_FACTOR * peer_us) || PLANTED(SKIP_COMPARISON);
 }
