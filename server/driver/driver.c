@@ -591,6 +591,8 @@ static void describe_shard(const struct cluster_configuration *configuration,
     json_add_number(&json, "shard", shard->shard);
     json_add_number(&json, "term", shard->term);
     json_add_number(&json, "primary", shard->primary);
+    if ((shard->is_loading && shard->shard != SHARD_SYSTEM) || shard->is_retiring)
+        json_add_bool(&json, "is_empty", true);
     json_add(&json, "in_sync", &in_sync.value);
     json_add(&json, "nodes", &nodes.value);
     json_add(shards, NULL, &json.value);

@@ -43,6 +43,7 @@ bool report_review_roles(struct status_report *report, bool *is_due_out) {
     memset(is_due_out, 0, report->count * sizeof *is_due_out);
     for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
         const struct json *shard = &report->shards->items[i], *in_sync = json_get(shard, "in_sync");
+        if (json_get_flag(shard, "is_empty")) continue;
         if (replica_state_of(report, shard, json_get_number(shard, "primary")) == REPLICA_ABSENT)
             return false; /* STATUS-ROLES-2 */
         if (report->was_settled[shard_index_of(shard)] |= !shard_is_changing(report, shard))

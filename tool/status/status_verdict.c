@@ -3,7 +3,8 @@
  *   (STATUS-VERDICT-1) A shard is available if its primary says that it serves, and if its commits
  *       do not wait for good. They do so if an in-sync backup has failed and the controller, which
  *       alone can remove that backup from the in-sync set, has failed too (R1).
- *   (STATUS-VERDICT-2) The cluster is unavailable if a shard is, or if no SQL daemon serves.
+ *   (STATUS-VERDICT-2) The cluster is unavailable if a shard is, or if no SQL daemon serves. A
+ *       shard that is loading or retiring does not count, because it has no rows.
  *       Otherwise it is degraded if a shard lacks a copy, if copies share a host or a zone
  *       needlessly (E14), or if any daemon needs attention.
  *   (STATUS-VERDICT-3) The verdict names the daemons that are the likely cause, which are those
@@ -254,9 +255,11 @@ static bool report_has_sql(const struct status_report *report) {
 /* Judges the rows and the way to them, without looking for a cause (STATUS-VERDICT-2). */
 static struct verdict verdict_of_rows(struct status_report *report) {
     struct arena *arena = &report->arena;
-    uint32_t shard_count = json_array_length(report->shards), lost_count = 0, copies = UINT32_MAX;
+    uint32_t shard_count = 0, lost_count = 0, copies = UINT32_MAX;
     unsigned long wanted = json_get_number(report->newest, "replicas"), lost_shard = 0;
-    for (uint32_t i = 0; i < shard_count; i++) {
+    for (uint32_t i = 0; i < json_array_length(report->shards); i++) {
+        if (json_get_flag(&report->shards->items[i], "is_empty")) continue;
+        shard_count++;
         uint32_t count = shard_copy_count(report, &report->shards->items[i]);
         copies = MIN(copies, count);
         if (count == 0) lost_shard = json_get_number(&report->shards->items[i], "shard");

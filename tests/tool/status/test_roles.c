@@ -93,3 +93,21 @@ Test(roles, a_silent_primary_is_an_outage_at_once_even_if_it_has_just_served) {
     cr_assert_not(report_review_roles(&report, is_due));
     cr_assert_eq(copies_of(2), 0);
 }
+
+Test(roles, a_new_shard_without_a_primary_makes_no_rows_unavailable) {
+    report.is_remote = true;
+    report.newest = parsed("{\"replicas\":1}");
+    report.shards =
+        parsed(arena_printf(&report.arena,
+                            "[{\"shard\":1,\"primary\":%d,\"in_sync\":[%d]},"
+                            "{\"shard\":2,\"primary\":0,\"is_empty\":true,\"in_sync\":[]}]",
+                            FIRST, FIRST));
+    report.nodes[1].node = (struct deployment_node){.node = NODE_SQL_FIRST, .role = ROLE_SQL};
+    for (uint32_t i = 0; i < report.count; i++) {
+        report.nodes[i].state = "serving";
+        report.nodes[i].name = report.nodes[i].host = "";
+        report.nodes[i].is_running = report.nodes[i].is_remote = true;
+    }
+    answer(FIRST, "primary", "idle");
+    cr_assert_eq(status_verdict_of(&report, "").health, HEALTH_HEALTHY);
+}
