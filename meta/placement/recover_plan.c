@@ -249,7 +249,8 @@ static void shard_judge(struct recover_planner *planner, const struct configurat
     planner->is_needed |= !has_member || holders.absent_count > 0;
     if (shard->shard == SHARD_SYSTEM && !has_member) { /* RECOVER-PLAN-3 */
         planner->may_lose_accounts = true;
-        planner->inventory->rolls_dictionary_back = !holders.has_intact_in_sync;
+        planner->inventory->rolls_dictionary_back =
+            !holders.has_intact_in_sync && !PLANTED(REVIVE_ACCOUNTS);
     }
     buffer_printf(losses, "  shard %u: the commits after position %llu that only ", shard->shard,
                   (unsigned long long)log->position);

@@ -149,6 +149,19 @@ static void cluster_recover(struct disaster *disaster, struct disaster_counts *c
     sim_cluster_allow_stop(disaster->sim_cluster, store_process(disaster, disaster->missing));
 }
 
+bool disaster_recover_without(struct sim_cluster *sim_cluster, uint32_t store) {
+    struct disaster disaster = {
+        .sim_cluster = sim_cluster, .sim = sim_cluster_sim(sim_cluster), .missing = store};
+    for (uint32_t i = 0; i < sim_cluster_process_count(sim_cluster); i++)
+        process_kill(&disaster, i);
+    outage_wait(sim_cluster, LOAD_US);
+    const struct recover_plan *plan = plan_await(&disaster, 0, stores_start(&disaster));
+    if (plan == NULL || plan->state != RECOVER_LOSSY || plan_await(&disaster, plan->id, 0) == NULL)
+        return false;
+    sim_cluster_allow_stop(sim_cluster, store_process(&disaster, store));
+    return true;
+}
+
 /* Returns whether the controller refuses a lost or old placement (DISASTER-1). */
 static bool placement_is_refused(struct disaster *disaster) {
     sim_cluster_allow_stop(disaster->sim_cluster, 0);

@@ -13,5 +13,8 @@ struct disaster_counts {
 /* Causes one disaster. Call it after the random faults have stopped. All processes
  * are running again when it returns. */
 void disaster_run(struct sim_cluster *sim_cluster, uint64_t seed, struct disaster_counts *counts);
+/* Stops all processes, and recovers without this storage node although that loses commits. Returns
+ * false if the controller does not carry out such a plan. */
+bool disaster_recover_without(struct sim_cluster *sim_cluster, uint32_t store);
 
 #endif

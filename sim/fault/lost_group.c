@@ -1,12 +1,14 @@
 /* lost_group.c: loses either node group in the middle of a commit or of DDL, and gives it up.
  *
  * sim/workload/survivor_client.h checks the remaining rows. The lost nodes then return with their
- * old files, which they must keep, and the client checks the rows again.
+ * old files, which they must keep, and the client checks the rows again. Some seeds instead
+ * lose only the last in-sync replica of the system shard.
  */
 #include "sim/fault/lost_group.h"
 
 #include <stdio.h>
 
+#include "sim/fault/disaster.h"
 #include "sim/fault/outage.h"
 #include "sim/workload/survivor_client.h"
 #include "wire/admin_command.h"
@@ -81,11 +83,42 @@ static bool copy_outdate(struct sim_cluster *sim_cluster) {
     return true;
 }
 
+/* Drops accounts while one replica of the system shard runs, and recovers without that one (R9). */
+static void last_replica_lose(struct sim_cluster *sim_cluster) {
+    struct sim *sim = sim_cluster_sim(sim_cluster);
+    const uint64_t stores = sim_cluster_group(sim_cluster, 0);
+    const uint32_t last = (uint32_t)__builtin_ctzll(stores);
+    if (!client_run(sim_cluster, SURVIVOR_REVOKES, 1)) return;
+    for (uint32_t i = last + 1; i < sim_cluster_options(sim_cluster)->store_count; i++)
+        if ((stores & BIT(i)) != 0) sim_kill(sim, sim_cluster_process_of_store(sim_cluster, i));
+    if (!client_run(sim_cluster, SURVIVOR_REVOKES, 3)) return;
+    if (!disaster_recover_without(sim_cluster, last)) {
+        history_violation(sim_cluster_history(sim_cluster), FOUND_PROGRESS,
+                          "the system shard does not continue from its old replicas");
+        return;
+    }
+    for (uint32_t i = 0; i < sim_cluster_options(sim_cluster)->sql_node_count; i++)
+        sim_start(sim, sim_cluster_process_of_sql_node(sim_cluster, i));
+    struct random random = seed_stream(sim_cluster_options(sim_cluster)->seed, "old replica");
+    outage_wait(sim_cluster, random_below(&random, COMMIT_US));
+    process_may_restart(sim, sim_cluster_process_of_leader(sim_cluster), &random);
+    (void)client_run(sim_cluster, SURVIVOR_LOGS_IN, 2);
+}
+
+static bool draws_old_replica(const struct sim_cluster_options *options) {
+    return options->replica_count > 1 && !options->has[FEATURE_CONTROLLERS] &&
+           seed_chance(options->seed, "old replica", 0.2);
+}
+
 void lost_group_run(struct sim_cluster *sim_cluster) {
     struct history *history = sim_cluster_history(sim_cluster);
     struct random random = seed_stream(sim_cluster_options(sim_cluster)->seed, "lost group");
     sim_cluster_quiet(sim_cluster);
     if (!outage_await_in_sync(sim_cluster) || !client_run(sim_cluster, SURVIVOR_WRITES, 3)) return;
+    if (draws_old_replica(sim_cluster_options(sim_cluster))) {
+        last_replica_lose(sim_cluster);
+        return;
+    }
     const uint32_t group = random_chance(&random, 0.6) ? 0 : 1;
     const uint64_t stores = sim_cluster_group(sim_cluster, group);
     if (group_give_up(sim_cluster, stores, 1))

@@ -166,13 +166,15 @@ static void survivor_turn(struct sql_client *client) {
         is_done = dictionary_change(&answer, history);
     else if (stage == SURVIVOR_REVOKES)
         is_done = account_replace(&answer, history);
+    else if (stage == SURVIVOR_LOGS_IN)
+        is_done = sql_run(&answer, "CREATE USER IF NOT EXISTS later");
     else if (stage == SURVIVOR_CHECKS)
         is_done = counters_check(&answer) && dictionary_check(&answer, history) &&
                   rows_check(&answer, history);
     else
         is_done = history->is_repaired = table_repair(&answer);
     history->turn_count += is_done && stage == history->stage;
-    if (stage == SURVIVOR_CHECKS) accounts_check(client, history);
+    if (stage == SURVIVOR_CHECKS || stage == SURVIVOR_LOGS_IN) accounts_check(client, history);
 }
 
 void survivor_client_open(struct survivor_client *client, struct sql_client_options options) {

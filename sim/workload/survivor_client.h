@@ -20,6 +20,7 @@ enum survivor_stage {
     SURVIVOR_WRITES,
     SURVIVOR_DEFINES,
     SURVIVOR_REVOKES,
+    SURVIVOR_LOGS_IN, /* It checks only the accounts. */
     SURVIVOR_CHECKS,
     SURVIVOR_REPAIRS
 };
