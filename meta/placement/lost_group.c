@@ -205,8 +205,10 @@ static void plan_add_members(struct controller *controller, const struct placeme
     for (uint32_t i = 0; i < placement->node_count; i++) {
         const struct meta_node *node = &placement->nodes[i];
         if (node->group != group) continue;
-        buffer_printf(text, "%s on the host %s %s.\n", arena_text(text->arena, node->name),
-                      arena_text(text->arena, node->host),
+        buffer_append(text, node->name);
+        if (node->host.size > 0)
+            buffer_printf(text, " on the host %s", arena_text(text->arena, node->host));
+        buffer_printf(text, " %s.\n",
                       node_may_have_rows(controller, placement, node)
                           ? "does not run, so ITS FILES MAY BE INTACT"
                           : "has started without them");

@@ -350,7 +350,8 @@ def test_one_command_leads_to_the_surviving_rows(check, lost_index):
         shutil.rmtree(f"{hosts.data_of(kept)}/{lost[kept]}")
         hosts.start(kept)
         give_up = functools.partial(host.tool, "recover", "--give-up", lost[gone], "--destroyed", lost[gone])
-        assert wait_until(lambda: "ledger.member (needs REPAIR TABLE)" in give_up("--dry-run", check=False), 120), give_up("--dry-run")
+        assert wait_until(lambda: "has started without them" in give_up("--dry-run", check=False), 120), give_up("--dry-run")
+        assert "ledger.member (needs REPAIR TABLE)" in give_up("--dry-run")
         assert ("holds shard 1" in give_up("--accept-loss")) == (lost_index == 0)
         assert ledger.stall([before]) < 60
         before.stops = True
