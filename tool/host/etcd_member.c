@@ -20,6 +20,9 @@
  *       etcd listens only on a numeric address, so it is also restarted when that changes (N7).
  *   (ETCD-MEMBER-6) A crashed member gives up its data only after the others have answered a
  *       linearizable read without it. They then have a quorum, and so every committed write.
+ *   (ETCD-MEMBER-7) A member that has added itself joins with the list of that reply if it gets no
+ *       newer one. A sole member that restarts after the addition answers no client until it has a
+ *       quorum, for which it needs the new member.
  */
 #include "tool/host/etcd_member.h"
 
@@ -54,6 +57,7 @@
     "cannot start, because the program etcd is not installed. Run `apt install etcd-server`."
 
 enum { LOOK_MS = 200, ADMIT_MS = 1000, ARGUMENTS_MAX = 48 };
+enum { INITIAL_CLUSTER_BYTES_MAX = 2 * ETCD_URLS_BYTES_MAX };
 enum { ELECTION_MS = 200 }; /* An election of etcd takes between this and twice as long. */
 
 struct member {
@@ -66,6 +70,7 @@ struct member {
     struct http_credentials files;
     char listen_host[SOCKET_ADDRESS_BYTES_MAX]; /* The result of member_resolve. */
     uint32_t attempt_count, yield_count;
+    char initial_cluster[INITIAL_CLUSTER_BYTES_MAX]; /* Empty, unless ETCD-MEMBER-7 applies. */
     char reason[FILE_STATUS_BYTES_MAX];
 };
 
@@ -155,12 +160,25 @@ static void member_wait(struct member *member, enum log_level level, const char 
     nanosleep(&pause, NULL);
 }
 
+/* Keeps the result of a JOIN with the list in the reply to an addition (ETCD-MEMBER-7). */
+static void member_keep_list(struct member *member, const struct etcd_candidate *candidate,
+                             const struct json *reply) {
+    const struct etcd_admission next =
+        etcd_admission_decide(candidate, reply, &member->round_arena);
+    if (next.step == ETCD_STEP_JOIN &&
+        strlen(next.initial_cluster) < sizeof member->initial_cluster)
+        strcpy(member->initial_cluster, next.initial_cluster);
+}
+
 /* Takes one step of the admission. Returns it, so that the caller can start etcd. */
 static struct etcd_admission member_seek_admission(struct member *member) {
     char url[ETCD_URL_BYTES_MAX];
     struct arena *arena = &member->round_arena;
     struct etcd_call call = {"/v3/cluster/member/list", SLICE_LITERAL("{}"), true, NULL, NULL};
     struct exchange exchange = member_call(member, call);
+    if (exchange.reply == NULL && member->initial_cluster[0] != '\0')
+        return (struct etcd_admission){ETCD_STEP_JOIN, 0, member->initial_cluster};
+    member->initial_cluster[0] = '\0';
     const struct etcd_candidate candidate = {&member->members, member->node.node,
                                              member->attempt_count++, member->yield_count};
     struct etcd_admission admission = etcd_admission_decide(&candidate, exchange.reply, arena);
@@ -182,7 +200,9 @@ static struct etcd_admission member_seek_admission(struct member *member) {
         call = (struct etcd_call){.path = "/v3/cluster/member/add"};
         call.body = slice_of_text(arena_printf(arena, "{\"peerURLs\": [\"%s\"]}", url));
         exchange = member_call(member, call);
-        if (exchange.reply != NULL) log_info("added the member %s to etcd", url);
+        if (exchange.reply == NULL) break;
+        log_info("added the member %s to etcd", url);
+        member_keep_list(member, &candidate, exchange.reply);
         break;
     }
     const char *reason = exchange.failure == NULL

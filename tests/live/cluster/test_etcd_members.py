@@ -4,6 +4,7 @@ import http.client
 import os
 import pathlib
 import shutil
+import signal
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 
@@ -211,6 +212,26 @@ def test_one_member_can_continue_after_the_others_have_lost_their_data(machines)
     first.tool("recover", "--etcd", "--accept-loss")
     has_whole_etcd(first)
     assert commits(first, "CREATE TABLE IF NOT EXISTS d.u (a INT)")
+
+
+@pytest.mark.slow
+def test_a_second_member_joins_although_the_only_one_restarts_after_adding_it(machines):
+    first, second, third, _ = machines
+    for machine, name in ((second, "etcd2"), (third, "etcd3")):
+        machine.tool("kill", name)
+        shutil.rmtree(f"{machine.data}/{name}/data")
+    second.tool("start")
+    log, pid = pathlib.Path(second.data, "etcd2/tessera.log"), second.pid("etcd2")
+    earlier = log.read_text().count("added the member")
+    with ThreadPoolExecutor() as pool:
+        pool.submit(first.tool, "recover", "--etcd", "--accept-loss")
+        assert wait_until(lambda: log.read_text().count("added the member") > earlier, 90)
+        os.kill(pid, signal.SIGSTOP)
+    first.tool("kill", "etcd1")
+    first.tool("start")
+    assert wait_until(lambda: connection_to(first, 2, f"{second.data}/meta2/pinned-cert.pem", f"{second.data}/certificates/host-key.pem"), 90)
+    os.kill(pid, signal.SIGCONT)
+    shows(first, "etcd: 2 of 3 members are healthy")  # ETCD-MEMBER-7
 
 
 @pytest.mark.slow
