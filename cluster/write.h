@@ -55,6 +55,17 @@ struct row_restater {
                            struct slice *row_out);
 };
 
+/* Lets inserts overwrite the rows that have their primary keys, without reading those (X23). */
+struct write_upsert {
+    enum upsert_mode mode;
+    /* If this is false, the counts may be too low after a lost reply, and may include expired
+     * rows. */
+    bool needs_counts;
+    /* The results, which the caller sets to 0: the inserts that have found a row, and those of them
+     * that have changed it. */
+    uint32_t found, changed;
+};
+
 struct write_spec {
     const struct table *table;
     const struct row_write *writes;
@@ -64,7 +75,12 @@ struct write_spec {
      * this is not NULL, it receives all writes that were made, in their order. */
     struct write_list *made_out;
     struct row_restater *restater; /* NULL if the old rows need no further values. */
+    /* If this is not NULL, all writes are inserts, and txn_may_upsert has accepted them. */
+    struct write_upsert *upsert;
 };
+/* Returns whether it is possible and useful to send the writes as spec->upsert asks. The table must
+ * have no index tables. txn_write may still return UNSUPPORTED, and has then written nothing. */
+bool txn_may_upsert(struct txn *txn, const struct write_spec *spec, struct arena *arena);
 /* Writes all of the rows or none, and maintains the unique indexes. After DUPLICATE, txn_error
  * identifies the write and the index. OUT_OF_RANGE means that a row belongs to no partition. With
  * WRITE_WHOLE_STATEMENT this call may already commit an autocommit transaction, but the caller must

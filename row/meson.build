@@ -29,6 +29,7 @@ row_sources = files(
     'table/backup_item.c',
     'table/dictionary_table.c',
     'table/expiry.c',
+    'table/row_compare.c',
     'table/table.c',
     'table/table_codec.c',
     'table/table_constraint.c',

@@ -198,6 +198,16 @@ enum commit_mode {
     COMMIT_AFTER = 1,
 };
 
+/* The way in which the WRITE_PUT operations of a request treat the rows that they find (X23). */
+enum upsert_mode {
+    UPSERT_NONE = 0, /* They replace them without a look, as in index tables. */
+    /* They leave a row alone if it is identical, and count the rows that they find and change. The
+     * request fails with UNSUPPORTED if such a row has long values. */
+    UPSERT_WHOLE_ROW = 1,
+    /* The request also fails with UNSUPPORTED if a column of the primary key would change. */
+    UPSERT_KEEPS_KEY = 2,
+};
+
 /* WRITE: SQL daemon -> primary. The shard takes exclusive locks and applies the operations in
  * order, either all or none of them.
  *
@@ -221,7 +231,8 @@ enum commit_mode {
     F(u32, lock_wait_ms)                                                                           \
     F(u32, lock_round)                                                                             \
     F(u8, commit_mode)                                                                             \
-    F(u32, op_count) F(bytes, ops) F(u8, is_deferred) F(u8, restates) CACHE_REQUEST_FIELDS(F)
+    F(u32, op_count)                                                                               \
+    F(bytes, ops) F(u8, is_deferred) F(u8, restates) CACHE_REQUEST_FIELDS(F) F(u8, upsert_mode)
 
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
@@ -268,7 +279,8 @@ enum met_range {
 /* WRITTEN: the reply to WRITE and CHANGE. A refused request leaves no change. error_detail is the
  * index of the failed operation for WRITE, and the assigned column for CHANGE. `timestamp` is the
  * commit timestamp if the request had COMMIT_AFTER. met_range tells which kind of range lock, if
- * any, the refused operation has met (X12). */
+ * any, the refused operation has met (X12). After an upsert, `matched` counts the operations that
+ * have found a row, and `changed` those of them that have changed it. */
 #define WRITTEN_FIELDS(F)                                                                          \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \

@@ -57,6 +57,10 @@ void cluster_limit_inserts(struct cluster *cluster, const struct insert_limit *w
     cluster->expiry.limits_until_us = MAX(cluster->expiry.limits_until_us, limit->until_us);
 }
 
+bool insert_limit_is_active(struct cluster *cluster, const struct table *table) {
+    return limit_find(cluster, table->definition->id) != NULL;
+}
+
 static bool will_expire(const struct table *table, struct slice row) {
     return !row_is_null(table->layout, row, table->definition->expiry_column);
 }

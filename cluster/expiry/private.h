@@ -73,6 +73,7 @@ MUST_USE enum status expiry_write(struct txn *txn, const struct write_spec *spec
 
 /* ---- insert_limit.c ---- */
 
+bool insert_limit_is_active(struct cluster *cluster, const struct table *table);
 /* Suspends the fiber until the table's insert limit admits the writes. Returns OK or CANCELLED. */
 MUST_USE enum status insert_limit_await(struct txn *txn, const struct write_spec *spec);
 

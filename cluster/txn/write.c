@@ -39,7 +39,11 @@
  *       checks the transaction's primaries, and reports an abort if one has been replaced.
  *   (WRITE-14) Old rows that lack VIRTUAL values for the binlog are first restated with them, in a
  *       batch of their own (S3a).
+ *   (WRITE-15) The inserts of an upsert are puts, whose replies count the rows that they found
+ *       (X23). If a shard cannot judge such a row, the batch releases its tentative locks and fails
+ *       with UNSUPPORTED.
  */
+#include "base/planted.h"
 #include "cluster/cluster_private.h"
 #include "cluster/counters.h"
 #include "cluster/rpc/refusal.h"
@@ -58,6 +62,7 @@
 
 static enum status group_send(struct write_batch *batch, struct write_group *group) {
     struct txn *txn = batch->txn;
+    const struct write_upsert *upsert = batch->spec->upsert;
     struct txn_shard *entry;
     enum status status = STATUS_OK;
     if (txn->has_unlocked && batch->lock_round == 0)
@@ -88,6 +93,7 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .commit_mode = batch->is_commit ? COMMIT_AFTER : COMMIT_NO,
         .cache_bytes_max = batch->cache.bytes_max,
         .restates = batch->restates,
+        .upsert_mode = (uint8_t)(upsert != NULL ? upsert->mode : UPSERT_NONE),
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
     };
@@ -255,6 +261,11 @@ static enum status batch_check_primaries(const struct write_batch *batch, uint32
 /* Handles a refusal that concerns only the statement. Returns END to try again (WRITE-9). */
 static enum status batch_meet_refusal(struct write_batch *batch, const struct write_group *group) {
     const struct table *table = batch->spec->table;
+    if (group->status == STATUS_UNSUPPORTED) {
+        /* The caller will lock the rows of its upsert again, in their order (WRITE-15). */
+        (void)batch_take_back(batch);
+        return batch_fail(batch, group, group->status);
+    }
     if (group->status == STATUS_NOT_FOUND &&
         batch_check_primaries(batch, group->target->table_id) == STATUS_ABORTED)
         return STATUS_ABORTED;
@@ -267,13 +278,21 @@ static enum status batch_meet_refusal(struct write_batch *batch, const struct wr
     return batch_take_back(batch);
 }
 
+/* Adds the counts of an upsert's accepted requests to its results. */
+static void batch_count_rows(const struct write_batch *batch, const struct change_result *rows) {
+    struct write_upsert *upsert = batch->spec->upsert;
+    if (upsert == NULL) return;
+    upsert->found = (uint32_t)MIN(upsert->found + rows->matched, (uint64_t)batch->spec->count);
+    upsert->changed = (uint32_t)MIN(upsert->changed + rows->changed, (uint64_t)upsert->found);
+}
+
 /* Finds the outcome of a request that included the commit (WRITE-3). Returns OK if it has
  * committed, and END if the batch should be sent again. */
 static enum status batch_resolve(struct write_batch *batch, const struct write_group *group) {
     struct txn *txn = batch->txn;
-    /* The counts are unused, because the caller knows how many rows it wrote. */
     struct change_result rows;
     enum status status = txn_resolve_autocommit(txn, group->shard, &rows);
+    if (status == STATUS_OK && !PLANTED(FORGET_UPSERT_COUNTS)) batch_count_rows(batch, &rows);
     if (status != STATUS_ABORTED) return status;
     /* The abort has released the locks under which the statement read these rows, so the writes
      * cannot simply be sent again. */
@@ -333,7 +352,13 @@ static void batch_cache_rows(const struct write_batch *batch) {
     }
     for (uint32_t i = 0; i < batch->group_count; i++) {
         const struct write_group *group = batch->groups[i];
+        const struct written *reply = &group->rpc.answer.written;
         if (group->target->index != 0) continue;
+        /* An upsert does not write an identical row, so the transaction's snapshot may lack it. */
+        if (reply->changed != reply->matched) {
+            row_cache_forget_table(batch->txn, batch->spec->table);
+            return;
+        }
         const uint16_t partition = group->target->partition;
         row_cache_absorb(batch->txn, batch->spec->table, partition, &batch->cache, &group->rpc);
         struct reader ops = reader_of(buffer_slice(&group->ops));
@@ -355,6 +380,28 @@ static uint32_t batch_lock_round(const struct write_batch *batch) {
     bool is_divisible = batch->group_count > 1 || batch->write_end - batch->write_first > 1;
     bool is_tentative = is_divisible && batch->write_first != batch->locked_at;
     return is_tentative ? txn_next_lock_round(batch->txn) : txn_lock_round(batch->txn);
+}
+
+/* Finishes the writes from write_first to write_end, whose requests were all accepted. */
+static void batch_accept(const struct write_batch *batch, uint64_t sent_us) {
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        const struct written *reply = &batch->groups[i]->rpc.answer.written;
+        batch_count_rows(batch, &(struct change_result){reply->matched, reply->changed, 0});
+    }
+    if (batch->is_commit) txn_committed_with_write(batch->txn, sent_us);
+    if (batch->cache.bytes_max > 0) batch_cache_rows(batch);
+}
+
+/* Ends a batch whose requests could not all be sent and awaited, usually because of a KILL. */
+static enum status batch_interrupt(struct write_batch *batch, enum status status) {
+    batch_forget(batch);
+    /* A long row must not remain without its separately stored values. */
+    if (batch->long_count > 0) txn_undo_from(batch->txn, batch->statement);
+    if (status != STATUS_CANCELLED || !batch->is_commit) return status;
+    struct change_result rows;
+    status = txn_cancel_autocommit(batch->txn, batch->groups[0]->shard, &rows);
+    if (status == STATUS_OK) batch_count_rows(batch, &rows);
+    return status;
 }
 
 /* Builds and sends the requests for the writes from write_first to write_end, once. Returns END if
@@ -379,20 +426,10 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     }
     if (status == STATUS_OK && batch->long_count > 0 && batch_refused(batch) == NULL)
         status = batch_send_parts(batch);
-    if (status != STATUS_OK) {
-        bool is_killed_commit = status == STATUS_CANCELLED && batch->is_commit;
-        batch_forget(batch);
-        /* Undo the writes, because a long row must not remain without its separately stored values.
-         */
-        if (batch->long_count > 0) txn_undo_from(txn, batch->statement);
-        struct change_result rows;
-        if (is_killed_commit) return txn_cancel_autocommit(txn, batch->groups[0]->shard, &rows);
-        return status;
-    }
+    if (status != STATUS_OK) return batch_interrupt(batch, status);
     struct write_group *group = batch_refused(batch);
     if (group == NULL) {
-        if (batch->is_commit) txn_committed_with_write(txn, sent_us);
-        if (batch->cache.bytes_max > 0) batch_cache_rows(batch);
+        batch_accept(batch, sent_us);
         return STATUS_OK;
     }
     if (group->status == STATUS_OLD_MAP) return batch_meet_move(batch, group);
@@ -449,7 +486,9 @@ static enum status batch_run(struct write_batch *batch) {
     txn_note_write_map(txn);
     const enum status status = batch_write(batch);
     route_map_release(batch->map);
-    if (status == STATUS_OK && !batch->restates) txn->rows_written += spec->count;
+    const uint32_t unchanged =
+        spec->upsert == NULL ? 0 : spec->upsert->found - spec->upsert->changed;
+    if (status == STATUS_OK && !batch->restates) txn->rows_written += spec->count - unchanged;
     /* A killed batch may have been written in part, and has not been undone yet. */
     if (status != STATUS_OK) row_cache_forget_table(txn, spec->table);
     return status;
@@ -501,9 +540,27 @@ enum status txn_write_stored(struct txn *txn, const struct write_spec *spec, str
     return status;
 }
 
+bool txn_may_upsert(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
+    const struct table *table = spec->table;
+    CHECK(spec->count > 0 && !schema_table_of(table)->has_index_tables);
+    /* Only the old rows tell whether they had expired, and whether the purge gets new work. */
+    if (table_expires(table->definition) &&
+        (spec->upsert->needs_counts || insert_limit_is_active(txn->cluster, table)))
+        return false;
+    for (uint32_t i = 0; i < spec->count; i++)
+        if (spec->writes[i].row.size > txn->cluster->options.row_bytes_max) return false;
+    const struct cached_table *cached = row_cache_table(txn, table);
+    if (cached == NULL) return true;
+    /* A row that the transaction has locked is read and updated without a round trip (X19). */
+    struct buffer key = buffer_of(arena);
+    key_of_row(table->index_keys[0], spec->writes[0].row, &key);
+    return row_cache_find(txn, cached, buffer_slice(&key)) == NULL;
+}
+
 enum status txn_write(struct txn *txn, const struct write_spec *spec, struct arena *arena) {
-    return txn_hides_expired(txn, spec->table) ? expiry_write(txn, spec, arena)
-                                               : txn_write_stored(txn, spec, arena);
+    /* An upsert overwrites an expired row like any other. */
+    const bool meets_expired = spec->upsert == NULL && txn_hides_expired(txn, spec->table);
+    return meets_expired ? expiry_write(txn, spec, arena) : txn_write_stored(txn, spec, arena);
 }
 
 void txn_pass_freeze(struct txn *txn) { txn->passes_freeze = true; }

@@ -230,7 +230,7 @@ static void batch_add_row(struct write_batch *batch, const struct row_write *wri
     }
     switch (write->kind) {
     case ROW_INSERT:
-        op = base_op(batch, WRITE_INSERT, write->row);
+        op = base_op(batch, batch->spec->upsert != NULL ? WRITE_PUT : WRITE_INSERT, write->row);
         batch_add(batch, 0, &op);
         break;
     case ROW_DELETE:

@@ -6,6 +6,7 @@
 #define PAUSE_US_MAX  8000
 #define ACCOUNT_COUNT 4
 #define COMMANDS_MAX  6
+#define WORDS_MAX     (1 + 2 * ACCOUNT_COUNT)
 
 /* One pipeline on a connection of its own. */
 struct exchange {
@@ -23,7 +24,7 @@ static struct history *history_of(const struct exchange *exchange) {
 
 /* Adds a command, whose words are separated by spaces. */
 static void add(struct exchange *exchange, const char *line) {
-    struct slice *words = arena_array(&exchange->client->sql_client.arena, struct slice, 8);
+    struct slice *words = arena_array(&exchange->client->sql_client.arena, struct slice, WORDS_MAX);
     uint32_t count = 0;
     for (; *line != '\0'; line += *line == ' ') {
         words[count] = slice_of(line, strcspn(line, " "));
@@ -66,6 +67,15 @@ static void transfer(struct exchange *exchange) {
             arena_printf(&client->arena, "%s a%" PRIu64 " %" PRIu64, i == 0 ? "DECRBY" : "INCRBY",
                          random_below(&client->random, ACCOUNT_COUNT), amount));
     add(exchange, "EXEC");
+}
+
+/* Overwrites all accounts without reading them (X23). */
+static void reset_accounts(struct exchange *exchange) {
+    struct sql_client *client = &exchange->client->sql_client;
+    const int64_t amount = (int64_t)random_range(&client->random, 1, 1000);
+    add(exchange, arena_printf(&client->arena,
+                               "MSET a0 %" PRId64 " a1 %" PRId64 " a2 %" PRId64 " a3 %" PRId64,
+                               amount, 2 * amount, 4 * amount, -7 * amount));
 }
 
 static void check_sum(struct exchange *exchange, const struct redis_item *items, size_t count) {
@@ -131,7 +141,7 @@ static void read_counter(struct redis_workload *client) {
 static void redis_turn(struct sql_client *client) {
     struct exchange exchange = {.client = CONTAINER_OF(client, struct redis_workload, sql_client)};
     struct sql_client_answer answer = sql_answer_new(client);
-    const uint64_t choice = random_below(&client->random, 16);
+    const uint64_t choice = random_below(&client->random, 18);
     if (*client->options.common.phase == WORKLOAD_AUDIT) return;
     if (!client->has_tables) {
         client->has_tables = sql_run(&answer, "SET innodb_lock_wait_timeout = 1");
@@ -147,6 +157,8 @@ static void redis_turn(struct sql_client *client) {
         transfer(&exchange);
     } else if (choice < 13) {
         count_up(&exchange);
+    } else if (choice < 15) {
+        reset_accounts(&exchange);
     } else {
         add(&exchange, "MGET a0 a1 a2 a3");
         exchange.check = check_sum;

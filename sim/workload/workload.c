@@ -242,6 +242,34 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) history->ledger[first + i] = (uint8_t)outcome;
 }
 
+/* Inserts a ledger row by an upsert that names it three times, first with a wrong value. The counts
+ * must be right even if the reply is lost (HISTORY-6). */
+static void upsert_ledger(struct workload_client *client) {
+    struct history *history = client->options.history;
+    struct kv_txn kv;
+    if (history->ledger_count + 1 >= HISTORY_LEDGER_MAX || !kv_open(&kv, client, &autocommit))
+        return;
+    const uint32_t id = history->ledger_count++;
+    struct row_write writes[3];
+    for (uint32_t i = 0; i < ARRAY_COUNT(writes); i++)
+        writes[i] = (struct row_write){
+            .kind = ROW_INSERT, .row = row_of(&kv, LEDGER, id, i == 0 ? -1 : ledger_value(id))};
+    struct write_upsert upsert = {.mode = UPSERT_KEEPS_KEY, .needs_counts = true};
+    const struct write_spec spec = {.table = kv.tables[LEDGER],
+                                    .writes = writes,
+                                    .count = ARRAY_COUNT(writes),
+                                    .extent = WRITE_WHOLE_STATEMENT,
+                                    .upsert = &upsert};
+    CHECK(txn_may_upsert(kv.txn, &spec, &client->arena));
+    history->ledger[id] = HISTORY_PENDING;
+    kv.status = txn_write(kv.txn, &spec, &client->arena);
+    if (kv.status == STATUS_OK && (upsert.found != 2 || upsert.changed != 1))
+        history_violation(history, FOUND_COUNT,
+                          "the upsert of ledger row %u found %u rows and changed %u", id,
+                          upsert.found, upsert.changed);
+    history->ledger[id] = (uint8_t)kv_close(&kv);
+}
+
 /* Inserts one ledger row with autocommit, or up to four in a transaction that usually spans shards.
  */
 static void insert_ledger(struct workload_client *client) {
@@ -639,9 +667,9 @@ static void run_probe(struct workload_client *client) {
 
 static void run_random_action(struct workload_client *client) {
     static void (*const actions[])(struct workload_client * client) = {
-        insert_ledger, insert_ledger, insert_ledger,      transfer,     transfer,
-        increment,     increment,     read_counter,       read_counter, read_ledger,
-        read_ledger,   sum_accounts,  read_counters_late,
+        insert_ledger, insert_ledger, insert_ledger,      transfer,      transfer,
+        increment,     increment,     read_counter,       read_counter,  read_ledger,
+        read_ledger,   sum_accounts,  read_counters_late, upsert_ledger,
     };
     actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
 }

@@ -46,6 +46,10 @@ static struct dml_logging *logging_of(struct dml_batch *batch) {
     return batch->logging;
 }
 
+bool dml_batch_needs_old_rows(struct dml_batch *batch) {
+    return batch->execution->context->journal != NULL || dml_logging_needs_rows(logging_of(batch));
+}
+
 static void add_to_journal(struct dml_batch *batch, const struct row_write *write,
                            struct binlog_journal *journal) {
     const struct slice before = journal->has_all_writes && write->kind != ROW_INSERT
@@ -245,6 +249,10 @@ static void batch_count(const struct dml_batch *batch, const struct write_spec *
         [ROW_INSERT] = IO_INSERT, [ROW_UPDATE] = IO_UPDATE, [ROW_DELETE] = IO_DELETE};
     uint32_t counts[ARRAY_COUNT(kinds)] = {0};
     for (uint32_t i = 0; i < spec->count; i++) counts[spec->writes[i].kind]++;
+    if (spec->upsert != NULL) {
+        counts[ROW_INSERT] -= spec->upsert->found;
+        counts[ROW_UPDATE] = spec->upsert->changed;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
         if (counts[i] > 0)
             dml_count_rows(batch->execution,
@@ -300,8 +308,9 @@ enum status dml_write(struct dml_batch *batch, struct write_spec *spec) {
     enum status status = check_unfiltered(batch, spec);
     if (status != STATUS_OK) return status;
     status = batch_write(batch, spec, execution->eval->arena);
-    bool is_passed_on =
-        status == STATUS_OK || status == STATUS_DUPLICATE || status == STATUS_LOCK_NOWAIT;
+    bool is_passed_on = status == STATUS_OK || status == STATUS_DUPLICATE ||
+                        status == STATUS_LOCK_NOWAIT ||
+                        (status == STATUS_UNSUPPORTED && spec->upsert != NULL);
     return is_passed_on ? status : exec_report_failure(execution, status);
 }
 

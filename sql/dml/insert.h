@@ -1,5 +1,5 @@
-/* insert.h: the state of a running INSERT or REPLACE, shared by insert.c, counter.c, source.c and
- * on_duplicate.c. */
+/* insert.h: the state of a running INSERT or REPLACE, shared by insert.c, counter.c, source.c,
+ * on_duplicate.c and blind_upsert.c. */
 #ifndef SQL_DML_INSERT_H
 #define SQL_DML_INSERT_H
 
@@ -56,6 +56,7 @@ struct insertion {
     /* The statement has ON DUPLICATE KEY UPDATE, or is REPLACE or INSERT IGNORE. Only then are the
      * fields below in use. */
     bool is_upsert;
+    enum upsert_mode blind_mode; /* That of the plan, until a shard has refused it. */
     struct conflict_search search;
     struct counter_state counter_before; /* The state of `counter` before the current row. */
     /* The writes of the current piece, a run of rows that is processed speculatively and written
@@ -120,6 +121,11 @@ void insertion_upsert_open(struct insertion *insertion);
 /* Inserts, updates, replaces or skips each row of the insertion's batch, and empties the batch. An
  * upsert calls this instead of dml_batch_send. */
 MUST_USE enum status insertion_upsert(struct insertion *insertion, enum write_extent extent);
+
+/* Writes the insertion's batch without reading the old rows, and counts them (dml/blind_upsert.c).
+ * Returns UNSUPPORTED, with nothing written or reported, if the rows must be read. */
+MUST_USE enum status insertion_upsert_blindly(struct insertion *insertion,
+                                              enum write_extent extent);
 
 /* ---- columns of the query that ON DUPLICATE KEY UPDATE reads (dml/source.c) ---- */
 

@@ -1,6 +1,7 @@
 sources = files(
     'array.c',
     'batch.c',
+    'blind_upsert.c',
     'check.c',
     'conflict.c',
     'copy.c',

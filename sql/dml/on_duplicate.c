@@ -550,6 +550,7 @@ void insertion_upsert_open(struct insertion *insertion) {
                                                  .table = insertion->table,
                                                  .use = use,
                                                  .counter_column = insertion->counter_column};
+    insertion->blind_mode = (enum upsert_mode)insertion->execution->context->plan->blind_upsert;
     insertion_source_open(insertion);
 }
 
@@ -574,10 +575,9 @@ static enum status upsert_some(struct insertion *insertion, uint32_t *at_io,
     return row_upsert(&row, (*at_io)++);
 }
 
-enum status insertion_upsert(struct insertion *insertion, enum write_extent extent) {
-    struct dml_batch *batch = &insertion->batch;
+static enum status upsert_by_reading(struct insertion *insertion, enum write_extent extent) {
+    const struct dml_batch *batch = &insertion->batch;
     uint64_t row_count = insertion->row_at;
-    if (exec_has_deferred_error(insertion->execution)) return STATUS_INVALID;
     enum status status = STATUS_OK;
     if (batch->count > 1 && insertion->piece_rows == 0) status = pieces_open(insertion);
     insertion_source_mark(insertion);
@@ -585,6 +585,14 @@ enum status insertion_upsert(struct insertion *insertion, enum write_extent exte
         status = upsert_some(insertion, &at, extent);
     insertion_source_restore(insertion);
     insertion->row_at = row_count;
+    return status;
+}
+
+enum status insertion_upsert(struct insertion *insertion, enum write_extent extent) {
+    struct dml_batch *batch = &insertion->batch;
+    if (exec_has_deferred_error(insertion->execution)) return STATUS_INVALID;
+    enum status status = insertion_upsert_blindly(insertion, extent);
+    if (status == STATUS_UNSUPPORTED) status = upsert_by_reading(insertion, extent);
     batch->first_row += batch->count;
     batch->count = 0;
     batch->bytes = 0;

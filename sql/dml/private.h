@@ -239,9 +239,11 @@ static inline bool dml_batch_is_empty(const struct dml_batch *batch) {
 /* Returns whether the writes must be sent together, because deleting one row could cascade to
  * another row of the batch. The batch must not be empty. */
 bool dml_batch_is_inseparable(const struct dml_batch *batch);
+/* Returns whether the binlog or the applier's journal needs the rows that the batch overwrites. */
+bool dml_batch_needs_old_rows(struct dml_batch *batch);
 /* Sends the writes of `spec` to the batch's table, all or none, and leaves the batch's own writes
- * alone. Returns DUPLICATE and LOCK_NOWAIT without reporting them. Returns END, with a warning, if
- * IGNORE would skip a write. Other errors go to the diagnostics. */
+ * alone. Returns DUPLICATE, LOCK_NOWAIT and an upsert's UNSUPPORTED without reporting them. Returns
+ * END, with a warning, if IGNORE would skip a write. Other errors go to the diagnostics. */
 MUST_USE enum status dml_write(struct dml_batch *batch, struct write_spec *spec);
 /* Adds ER_DUP_ENTRY (1062) as a warning, for a row that IGNORE skips. */
 void dml_duplicate_warn(struct execution *execution, const struct txn_error *error);

@@ -13,6 +13,7 @@
  * A value for a TIMESTAMP column is a local time, and is converted from the session's time zone.
  */
 #include "row/json/json.h"
+#include "row/table/row_compare.h"
 #include "row/text/collation.h"
 #include "row/type/temporal.h"
 #include "sql/bind/bind.h"
@@ -563,11 +564,5 @@ bool dml_rows_equal(struct execution *execution, const struct bound_table *targe
     struct arena *arena = execution->eval->arena;
     if (target->virtuals == NULL)
         return row_equal(table->layout, a, b, execution->context->waiter, arena);
-    for (uint32_t i = 0; i < table->definition->column_count; i++) {
-        if (column_is_virtual(&table->definition->columns[i])) continue;
-        const struct value of_a = row_value(table->layout, a, i, arena);
-        const struct value of_b = row_value(table->layout, b, i, arena);
-        if (!row_values_identical(&of_a, &of_b)) return false;
-    }
-    return true;
+    return row_columns_identical(table->definition, table->layout, a, b, arena);
 }

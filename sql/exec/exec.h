@@ -88,6 +88,7 @@ struct exec_context {
     /* The statement may be undone and restarted if it meets a lock while it locks rows in batches
      * (X16). No row may reach `sink` while that is still possible. */
     uint8_t may_restart;
+    uint8_t ignores_row_counts;     /* as in struct query */
     uint8_t statement_extent;       /* the statement is the whole transaction */
     uint64_t row_limit;             /* the variable sql_select_limit */
     uint64_t cte_rounds_max;        /* the variable cte_max_recursion_depth */

@@ -116,7 +116,7 @@ static struct query insert_query(const struct write_step *step, enum key_operati
         put_assignments(step, alias, &text);
     }
     struct query query = query_of(step, &text, step->values, step->span.count * width);
-    query.only_stores_parameters = 1;
+    query.only_stores_parameters = query.ignores_row_counts = 1;
     return query;
 }
 

@@ -47,6 +47,7 @@ sources = files(
     'skip.c',
     'source_buffer.c',
     'subquery.c',
+    'upsert.c',
     'user_variable.c',
     'window.c',
 )

@@ -647,6 +647,7 @@ static enum status plan_insert(struct planner *planner, const struct bound_inser
         if (status != STATUS_OK) return status;
         plan_buffer_insert(planner, insert, plan->query);
     }
+    plan->blind_upsert = (uint8_t)plan_blind_upsert(planner, insert);
     struct subqueries_pending pending;
     subqueries_open(&pending, insert->subqueries, insert->subquery_count, planner->arena);
     planner->subqueries = &pending;

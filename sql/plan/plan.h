@@ -386,6 +386,7 @@ struct plan {
     struct plan_node **on_duplicate; /* subqueries of each ON DUPLICATE KEY UPDATE assignment */
     /* subqueries of each WITH CHECK OPTION condition of an INSERT */
     struct plan_node **view_applies;
+    uint8_t blind_upsert; /* enum upsert_mode: how an INSERT may overwrite rows unread (X23) */
     uint32_t node_count, slot_count; /* slot_count includes the slots that the planner added */
     uint8_t locks_rows;              /* at least one scan locks rows */
     /* After it has locked one row, the statement may lock a related one, through a join, a

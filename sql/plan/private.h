@@ -341,6 +341,8 @@ void plan_pushdown_filter(struct planner *planner, const struct pushdown *pushdo
 /* Plans an UPDATE or DELETE (plan/modify.c). */
 MUST_USE enum status plan_modify(struct planner *planner, const struct bound_modify *bound,
                                  struct plan_modify **out);
+/* Returns how the shards can do the upsert alone, or UPSERT_NONE if they cannot (upsert.c). */
+enum upsert_mode plan_blind_upsert(struct planner *planner, const struct bound_insert *insert);
 
 /* Sets planner->limited if the query's LIMIT may be applied before its outer joins and subqueries
  * (rewrite/first_rows.c). */

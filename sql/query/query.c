@@ -132,6 +132,7 @@ static void exec_context_fill(const struct attempt *attempt, struct eval_context
         .may_restart = attempt->may_restart,
         .id_memo = session->transaction->id_memo,
         .statement_extent = session->transaction->is_single,
+        .ignores_row_counts = query->ignores_row_counts,
         .row_limit = query->is_own ? UINT64_MAX : settings->select_limit,
         .cte_rounds_max = settings->cte_rounds_max,
         .safe_updates = settings->safe_updates && !session->frame->truncates,

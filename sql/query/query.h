@@ -56,6 +56,8 @@ struct query {
     /* Each parameter is a whole value of a VALUES list. INSERT converts such a value when it runs,
      * so one plan serves values of all kinds, and NULLs in any places. */
     uint8_t only_stores_parameters;
+    /* The caller does not read the count of affected rows, so an upsert may leave it inexact. */
+    uint8_t ignores_row_counts;
     /* A client has sent the statement, so it may overlap with those after it (read_group.h). */
     uint8_t may_overlap;
     /* Row events that are applied in place of the statement's rows (sql/dml/replay.h), or NULL. */

@@ -22,10 +22,13 @@
  *   (PARTICIPANT-WRITE-6) A deferred WRITE has no reply, and its client has had OK (X19). It
  *       takes no lock, waits only to load its rows, and may use the reserves of memory and disk.
  *       If it fails nevertheless, the shard aborts the transaction.
+ *   (PARTICIPANT-WRITE-7) The put of an upsert locks like an insert if its key has no row, and like
+ *       an update otherwise. It only locks an identical row, as InnoDB does (X23).
  */
 #include "row/format/entry_row.h"
 #include "row/format/stub.h"
 #include "row/table/dictionary_table.h"
+#include "row/table/row_compare.h"
 #include "storage/rows/fragment_bulk.h"
 #include "storage/rows/range_lock.h"
 #include "storage/txn/participant_parts.h"
@@ -119,6 +122,20 @@ static const struct op_ahead *op_walk_next(struct op_walk *walk) {
     return next;
 }
 
+/* Returns the row that the operation would replace, or an empty slice if there is none. */
+static struct slice op_old_row(const struct run *run, const struct shard_table *table,
+                               const struct op_ahead *next) {
+    struct version_view view = version_view_newest();
+    struct version_read read;
+    view.writer = run->txn->slot;
+    const bool exists = fragment_read(table->fragment, &next->key, &view, &read) == VERSION_VISIBLE;
+    return exists ? version_row(read.version) : SLICE_EMPTY;
+}
+
+static bool op_is_upsert(const struct run *run, const struct op_ahead *next) {
+    return next->op.kind == WRITE_PUT && run->message->write.upsert_mode != UPSERT_NONE;
+}
+
 /* Checks whether the row's new index entries lie in another transaction's locked range, and waits
  * for that transaction if so (X12). A malformed row passes here and is refused later. The
  * separately stored pieces of long rows also pass, because they lie in no range. */
@@ -131,13 +148,8 @@ static enum lock_outcome op_pass_ranges(struct run *run, struct shard_table *tab
                                   .wait_policy = write->wait_policy,
                                   .wait_ms = write->lock_wait_ms};
     if (stub_verify(table->layout->row, next->op.row) != STATUS_OK) return LOCK_GRANTED;
-    if (next->op.kind == WRITE_UPDATE) {
-        struct version_view view = version_view_newest();
-        struct version_read read;
-        view.writer = run->txn->slot;
-        if (fragment_read(table->fragment, &next->key, &view, &read) == VERSION_VISIBLE)
-            arrival.old_row = version_row(read.version);
-    }
+    if (next->op.kind == WRITE_UPDATE || op_is_upsert(run, next))
+        arrival.old_row = op_old_row(run, table, next);
     return txn_pass_ranges(run, &arrival);
 }
 
@@ -149,9 +161,12 @@ static enum lock_outcome op_lock_among_ranges(struct run *run, struct shard_tabl
     const enum write_kind kind = next->op.kind;
     enum lock_outcome outcome = LOCK_GRANTED;
     if (kind == WRITE_DELETE) return txn_lock_row(run, table, &next->key, lock);
-    if (kind != WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
+    const bool is_update = /* PARTICIPANT-WRITE-7 */
+        kind == WRITE_UPDATE ||
+        (op_is_upsert(run, next) && !fragment_key_is_vacant(table->fragment, &next->key));
+    if (!is_update) outcome = op_pass_ranges(run, table, next);
     if (outcome == LOCK_GRANTED) outcome = txn_lock_row(run, table, &next->key, lock);
-    if (outcome == LOCK_GRANTED && kind == WRITE_UPDATE) outcome = op_pass_ranges(run, table, next);
+    if (outcome == LOCK_GRANTED && is_update) outcome = op_pass_ranges(run, table, next);
     return outcome;
 }
 
@@ -254,12 +269,34 @@ static enum status op_verify(const struct run *run, const struct shard_table *ta
     return stub_verify(table->layout->row, op->row);
 }
 
-static enum status write_op(struct run *run, struct shard_table *table,
-                            const struct op_ahead *next) {
+/* Compares an upsert's row with the stored one, and counts it. Returns END if they are identical,
+ * and UNSUPPORTED if the SQL daemon has to read the stored row (PARTICIPANT-WRITE-7). */
+static enum status op_compare(const struct run *run, const struct shard_table *table,
+                              const struct op_ahead *next, struct written *counts_io) {
+    const struct fragment_schema *layout = table->layout;
+    const struct slice old_row = op_old_row(run, table, next), row = next->op.row;
+    struct arena *arena = run->out->arena;
+    if (layout->is_index_table || row_is_part(row) || row_is_stub(row)) return STATUS_INVALID;
+    if (old_row.size == 0) return STATUS_OK;
+    if (row_is_part(old_row) || row_is_stub(old_row)) return STATUS_UNSUPPORTED;
+    counts_io->matched++;
+    if (row_columns_identical(layout->definition, layout->row, old_row, row, arena))
+        return STATUS_END;
+    counts_io->changed++;
+    const bool changes_key =
+        run->message->write.upsert_mode == UPSERT_KEEPS_KEY &&
+        !row_key_columns_identical(layout->definition, layout->row, old_row, row, arena);
+    return changes_key ? STATUS_UNSUPPORTED : STATUS_OK;
+}
+
+static enum status write_op(struct run *run, struct shard_table *table, const struct op_ahead *next,
+                            struct written *counts_io) {
     CHECK(run->txn->machine.state == TXN_ACTIVE);
     const struct pack_op *op = &next->op;
     enum status status = op_verify(run, table, op);
-    if (status != STATUS_OK) return status;
+    if (status == STATUS_OK && op_is_upsert(run, next))
+        status = op_compare(run, table, next, counts_io);
+    if (status != STATUS_OK) return status == STATUS_END ? STATUS_OK : status;
     struct fragment_write write = {
         .key = next->key,
         .kind = op->kind,
@@ -273,12 +310,16 @@ static enum status write_op(struct run *run, struct shard_table *table,
     return write_row(run, table, write);
 }
 
-static enum status write_apply_ops(struct run *run, struct shard_table *table, uint32_t *at_out) {
+static enum status write_apply_ops(struct run *run, struct shard_table *table,
+                                   struct written *written_out, uint32_t *at_out) {
+    const struct write *write = &run->message->write;
+    const uint32_t count = write->upsert_mode == UPSERT_NONE ? write->op_count : 0;
+    *written_out = (struct written){.status = STATUS_OK, .matched = count, .changed = count};
     struct op_walk walk;
-    op_walk_open(&walk, &run->message->write);
+    op_walk_open(&walk, write);
     const struct op_ahead *next;
     for (*at_out = 0; (next = op_walk_next(&walk)) != NULL; (*at_out)++) {
-        enum status status = write_op(run, table, next);
+        enum status status = write_op(run, table, next, written_out);
         if (status != STATUS_OK) return status;
     }
     CHECK(!walk.reader.failed); /* the locking pass has decoded all operations */
@@ -294,7 +335,7 @@ static void write_release_unwritten(struct run *run, const struct shard_table *t
     op_walk_open(&walk, write);
     const struct op_ahead *next;
     for (uint32_t at = 0; at < end && (next = op_walk_next(&walk)) != NULL; at++) {
-        if (at < first || next->op.kind != WRITE_INSERT) continue;
+        if (at < first || (next->op.kind != WRITE_INSERT && !op_is_upsert(run, next))) continue;
         if (!fragment_key_is_vacant(table->fragment, &next->key)) continue;
         const struct lock_name name = {write->table_id, next->key.hash};
         lock_release_undone(run->shard->locks, name, run->txn->slot);
@@ -327,7 +368,7 @@ static enum status deferred_apply(struct run *run, struct shard_table *table) {
         if (next->op.kind != WRITE_UPDATE && next->op.kind != WRITE_DELETE) return STATUS_INVALID;
         if (lock_held(run->shard->locks, name, run->txn->slot) != LOCK_EXCLUSIVE)
             return STATUS_INVALID;
-        const enum status status = write_op(run, table, next);
+        const enum status status = write_op(run, table, next, &(struct written){0});
         if (status != STATUS_OK) return status;
     }
     *left -= MIN(*left, count);
@@ -376,15 +417,14 @@ struct run_end participant_write(struct run *run) {
         return (struct run_end){RUN_WAIT_LOCK, WRITER_NONE};
     if (status != STATUS_OK) return write_failed(run, status, at);
     const uint32_t locked_count = at;
-    status = write_apply_ops(run, table, &at);
+    struct written written;
+    status = write_apply_ops(run, table, &written, &at);
     if (status != STATUS_OK) {
         /* A failed request leaves no writes (PARTICIPANT-WRITE-1). */
         txn_undo_request(run->shard, run->txn, write->request_number);
         write_release_unwritten(run, table, at, locked_count);
         return write_failed(run, status, at);
     }
-    struct written written = {
-        .status = STATUS_OK, .matched = write->op_count, .changed = write->op_count};
     if (write->cache_bytes_max > 0)
         written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     return write_done(run, &written, write->commit_mode);

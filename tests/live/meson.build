@@ -163,6 +163,7 @@ live_tests = {
     'sql/spatial': [],
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],
+    'transactions/blind_upserts': [],
     'transactions/contention': ['alone'],
     'transactions/isolation': [],
     'transactions/kill': ['extended'],
