@@ -628,6 +628,7 @@ void cluster_describe(const struct cluster *cluster, struct json_builder *json) 
     json_add_number(json, "row_cache_bytes", cluster->row_cache_bytes);
     json_add_number(json, "cached_reads", cluster->cached_read_count);
     json_add_number(json, "deferred_writes", cluster->deferred_write_count);
+    json_add_number(json, "aborts_with_write", cluster->write_commit_abort_count);
     json_add_number(json, "reroutes", cluster->reroute_count);
     json_add_number(json, "table_copy_bytes", cluster->table_copies.bytes);
     json_add_number(json, "table_copy_loads", cluster->table_copies.load_count);

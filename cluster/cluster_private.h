@@ -101,8 +101,12 @@ struct cluster {
     uint64_t temp_table_count;
     uint64_t commit_count, abort_count, request_count;
     /* How long successful commits have taken: those that came with an autocommit statement's only
-     * write, and the others by their number of shards. */
+     * batch, and the others by their number of shards. */
     struct histogram with_write_commits, one_shard_commits, two_phase_commits;
+    /* The commits that came with the writes of a batch and have aborted, and for each hash of a
+     * table id a measure of the recent ones (WRITE-COMMIT-3). */
+    uint64_t write_commit_abort_count;
+    uint16_t write_commit_debts[64];
     uint64_t reroute_count; /* The requests that were repeated because buckets had moved. */
 };
 

@@ -70,6 +70,7 @@ cluster_sources = files(
     'rpc/leader_check.c',
     'txn/write.c',
     'txn/write_build.c',
+    'txn/write_commit.c',
 )
 
 cluster_below = [wire_dep, row_dep, base_dep]

@@ -196,6 +196,14 @@ enum commit_mode {
     /* The request also commits its single-shard transaction. The reply is sent once the commit
      * record is confirmed. */
     COMMIT_AFTER = 1,
+    /* The other modes are for a transaction that consists only of WRITE requests with these modes,
+     * which are all sent at once (X24). This request is not the shard's last, and gets no reply. */
+    COMMIT_FOLLOWS = 2,
+    /* The request is the shard's last, and `carried` is the encoded body of a COMMIT or a PREPARE.
+     * The shard runs that if all of the transaction's requests have succeeded. The reply, also a
+     * refusal, is that of a COMMIT or a PREPARE. */
+    COMMIT_BY_COMMIT = 3,
+    COMMIT_BY_PREPARE = 4,
 };
 
 /* The way in which the WRITE_PUT operations of a request treat the rows that they find (X23). */
@@ -232,7 +240,8 @@ enum upsert_mode {
     F(u32, lock_round)                                                                             \
     F(u8, commit_mode)                                                                             \
     F(u32, op_count)                                                                               \
-    F(bytes, ops) F(u8, is_deferred) F(u8, restates) CACHE_REQUEST_FIELDS(F) F(u8, upsert_mode)
+    F(bytes, ops)                                                                                  \
+    F(u8, is_deferred) F(u8, restates) F(u8, upsert_mode) F(bytes, carried) CACHE_REQUEST_FIELDS(F)
 
 /* These flags share the `flags` field of CHANGE with enum read_flags. */
 enum change_flags {
@@ -339,10 +348,14 @@ enum met_range {
     F(u8, is_lazy)                                                                                 \
     F(bytes, participants)                                                                         \
     F(bytes, branch) F(bytes, branch_owner) F(bytes, annotation)
-/* is_durable is 0 if a power failure could still lose the prepare record. The shard then sends a
+/* `matched` and `changed` are those of a WRITE that has carried the PREPARE.
+ *
+ * is_durable is 0 if a power failure could still lose the prepare record. The shard then sends a
  * second PREPARED after the sync, for which the SQL daemon waits before it sends COMPLETE (D5). */
 #define PREPARED_FIELDS(F)                                                                         \
-    F(u8, status) F(u64, txn_number) F(u64, timestamp) F(u8, is_durable) WAITS_FIELD(F)
+    F(u8, status)                                                                                  \
+    F(u64, txn_number)                                                                             \
+    F(u64, timestamp) F(u8, is_durable) F(u32, matched) F(u32, changed) WAITS_FIELD(F)
 
 /* COMPLETE: tells a prepared participant the transaction's commit timestamp, or 0 for an abort. The
  * shard replies with DONE only after its replicas have synced the outcome's log record. Once all

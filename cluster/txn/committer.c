@@ -200,6 +200,24 @@ static struct slice shard_annotation(const struct committer_shard *shard) {
     return arena_copy(committer->cluster->out->arena, committer->annotation);
 }
 
+/* Turns a COMMIT or PREPARE that was just queued into the participant's last WRITE, which carries
+ * it (X24). The RPC still expects the reply to the COMMIT or PREPARE. */
+static void shard_attach_write(const struct committer_shard *shard, struct message *message) {
+    const struct committer *committer = shard->committer;
+    const bool is_commit = shard->rpc.kind == MESSAGE_COMMIT;
+    const size_t size = is_commit ? commit_size(&message->commit) : prepare_size(&message->prepare);
+    uint8_t *bytes = arena_alloc(committer->cluster->out->arena, size);
+    struct writer writer = writer_of(bytes, size);
+    if (is_commit)
+        commit_encode(&writer, &message->commit);
+    else
+        prepare_encode(&writer, &message->prepare);
+    CHECK(committer->writes != NULL);
+    txn_copy_write(&committer->writes[shard - committer->shards], message);
+    message->write.commit_mode = is_commit ? COMMIT_BY_COMMIT : COMMIT_BY_PREPARE;
+    message->write.carried = slice_of(bytes, size);
+}
+
 static void shard_send_prepare(struct committer_shard *shard) {
     struct committer *committer = shard->committer;
     struct message *message =
@@ -220,6 +238,7 @@ static void shard_send_prepare(struct committer_shard *shard) {
         message->prepare.branch_owner =
             arena_copy(committer->cluster->out->arena, committer->branch_owner);
     shard->was_prepare_sent = true;
+    if (committer->carries_writes) shard_attach_write(shard, message);
 }
 
 static void shard_send_end(struct committer_shard *shard, uint64_t timestamp) {
@@ -247,6 +266,7 @@ static void shard_send_commit(struct committer_shard *shard) {
         rpc_to_shard(committer->cluster, &shard->rpc, MESSAGE_COMMIT, shard->shard);
     message->commit = (struct commit){committer->incarnation, committer->watermark_entry.number,
                                       shard->request_count, shard_annotation(shard)};
+    if (committer->carries_writes) shard_attach_write(shard, message);
 }
 
 static void shard_query_outcome(struct committer_shard *shard) {
@@ -276,7 +296,7 @@ static void shard_send(struct committer_shard *shard) {
     switch ((enum committer_state)committer->machine.state) {
     case COMMITTER_COMMITTING: shard_send_commit(shard); break;
     case COMMITTER_PREPARING:
-        if (shard->is_prepared) return;
+        if (shard->has_replied) return;
         shard_send_prepare(shard);
         break;
     case COMMITTER_RESOLVING:
@@ -430,16 +450,29 @@ static void committer_all_prepared(struct committer *committer) {
 }
 
 static void on_prepared(struct committer *committer, struct committer_shard *shard) {
+    shard->has_replied = true;
     if (!shard_said_ok(shard)) {
         committer_note_reason(committer, shard);
-        committer_move(committer, COMMITTER_RESOLVING);
+        /* The refusal of a write is common, and the statement will need the same rows again. A
+         * shard that is still preparing would refuse the outcome, and keep its locks until a retry.
+         */
+        const bool awaits_others = committer->carries_writes && shard->rpc.state == RPC_ANSWERED &&
+                                   !COMMITTER_ALL(committer, has_replied);
+        if (!awaits_others) committer_move(committer, COMMITTER_RESOLVING);
         return;
+    }
+    if (committer->result != NULL) {
+        committer->result->rows.matched += shard->rpc.answer.prepared.matched;
+        committer->result->rows.changed += shard->rpc.answer.prepared.changed;
     }
     shard->is_prepared = true;
     shard->is_durable = shard->rpc.answer.prepared.is_durable != 0;
     shard->timestamp = shard->rpc.answer.prepared.timestamp;
     if (!shard->is_durable) rpc_reopen(committer->cluster, &shard->rpc);
-    if (COMMITTER_ALL(committer, is_prepared)) committer_all_prepared(committer);
+    if (COMMITTER_ALL(committer, is_prepared))
+        committer_all_prepared(committer);
+    else if (COMMITTER_ALL(committer, has_replied))
+        committer_move(committer, COMMITTER_RESOLVING);
 }
 
 /* Handles the second reply to a PREPARE. Its loss or a refusal puts nothing in doubt, because the
@@ -642,12 +675,20 @@ static bool cluster_next_is_lazy(struct cluster *cluster) {
 }
 
 void committer_commit(struct txn *txn, struct committer_result *result) {
+    committer_commit_with_writes(txn, NULL, result);
+}
+
+void committer_commit_with_writes(struct txn *txn, const struct message *writes,
+                                  struct committer_result *result) {
     bool has_written = txn_has_written(txn);
     bool is_one = txn->shard_count == 1 || !has_written;
     struct committer *committer =
         committer_open(txn, is_one ? COMMITTER_COMMITTING : COMMITTER_PREPARING, result);
     committer->is_lazy = !is_one && cluster_next_is_lazy(committer->cluster);
+    committer->carries_writes = writes != NULL;
+    committer->writes = writes;
     committer_send_all(committer);
+    committer->writes = NULL;
     committer_check_lost(committer);
 }
 

@@ -50,7 +50,8 @@ struct committer_result {
     enum result_state state;
     uint64_t doubt_since_us;
     uint64_t timestamp; /* The commit timestamp, or 0 if the transaction has aborted. */
-    /* The row counts of an autocommit write whose reply was lost, taken from the OUTCOME reply. */
+    /* The row counts of an autocommit write whose reply was lost, taken from the OUTCOME reply, or
+     * the sums of those in the PREPARED replies. */
     struct change_result rows;
     /* The reason for an abort if it is more specific than ABORTED, and otherwise OK. */
     enum status reason;
@@ -63,6 +64,7 @@ struct committer_shard {
     uint32_t request_count;
     uint32_t refusal_count;
     bool was_prepare_sent, is_prepared, is_acknowledged;
+    bool has_replied;   /* It has accepted or refused the first PREPARE. */
     bool is_durable;    /* All replicas of the participant have synced its prepare record. */
     uint64_t timestamp; /* The commit timestamp that this participant has proposed. */
 };
@@ -90,6 +92,10 @@ struct committer {
     /* While a prepared XA branch waits for its decision (COMMITTER_HELD), the time of the next
      * query for its outcome, and the current backoff. */
     uint64_t retry_at_us, rpc_retry_delay_us;
+    /* The COMMIT or PREPARE travels with each participant's last WRITE, and is never repeated
+     * without it (X24). `writes` is parallel to `shards`, and is NULL once they are sent. */
+    bool carries_writes;
+    const struct message *writes;
     struct committer_shard *shards;
     uint32_t shard_count;
     struct committer_result *result; /* NULL if no fiber waits for the outcome (COMMITTER-1). */
@@ -101,8 +107,11 @@ struct committer {
 };
 
 /* Starts to commit the transaction, and reports the outcome in `result`, which may be NULL. This
- * and the next three functions take over the transaction's number and its list of shards. */
+ * and the next four functions take over the transaction's number and its list of shards. */
 void committer_commit(struct txn *txn, struct committer_result *result);
+/* Works like committer_commit, but also sends the last WRITE for each of txn->shards (X24). */
+void committer_commit_with_writes(struct txn *txn, const struct message *writes,
+                                  struct committer_result *result);
 /* Starts to prepare an XA branch. The result becomes certain, with a nonzero timestamp, once all
  * participants are prepared. */
 void committer_hold(struct txn *txn, struct committer_result *result);

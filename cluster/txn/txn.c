@@ -779,6 +779,26 @@ void txn_committed_with_write(struct txn *txn, uint64_t since_us) {
     histogram_add(&txn->cluster->with_write_commits, txn->waiter->now_us - since_us);
 }
 
+enum status txn_commit_with_writes(struct txn *txn, const struct message *writes,
+                                   struct change_result *rows_out) {
+    struct committer_result result = {.waiter = txn->waiter};
+    const uint64_t since_us = txn->waiter->now_us;
+    committer_commit_with_writes(txn, writes, &result);
+    const enum status status = txn_await(txn, &result);
+    *rows_out = result.rows;
+    if (status == STATUS_OK) {
+        txn->phase = TXN_PHASE_COMMITTED;
+        histogram_add(&txn->cluster->with_write_commits, txn->waiter->now_us - since_us);
+        return status;
+    }
+    if (status == STATUS_UNKNOWN_OUTCOME) {
+        txn->phase = TXN_PHASE_UNKNOWN;
+        return status;
+    }
+    txn->watermark_entry.number = 0;
+    return STATUS_ABORTED;
+}
+
 /* Releases the locks of an XA branch that has changed no row, as MySQL does at XA PREPARE (X13).
  * It commits the reads, because only a commit proves that no shard has lost their locks (X1). */
 static void txn_end_branch_reads(struct txn *txn) {

@@ -227,6 +227,19 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 /* Finishes an autocommit transaction after its write request, which also carried the commit, has
  * succeeded. The write began at `since_us`. */
 void txn_committed_with_write(struct txn *txn, uint64_t since_us);
+/* Commits an autocommit transaction whose last request to each shard is a WRITE that is counted but
+ * not sent (X24). `writes` is parallel to txn->shards. Returns OK or UNKNOWN_OUTCOME. After ABORTED
+ * the transaction is still open but holds nothing, and its next request begins a new one. */
+MUST_USE enum status txn_commit_with_writes(struct txn *txn, const struct message *writes,
+                                            struct change_result *rows_out);
+/* Makes an addressed message the WRITE that `from` describes. */
+static inline void txn_copy_write(const struct message *from, struct message *to) {
+    to->header.kind = MESSAGE_WRITE;
+    to->header.background = from->header.background;
+    to->header.schema_version = from->header.schema_version;
+    to->header.map_version = from->header.map_version;
+    to->write = from->write;
+}
 /* Notes a write that would lack values or settings if a binlog began before its commit (S3a). */
 void txn_note_expressions(struct txn *txn, const struct table *table);
 /* Returns OLD_SCHEMA if ALTER TABLE is copying the table. Its rows may then be read, but neither

@@ -8,7 +8,7 @@
  *   (WRITE-3) If a batch is a single group in the only shard of an autocommit transaction, its
  *       request also commits. When the reply is lost, the daemon asks for the outcome (X7). If the
  *       transaction has aborted and this was its first request, the batch is sent again under a new
- *       transaction number (X8).
+ *       transaction number (X8). write_commit.c does the same for a batch of several groups.
  *   (WRITE-4) An index that is not public yet may lack the entry of an old row. Its entries are
  *       therefore deleted by a put followed by a delete, which succeeds in both cases (V3).
  *   (WRITE-5) An update that moves a row to another partition is a delete in the old partition and
@@ -60,20 +60,12 @@
 
 /* ---- sending ---- */
 
-static enum status group_send(struct write_batch *batch, struct write_group *group) {
+void write_request_fill(const struct write_batch *batch, const struct write_group *group,
+                        struct txn_shard *entry, struct message *message) {
     struct txn *txn = batch->txn;
     const struct write_upsert *upsert = batch->spec->upsert;
-    struct txn_shard *entry;
-    enum status status = STATUS_OK;
-    if (txn->has_unlocked && batch->lock_round == 0)
-        status = txn_confirm_unlocks(txn, group->shard);
-    if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
-    /* The shard has retired. An unsent request counts as refused (txn_request_status). */
-    if (status == STATUS_OLD_MAP) return STATUS_OK;
-    if (status != STATUS_OK) return status;
     entry->lock_round = batch->lock_round;
     if (group->target->index == 0) entry->written_tables |= txn_table_bit(batch->spec->table);
-    struct message *message = rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard);
     txn_count_request(txn);
     txn_note_request(txn, group->shard);
     message->header.background = txn->options.is_background;
@@ -97,6 +89,20 @@ static enum status group_send(struct write_batch *batch, struct write_group *gro
         .op_count = group->op_count,
         .ops = arena_copy(txn->cluster->out->arena, buffer_slice(&group->ops)),
     };
+}
+
+static enum status group_send(struct write_batch *batch, struct write_group *group) {
+    struct txn *txn = batch->txn;
+    struct txn_shard *entry;
+    enum status status = STATUS_OK;
+    if (txn->has_unlocked && batch->lock_round == 0)
+        status = txn_confirm_unlocks(txn, group->shard);
+    if (status == STATUS_OK) status = txn_shard_write(txn, group->shard, batch->statement, &entry);
+    /* The shard has retired. An unsent request counts as refused (txn_request_status). */
+    if (status == STATUS_OLD_MAP) return STATUS_OK;
+    if (status != STATUS_OK) return status;
+    write_request_fill(batch, group, entry,
+                       rpc_to_shard(txn->cluster, &group->rpc, MESSAGE_WRITE, group->shard));
     return STATUS_OK;
 }
 
@@ -404,6 +410,20 @@ static enum status batch_interrupt(struct write_batch *batch, enum status status
     return status;
 }
 
+/* Returns whether the transaction ends with the groups that are about to be sent. */
+static bool batch_is_whole_transaction(const struct write_batch *batch) {
+    return batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(batch->txn) &&
+           batch->write_end - batch->write_first == batch->spec->count && !batch->checks_entries &&
+           batch->long_count == 0;
+}
+
+static enum status batch_send_with_commit(struct write_batch *batch) {
+    struct change_result rows;
+    const enum status status = write_commit_send(batch, &rows);
+    if (status == STATUS_OK) batch_count_rows(batch, &rows);
+    return status;
+}
+
 /* Builds and sends the requests for the writes from write_first to write_end, once. Returns END if
  * the caller must try again. */
 static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
@@ -411,13 +431,12 @@ static enum status batch_try(struct write_batch *batch, uint64_t *since_us) {
     enum status status =
         write_build_groups(batch, route_map_of(&txn->cluster->route, batch->spec->table));
     if (status != STATUS_OK) return status;
-    bool is_whole = batch->write_end - batch->write_first == batch->spec->count;
-    batch->is_commit = batch->spec->extent == WRITE_WHOLE_STATEMENT && txn_is_autocommit(txn) &&
-                       annotation_is_empty(&txn->annotation) && is_whole &&
-                       !batch->checks_entries && batch->group_count == 1 &&
-                       batch->long_count == 0 && txn_is_only_in(txn, batch->groups[0]->shard);
+    const bool may_commit = batch_is_whole_transaction(batch);
+    batch->is_commit = may_commit && annotation_is_empty(&txn->annotation) &&
+                       batch->group_count == 1 && txn_is_only_in(txn, batch->groups[0]->shard);
     batch->is_first_request = txn->shard_count == 0;
     batch->lock_round = batch_lock_round(batch);
+    if (may_commit && write_commit_is_advisable(batch)) return batch_send_with_commit(batch);
     const uint64_t sent_us = txn->waiter->now_us;
     status = batch->lock_round != 0 ? batch_send_at_once(batch) : batch_send_in_order(batch);
     if (status == STATUS_OK && batch_is_check(batch) && batch_refused(batch) == NULL) {

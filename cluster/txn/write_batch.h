@@ -86,6 +86,7 @@ struct write_batch {
     bool omits_entries;    /* Uncommitted unique indexes get no new entries (WRITE-9). */
     bool restates;         /* WRITE-14 */
     bool is_commit;        /* The request also commits the transaction (WRITE-3). */
+    bool has_tried_commit; /* write_commit_send has failed, and is not tried again. */
     bool is_first_request; /* The transaction has sent no locking or writing request before. */
     /* Some row is too long even after its long values are moved out, because the key lists of its
      * multi-valued indexes must stay in the row. */
@@ -100,5 +101,16 @@ MUST_USE enum status write_build_groups(struct write_batch *batch, struct route_
 /* Replaces the batch's groups by a single one for a part of a long row (WRITE-6). */
 void write_build_part(struct write_batch *batch, const struct long_row *row,
                       const struct stub_part *part);
+
+/* Fills in the WRITE request of a group, which `entry` has just counted (write.c). */
+void write_request_fill(const struct write_batch *batch, const struct write_group *group,
+                        struct txn_shard *entry, struct message *message);
+
+/* Takes a built batch that is a whole autocommit statement, and returns whether write_commit_send
+ * should send it. The call counts as one of the table's statements (WRITE-COMMIT-3). */
+bool write_commit_is_advisable(const struct write_batch *batch);
+/* Sends all groups together with the commit. Returns OK if it has committed, and END if the caller
+ * must send the batch again. Other statuses are those of txn_write. */
+MUST_USE enum status write_commit_send(struct write_batch *batch, struct change_result *rows_out);
 
 #endif

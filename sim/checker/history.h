@@ -16,6 +16,7 @@
  *   (HISTORY-5) A snapshot includes only increments whose commit was requested before the snapshot
  *       was taken (T4).
  *   (HISTORY-6) An upsert reports exactly the rows that it has found and changed (X23).
+ *   (HISTORY-7) A snapshot includes no ledger row that a later locking read has not found (X24).
  *
  * Only the first violation is kept, because later ones may be its consequences.
  */

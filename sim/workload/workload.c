@@ -23,6 +23,8 @@
 #define READY_US        200000
 #define LOCK_WAIT_MS    1000
 #define INSERT_ROWS_MAX 50
+/* The inserts that are under way are looked for among this many of the newest ledger rows. */
+#define PENDING_ROWS_MAX 64u
 
 static const struct slice database = {(const uint8_t *)"sim", 3};
 
@@ -224,7 +226,8 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
     CHECK(count <= INSERT_ROWS_MAX);
     if (history->ledger_count + count >= HISTORY_LEDGER_MAX) return;
     struct kv_txn kv;
-    if (!kv_open(&kv, client, count == 1 ? &autocommit : &repeatable)) return;
+    const bool is_autocommit = count == 1 || random_chance(&client->random, 0.5);
+    if (!kv_open(&kv, client, is_autocommit ? &autocommit : &repeatable)) return;
     uint32_t first = history->ledger_count;
     history->ledger_count += count;
     struct row_write writes[INSERT_ROWS_MAX];
@@ -237,7 +240,7 @@ static void insert_rows(struct workload_client *client, uint32_t count) {
         writes[i] = (struct row_write){.kind = ROW_INSERT,
                                        .row = row_of(&kv, LEDGER, id, ledger_value(id))};
     }
-    kv_write(&kv, LEDGER, writes, count, count == 1 ? WRITE_WHOLE_STATEMENT : WRITE_PART);
+    kv_write(&kv, LEDGER, writes, count, is_autocommit ? WRITE_WHOLE_STATEMENT : WRITE_PART);
     enum history_outcome outcome = kv_close(&kv);
     for (uint32_t i = 0; i < count; i++) history->ledger[first + i] = (uint8_t)outcome;
 }
@@ -270,8 +273,7 @@ static void upsert_ledger(struct workload_client *client) {
     history->ledger[id] = (uint8_t)kv_close(&kv);
 }
 
-/* Inserts one ledger row with autocommit, or up to four in a transaction that usually spans shards.
- */
+/* Inserts up to four ledger rows, which usually lie in several shards. */
 static void insert_ledger(struct workload_client *client) {
     insert_rows(client, (uint32_t)random_range(&client->random, 1, 4));
 }
@@ -403,6 +405,43 @@ static void read_ledger(struct workload_client *client) {
             history_violation(history, FOUND_LOST, "ledger row %ld has the wrong value %ld",
                               (long)id, (long)have.value);
         }
+    }
+    kv_close(&kv);
+}
+
+/* Returns whether a locking read certainly finds no ledger row with this id. Under READ COMMITTED
+ * it does not lock the missing key, and its commit proves that it has asked the current primary. */
+static bool ledger_row_is_vacant(struct workload_client *client, struct kv_txn *outer,
+                                 uint32_t id) {
+    struct txn_options options = committed;
+    options.lock_wait_ms = LOCK_WAIT_MS;
+    struct kv_txn kv = *outer;
+    kv.txn = txn_open(client->options.cluster, &client->waiter, &options);
+    txn_begin_statement(kv.txn);
+    const bool is_missing = kv_read(&kv, LEDGER, id, LOCK_SHARED, SCAN_PART).row.size == 0;
+    if (kv.status == STATUS_OK)
+        return txn_commit(kv.txn, &client->floor) == STATUS_OK && is_missing;
+    txn_rollback(kv.txn, &client->floor);
+    return false;
+}
+
+/* Checks that a snapshot lacks a row that was not even locked when it was taken (HISTORY-7). It
+ * looks at the rows whose inserts are under way. */
+static void read_ledger_early(struct workload_client *client) {
+    struct history *history = client->options.history;
+    struct kv_txn kv;
+    if (!kv_open(&kv, client, &repeatable)) return;
+    kv.status = txn_take_snapshot(kv.txn);
+    uint32_t id = history->ledger_count - MIN(history->ledger_count, PENDING_ROWS_MAX);
+    while (id < history->ledger_count &&
+           !(history->ledger[id] == HISTORY_PENDING && history->is_with_previous[id]))
+        id++;
+    if (kv.status == STATUS_OK && id < history->ledger_count &&
+        ledger_row_is_vacant(client, &kv, id)) {
+        rest(client, random_below(&client->random, 4 * PAUSE_US_MAX));
+        if (kv_read(&kv, LEDGER, id, LOCK_NONE, SCAN_PART).row.size > 0)
+            history_violation(history, FOUND_FUTURE,
+                              "ledger row %u is in a snapshot from before it was locked", id);
     }
     kv_close(&kv);
 }
@@ -669,7 +708,7 @@ static void run_random_action(struct workload_client *client) {
     static void (*const actions[])(struct workload_client * client) = {
         insert_ledger, insert_ledger, insert_ledger,      transfer,      transfer,
         increment,     increment,     read_counter,       read_counter,  read_ledger,
-        read_ledger,   sum_accounts,  read_counters_late, upsert_ledger,
+        read_ledger,   sum_accounts,  read_counters_late, upsert_ledger, read_ledger_early,
     };
     actions[random_below(&client->random, ARRAY_COUNT(actions))](client);
 }

@@ -55,6 +55,7 @@ void shard_refuse(struct shard *shard, const struct message *request, enum statu
 
 void shard_refuse_old_map(struct shard *shard, const struct message *request, struct effects *out) {
     const uint8_t usual = refusal_kind_of(request);
+    if (usual == 0) return;
     const bool has_owners = usual == MESSAGE_ROWS || usual == MESSAGE_WRITTEN;
     struct message *answer =
         shard_answer(shard, request, has_owners ? (enum message_kind)usual : MESSAGE_DONE, out);

@@ -1,10 +1,16 @@
 /* refusal.c: the mapping from each kind of request to its refusal. */
 #include "storage/state/refusal.h"
 
+static uint8_t refusal_kind_of_write(const struct write *write) {
+    if (write->is_deferred || write->commit_mode == COMMIT_FOLLOWS) return 0;
+    if (write->commit_mode == COMMIT_BY_COMMIT) return MESSAGE_DONE;
+    return write->commit_mode == COMMIT_BY_PREPARE ? MESSAGE_PREPARED : MESSAGE_WRITTEN;
+}
+
 uint8_t refusal_kind_of(const struct message *request) {
     switch (request->header.kind) {
     case MESSAGE_READ: return MESSAGE_ROWS;
-    case MESSAGE_WRITE: return request->write.is_deferred ? 0 : MESSAGE_WRITTEN;
+    case MESSAGE_WRITE: return refusal_kind_of_write(&request->write);
     case MESSAGE_CHANGE: return MESSAGE_WRITTEN;
     case MESSAGE_PREPARE: return MESSAGE_PREPARED;
     case MESSAGE_UNLOCK:   /* an UNLOCK needs a reply only if it has a request id */

@@ -169,6 +169,20 @@ void participant_on_freed(struct shard *shard) {
     request_make_ready(&participants->requests, CONTAINER_OF(link, struct request, link));
 }
 
+/* Returns whether a wait of the transaction in this slot could deadlock with an undecided one,
+ * because each may be prepared in the shard in which the other waits. Such a wait is allowed only
+ * for a lower id, as in the wait-die scheme of Rosenkrantz et al. (X24). */
+static bool wait_may_deadlock(const struct shard *shard, uint32_t slot,
+                              const struct shard_txn *blocker) {
+    if (blocker->machine.state != TXN_PREPARING && blocker->machine.state != TXN_PREPARED)
+        return false;
+    const struct shard_txn *txn = slot == WRITER_NONE ? NULL : shard->participants->by_slot[slot];
+    if (txn == NULL || !txn->ends_with_writes) return false;
+    return blocker->id.txn_number != txn->id.txn_number
+               ? blocker->id.txn_number > txn->id.txn_number
+               : blocker->id.incarnation > txn->id.incarnation;
+}
+
 static enum blocker_stage blocker_stage_of(const struct shard *shard,
                                            const struct lock_request *request) {
     enum blocker_stage stage = BLOCKER_DECIDED;
@@ -177,6 +191,7 @@ static enum blocker_stage blocker_stage_of(const struct shard *shard,
         const struct shard_txn *txn = shard->participants->by_slot[owner];
         if (txn == NULL || txn->machine.state < TXN_COMMITTING) return BLOCKER_OPEN;
         if (txn->machine.state == TXN_PREPARED && transaction_is_branch(txn)) return BLOCKER_OPEN;
+        if (wait_may_deadlock(shard, request->owner, txn)) return BLOCKER_OPEN;
         if (txn->machine.state != TXN_STAMPING) stage = BLOCKER_COMMITTING;
     }
     return stage;

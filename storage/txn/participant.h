@@ -148,7 +148,11 @@ struct shard_txn {
     uint16_t first_shard;
     struct slice participant_list; /* all participants as packed u16; only the first shard has it */
     bool is_for_prepare;           /* whether the request was PREPARE and not COMMIT */
-    struct message_header reply;   /* the header of the request whose reply is pending */
+    /* Its COMMIT or PREPARE comes with its writes, so other shards may have prepared it already or
+     * may not have locked its rows yet. written_count counts the successful ones here (X24). */
+    bool ends_with_writes;
+    uint32_t written_count;
+    struct message_header reply; /* the header of the request whose reply is pending */
     /* MESSAGE_WRITTEN, MESSAGE_DONE or MESSAGE_PREPARED; 0 if no reply is pending */
     uint8_t reply_kind;
     struct written reply_written; /* the row counts for a pending WRITTEN reply */

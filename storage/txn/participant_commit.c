@@ -448,9 +448,10 @@ void participant_log_waiting(struct shard *shard, struct effects *out) {
 /* Returns whether this shard must fetch the snapshot counter as a lower bound (floor) for the
  * commit timestamp. One participant's floor is enough, because the transaction commits at the
  * largest proposal (T3). The transaction's first shard fetches it, unless the system shard
- * participates and can read its own counter. */
+ * participates and can read its own counter. But if the PREPARE came with the writes, any shard may
+ * be the one that takes the last lock (X24). */
 static bool txn_must_fetch_floor(const struct shard *shard, const struct shard_txn *txn) {
-    if (!txn->is_for_prepare) return true;
+    if (!txn->is_for_prepare || (txn->ends_with_writes && !PLANTED(FIRST_FLOOR_ONLY))) return true;
     struct slice shards = txn->participant_list;
     /* The list is sorted, and the system shard has the lowest id, so it can only be the first. */
     bool has_system = shards.size > 0 && load_le16(shards.data) == SHARD_SYSTEM;

@@ -54,6 +54,8 @@ void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status,
         break;
     case MESSAGE_PREPARED:
         answer.prepared = (struct prepared){.status = (uint8_t)status,
+                                            .matched = txn->reply_written.matched,
+                                            .changed = txn->reply_written.changed,
                                             .txn_number = txn->id.txn_number,
                                             .timestamp = txn->timestamp,
                                             .is_durable = position == txn->position ||

@@ -24,6 +24,9 @@
  *       If it fails nevertheless, the shard aborts the transaction.
  *   (PARTICIPANT-WRITE-7) The put of an upsert locks like an insert if its key has no row, and like
  *       an update otherwise. It only locks an identical row, as InnoDB does (X23).
+ *   (PARTICIPANT-WRITE-8) A WRITE that carries a COMMIT or PREPARE runs it only if all earlier
+ *       requests have succeeded, because the SQL daemon has not seen their results (X24). They can
+ *       fail in many places, so the shard counts the successes.
  */
 #include "row/format/entry_row.h"
 #include "row/format/stub.h"
@@ -44,6 +47,11 @@ static void answer_written(struct run *run, const struct written *written) {
     leader_check_answer(run->shard, &answer, ANSWER_NOW, run->out);
 }
 
+static bool message_ends_with_writes(const struct message *message) {
+    const uint8_t mode = message->header.kind == MESSAGE_WRITE ? message->write.commit_mode : 0;
+    return mode == COMMIT_FOLLOWS || mode == COMMIT_BY_COMMIT || mode == COMMIT_BY_PREPARE;
+}
+
 /* Handles a request that cannot proceed. It waits if the cause is an earlier request, the disk, or
  * memory that is being freed. Otherwise the statement fails (X9). */
 static struct run_end write_failed(struct run *run, enum status status, uint32_t detail) {
@@ -51,6 +59,10 @@ static struct run_end write_failed(struct run *run, enum status status, uint32_t
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, run->txn->slot};
     const struct run_end end = run_wait_after(run, status);
     if (end.result != RUN_DONE) return end;
+    if (message_ends_with_writes(run->message)) {
+        shard_refuse(run->shard, run->message, status, run->out);
+        return run_done();
+    }
     struct written written = {.status = (uint8_t)status,
                               .error_detail = run->limit_detail != 0 ? run->limit_detail : detail,
                               .met_range = run->txn != NULL ? run->txn->met_range : MET_RANGE_NONE};
@@ -392,6 +404,39 @@ static struct run_end write_deferred(struct run *run, enum status entered) {
     return run_done();
 }
 
+/* Checks a WRITE of a transaction that ends with its writes (PARTICIPANT-WRITE-8). */
+static enum status write_follow_earlier(struct run *run) {
+    run->txn->ends_with_writes = true;
+    return run->txn->written_count + 1 == run->txn->request_count ? STATUS_OK : STATUS_ABORTED;
+}
+
+/* Runs the COMMIT or PREPARE that a successful WRITE carries, as if it had arrived by itself. */
+static struct run_end write_run_carried(struct run *run, const struct written *written) {
+    const struct write *write = &run->message->write;
+    run->txn->written_count++;
+    if (write->commit_mode == COMMIT_FOLLOWS) return run_done();
+    const bool is_commit = write->commit_mode == COMMIT_BY_COMMIT;
+    struct message carried = {.header = run->message->header};
+    struct reader reader = reader_of(write->carried);
+    carried.header.kind = is_commit ? MESSAGE_COMMIT : MESSAGE_PREPARE;
+    if (is_commit)
+        commit_decode(&reader, &carried.commit);
+    else
+        prepare_decode(&reader, &carried.prepare);
+    const struct writer_id id =
+        is_commit ? (struct writer_id){carried.commit.incarnation, carried.commit.txn_number}
+                  : (struct writer_id){carried.prepare.incarnation, carried.prepare.txn_number};
+    if (reader.failed || participant_find(run->shard, id) != run->txn)
+        return write_failed(run, STATUS_CORRUPT, 0);
+    run->txn->reply_written = *written;
+    struct run inner = {
+        .shard = run->shard, .message = &carried, .request = run->request, .out = run->out};
+    const struct run_end end =
+        is_commit ? participant_on_commit(&inner) : participant_on_prepare(&inner);
+    CHECK(end.result == RUN_DONE); /* They wait only for an earlier request. */
+    return end;
+}
+
 struct run_end participant_write(struct run *run) {
     CHECK(run->message->header.kind == MESSAGE_WRITE);
     const struct write *write = &run->message->write;
@@ -403,6 +448,8 @@ struct run_end participant_write(struct run *run) {
     uint32_t at = 0;
     enum status status = txn_enter(run, &request);
     if (write->is_deferred) return write_deferred(run, status);
+    const bool ends_with_writes = message_ends_with_writes(run->message);
+    if (status == STATUS_OK && ends_with_writes) status = write_follow_earlier(run);
     if (status == STATUS_OK) status = txn_check_limit(run);
     if (status != STATUS_OK) return write_failed(run, status, 0);
     status = write_use_table(run, write->table_id, &table);
@@ -425,6 +472,7 @@ struct run_end participant_write(struct run *run) {
         write_release_unwritten(run, table, at, locked_count);
         return write_failed(run, status, at);
     }
+    if (ends_with_writes) return write_run_carried(run, &written);
     if (write->cache_bytes_max > 0)
         written.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     return write_done(run, &written, write->commit_mode);

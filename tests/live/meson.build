@@ -164,6 +164,7 @@ live_tests = {
     'transactions/bank': ['extended'],
     'transactions/cold_rows': ['extended'],
     'transactions/blind_upserts': [],
+    'transactions/commit_with_writes': [],
     'transactions/contention': ['alone'],
     'transactions/isolation': [],
     'transactions/kill': ['extended'],

@@ -139,7 +139,8 @@ def test_a_batch_costs_at_most_two_inserts(cluster, ports, columns):
     fresh(cluster, columns)
     connection = connect(ports[0])
     batches = [into(range(first, first + 200)) for first in range(0, 4000, 200)]
-    insert = requests_of(cluster, connection, [f"INSERT {batch}" for batch in batches])
+    # An upsert that reads cannot prepare with its writes (X24), so it is compared with an INSERT that does not either.
+    insert = requests_of(cluster, connection, [sql for batch in batches for sql in ("BEGIN", f"INSERT {batch}", "COMMIT")])
     for form in f"INSERT {{}} {COUNT}", "REPLACE {}", "INSERT IGNORE {}":
         cost = requests_of(cluster, connection, [form.format(batch) for batch in batches])
         assert cost <= 2 * insert, f"{form}: {cost} requests, but {insert} for INSERT"

@@ -89,6 +89,37 @@ Test(orphan_resolver, a_prepared_row_does_not_make_nowait_fail_or_skip_locked_sk
     world_close(world);
 }
 
+/* Returns a WRITE of row 2 in shard 2 that carries its PREPARE. */
+static struct message *put_and_prepare(struct shard_world *world, uint64_t txn) {
+    const struct world_write put = {
+        .shard = 2, .txn = txn, .request = 1, .statement = 1, .kind = WRITE_PUT, .id = 2};
+    const struct prepare *prepare = &world_prepare_message(world, 2, txn)->prepare;
+    struct message *message = world_write_message(world, &put);
+    const size_t size = prepare_size(prepare);
+    uint8_t *carried = arena_alloc(&world->arena, size);
+    struct writer writer = writer_of(carried, size);
+    prepare_encode(&writer, prepare);
+    message->write.carried = slice_of(carried, size);
+    message->write.commit_mode = COMMIT_BY_PREPARE;
+    message->write.wait_policy = WAIT_NOWAIT;
+    message->write.lock_round = 1;
+    return message;
+}
+
+/* Each of the two could be prepared in the shard in which the other waits (X24). */
+Test(orphan_resolver, a_write_that_prepares_waits_only_for_a_lower_prepared_transaction) {
+    struct shard_world *world = world_of_two(1);
+    cr_assert_eq(world_ask(world, put_and_prepare(world, 6))->prepared.status, STATUS_OK);
+    const struct message *refusal = world_ask(world, put_and_prepare(world, 5));
+    cr_assert(refusal != NULL && refusal->prepared.status == STATUS_LOCK_NOWAIT);
+    struct message *later = put_and_prepare(world, 7);
+    cr_assert_null(world_ask(world, later));
+    cr_assert_eq(complete(world, 2, 6, 0), STATUS_OK);
+    world_run_for(world, 10000);
+    cr_assert_eq(world_answer(world, later)->prepared.status, STATUS_OK);
+    world_close(world);
+}
+
 Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
     struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);

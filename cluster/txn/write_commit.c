@@ -1,0 +1,83 @@
+/* write_commit.c: commits an autocommit statement with the requests of its only batch (X24).
+ *
+ *     shard a   WRITE (no reply)   WRITE + PREPARE  -->  PREPARED
+ *     shard b                      WRITE + PREPARE  -->  PREPARED
+ *
+ *   (WRITE-COMMIT-1) The transaction has sent nothing before. So it loses nothing by an abort, and
+ *       the batch can be sent again in the ordinary way. That finds the error, or waits.
+ *   (WRITE-COMMIT-2) No request is sent unless all shards are reachable. Otherwise each statement
+ *       during an outage would leave prepared rows in the other shards, and block their readers.
+ *   (WRITE-COMMIT-3) An abort costs several times what a success saves. Each abort therefore adds
+ *       to a debt of the table, of which each statement pays off one unit. A table with a high debt
+ *       does not try, so in the long run at most one in ABORT_DEBT statements aborts.
+ */
+#include "cluster/cluster_private.h"
+#include "cluster/txn/write_batch.h"
+
+#define ABORT_DEBT 32
+#define DEBT_HIGH  (2 * ABORT_DEBT)
+#define DEBT_MAX   1024
+/* The requests wait only for transactions that have ended, but a large one needs long to release
+ * its locks. KILL does not interrupt a commit, so that wait is short. */
+#define RELEASE_WAIT_MS 50
+
+/* Tables may share a debt, which costs at most some speed. */
+static uint16_t *debt_of(const struct write_batch *batch) {
+    struct cluster *cluster = batch->txn->cluster;
+    const uint64_t table_id = batch->spec->table->definition->id;
+    return &cluster->write_commit_debts[table_id % ARRAY_COUNT(cluster->write_commit_debts)];
+}
+
+/* WRITE-COMMIT-2 */
+static bool shards_are_reachable(const struct write_batch *batch) {
+    const struct cluster *cluster = batch->txn->cluster;
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        const uint16_t shard = batch->groups[i]->shard;
+        const struct route_shard *route = route_shard_find(&cluster->route, shard);
+        if (route == NULL || !route->is_reachable || reach_withholds(cluster, MESSAGE_WRITE, shard))
+            return false;
+    }
+    return cluster->incarnation != 0;
+}
+
+bool write_commit_is_advisable(const struct write_batch *batch) {
+    const struct write_upsert *upsert = batch->spec->upsert;
+    /* A prepare record has no row counts, so they would be lost with a reply. */
+    if (batch->group_count < 2 || !batch->is_first_request || batch->has_tried_commit ||
+        (upsert != NULL && upsert->needs_counts) || waiter_must_stop(batch->txn->waiter))
+        return false;
+    uint16_t *debt = debt_of(batch);
+    if (*debt > 0) --*debt;
+    return *debt < DEBT_HIGH && shards_are_reachable(batch);
+}
+
+static void send_earlier_write(struct cluster *cluster, uint16_t shard,
+                               const struct message *write) {
+    const struct route_shard *route = route_shard_find(&cluster->route, shard);
+    txn_copy_write(write, cluster_message_to_shard(cluster, MESSAGE_WRITE, route));
+}
+
+enum status write_commit_send(struct write_batch *batch, struct change_result *rows_out) {
+    struct txn *txn = batch->txn;
+    struct cluster *cluster = txn->cluster;
+    /* The last request so far for each of txn->shards. */
+    struct message *last = arena_alloc_zeroed(
+        batch->arena, MIN(batch->group_count, batch->map->shard_count) * sizeof *last);
+    batch->has_tried_commit = true;
+    for (uint32_t i = 0; i < batch->group_count; i++) {
+        const struct write_group *group = batch->groups[i];
+        struct txn_shard *entry;
+        const enum status status = txn_shard_write(txn, group->shard, batch->statement, &entry);
+        if (status != STATUS_OK) return status;
+        struct message *message = &last[entry - txn->shards];
+        if (entry->request_count > 1) send_earlier_write(cluster, group->shard, message);
+        write_request_fill(batch, group, entry, message);
+        message->write.commit_mode = COMMIT_FOLLOWS;
+        message->write.lock_wait_ms = RELEASE_WAIT_MS;
+    }
+    const enum status status = txn_commit_with_writes(txn, last, rows_out);
+    if (status != STATUS_ABORTED) return status;
+    *debt_of(batch) = (uint16_t)MIN(*debt_of(batch) + ABORT_DEBT, DEBT_MAX);
+    cluster->write_commit_abort_count++;
+    return STATUS_END; /* WRITE-COMMIT-1 */
+}
