@@ -14,7 +14,9 @@
  *       started a node with the wrong files can still put the right ones back.
  *   (DIRECTORY-CHECK-2) A new process at another address replaces a live one only after RIVAL_US.
  *       Its connection has displaced that of the old process, which reconnects and registers in
- *       that time if it still runs. A process at the same address is a restart, and does not wait.
+ *       that time if it still runs. A process at the same address is a restart, and does not wait,
+ *       unless its directory is an old copy. A host keeps its name and its socket paths when it
+ *       moves, so the machine that it has left seems to have the same address.
  *   (DIRECTORY-CHECK-3) Files are set aside only while each of the node's shards has a live
  *       primary, and no in-sync set names the node.
  *   (DIRECTORY-CHECK-4) A directory is refused for being ahead of the placement only after a write
@@ -91,8 +93,8 @@ static bool directory_predates_move(const struct placement *placement,
            placement_store_predates_move(placement, request->recorded_incarnation);
 }
 
-/* Returns whether a registering process may replace the node's current one. A process at another
- * address must wait RIVAL_US, and is refused if the current one turns out to be running. */
+/* Returns whether a registering process may replace the node's current one. A process that is no
+ * restart must wait RIVAL_US, and is refused if the current one turns out to be running. */
 static bool rival_check(struct controller *controller, const struct meta_node *node,
                         struct pending_request *pending_request) {
     const struct register_node *request = &pending_request->message->register_node;
@@ -109,7 +111,9 @@ static bool rival_check(struct controller *controller, const struct meta_node *n
     bool is_gone = !node->is_live || member->dead_incarnation == node->incarnation;
     bool is_same_place =
         slice_equal(node->address, request->address) && slice_equal(node->host, request->host);
-    if (is_gone || is_same_place || node->address.size == 0) return true;
+    bool is_old_copy = request->recorded_incarnation != 0 &&
+                       request->recorded_incarnation < node->recorded_incarnation;
+    if (is_gone || (is_same_place && !is_old_copy) || node->address.size == 0) return true;
     if (directory->rival_nonce != request->nonce) {
         directory->rival_nonce = request->nonce;
         directory->rival_since_us = controller->now_us;

@@ -288,6 +288,28 @@ def test_the_first_host_moves_to_another_address_and_a_fourth_one_is_added(check
             assert load.have_all_committed()
 
 
+@pytest.mark.slow
+def test_the_original_of_a_moved_host_does_not_displace_it():
+    def store_pids():
+        return [node["pid"] for node in hosts[4].status()["nodes"] if node["name"].startswith("store")]
+
+    with Declared(4, "--replicas", "3") as hosts:
+        del hosts.peers[3:]
+        hosts.form()
+        hosts.stop(3)
+        subprocess.run(["cp", "-a", hosts.data_of(3), hosts.data_of(4)], check=True)
+        old_peers, hosts.peers = hosts.peers, [*hosts.peers[:2], hosts[4].address]
+        hosts.start(4)
+        hosts.await_health(4)
+        before = store_pids()
+        hosts.peers = old_peers
+        hosts.start(3)
+        hosts.await_output(3, "Two daemons cannot be the same node")
+        hosts.crash(3)
+        assert hosts.settle(4), hosts[4].tool("status", check=False)
+        assert store_pids() == before
+
+
 def commit_again(clients):
     counts = [len(client.acknowledged) for client in clients]
     return wait_until(lambda: all(len(client.acknowledged) > count + 10 for client, count in zip(clients, counts)), 120)
