@@ -157,7 +157,7 @@ static bool give_up_confirm(struct give_up *give_up) {
     const bool serves = buckets_await(give_up);
     printf("The node group is given up. %s\n",
            serves
-               ? "`tessera up` starts the daemons that are down."
+               ? "`tessera up` or `run` starts the daemons that are down."
                : "The cluster serves once all other shards have a primary. See `tessera status`.");
     return serves;
 }

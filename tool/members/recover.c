@@ -52,7 +52,9 @@ static bool recover_list_nodes(struct tool_recover *recover) {
         struct supervisor_view supervisor;
         supervisor_inspect(&recover->deployment, &nodes[i], &supervisor);
         if (supervisor.pid != 0 || deployment_node_pid(&recover->deployment, &nodes[i]) != 0) {
-            log_error("%s is running. Run `tessera down` first.", nodes[i].name);
+            log_error("%s is running. Run `tessera down` first. If all copies of some rows are "
+                      "lost, use --give-up instead.",
+                      nodes[i].name);
             return false;
         }
         if (deployment_node_is_removed(&recover->deployment, &nodes[i])) continue;
