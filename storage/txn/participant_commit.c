@@ -650,8 +650,13 @@ struct run_end participant_on_complete(struct run *run) {
     uint64_t timestamp;
     if (txn == NULL) {
         (void)txn_absent_status(run->shard, id, &timestamp);
-        /* The transaction has already ended here, so only acknowledge its outcome. */
-        participant_answer_ended(run, id, timestamp, run->shard->log.applied);
+        /* Usually it has ended here. But a late WRITE could still start and prepare it (X24). */
+        const enum status status =
+            complete->timestamp == 0 ? txn_end_unknown(run->shard, id) : STATUS_OK;
+        if (status == STATUS_OK)
+            participant_answer_ended(run, id, timestamp, run->shard->log.applied);
+        else if (run->message->header.request_id != 0)
+            participant_answer_done(run, id, status, 0);
         return run_done();
     }
     bool is_prepared = txn->machine.state == TXN_PREPARED;

@@ -275,6 +275,14 @@ static uint64_t abort_position(const struct shard *shard, struct writer_id id) {
                                                               : shard->term_position;
 }
 
+enum status txn_end_unknown(struct shard *shard, struct writer_id id) {
+    if (id.incarnation == 0 || id.txn_number == 0 || outcome_is_over(&shard->outcomes, id) ||
+        outcome_find(&shard->outcomes, id) != NULL)
+        return STATUS_OK;
+    const struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
+    return outcome_put(&shard->outcomes, &ended);
+}
+
 struct run_end participant_on_abort(struct run *run) {
     const struct abort *abort = &run->message->abort;
     struct writer_id id = {abort->incarnation, abort->txn_number};
@@ -284,12 +292,7 @@ struct run_end participant_on_abort(struct run *run) {
     if (id.incarnation == 0) {
         status = STATUS_INVALID; /* no SQL daemon has incarnation 0 */
     } else if (txn == NULL) {
-        /* The ABORT may have overtaken the transaction's first request. Record the transaction as
-         * ended, so that this request cannot start it later (PARTICIPANT-END-2). */
-        struct outcome_entry ended = {.id = id, .kind = OUTCOME_KIND_ENDED};
-        if (!outcome_is_over(&run->shard->outcomes, id) && id.txn_number != 0 &&
-            outcome_find(&run->shard->outcomes, id) == NULL)
-            status = outcome_put(&run->shard->outcomes, &ended);
+        status = txn_end_unknown(run->shard, id);
     } else if (txn->machine.state == TXN_ACTIVE || txn_awaits_append(txn)) {
         participant_end(run->shard, txn, STATUS_ABORTED, run->out);
     } else {

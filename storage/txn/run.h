@@ -157,6 +157,9 @@ void txn_free(struct shard *shard, struct shard_txn *txn);
 void txn_leave_tables(struct shard *shard, struct shard_txn *txn);
 /* Sends the transaction's pending reply, if there is one. */
 void txn_reply(struct shard *shard, struct shard_txn *txn, enum status status, struct effects *out);
+/* Records a transaction that is not open here as ended, because its abort may have overtaken its
+ * first request (PARTICIPANT-END-2). Returns OK, or BUSY if the table of outcomes is full. */
+MUST_USE enum status txn_end_unknown(struct shard *shard, struct writer_id id);
 void txn_note_outcome(struct shard *shard, const struct shard_txn *txn, enum outcome_kind kind,
                       uint64_t timestamp);
 /* Wakes the waiters of a decided transaction and starts its cleanup (PARTICIPANT-END-1). This frees

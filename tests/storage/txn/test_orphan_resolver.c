@@ -120,6 +120,15 @@ Test(orphan_resolver, a_write_that_prepares_waits_only_for_a_lower_prepared_tran
     world_close(world);
 }
 
+/* The other shards forget the outcome after the acknowledgement, so none could resolve it (X24). */
+Test(orphan_resolver, a_write_that_arrives_after_its_abort_does_not_prepare) {
+    struct shard_world *world = world_of_two(1);
+    cr_assert_eq(complete(world, 2, 6, 0), STATUS_OK);
+    cr_assert_eq(world_ask(world, put_and_prepare(world, 6))->prepared.status, STATUS_ABORTED);
+    cr_assert_eq(world_read(world, 2, 2, 0), WORLD_ABSENT);
+    world_close(world);
+}
+
 Test(orphan_resolver, a_missing_prepare_gets_an_abort_marker_after_200_ms) {
     struct shard_world *world = world_of_two(2);
     cr_assert_eq(world_put(world, 1, 5, 1, 10), STATUS_OK);
