@@ -183,10 +183,8 @@ static enum status part_refused(struct table_change *change, struct change_part 
         status = txn_resolve_autocommit(txn, part->split.shard, &rows);
         change_count_rows(change, rows);
         if (status == STATUS_OK) return STATUS_END;
-        if (status != STATUS_ABORTED) return change_fail(change, part, status);
-        /* The autocommit transaction has aborted, so retry it from the start under a new
-         * transaction number (X8). */
-        txn->watermark_entry.number = 0;
+        if (status == STATUS_ABORTED) status = txn_begin_again(txn);
+        if (status != STATUS_OK) return change_fail(change, part, status);
         part->resume = SLICE_EMPTY;
         change->result = (struct change_result){0};
         return STATUS_OK;

@@ -754,6 +754,15 @@ enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
     return status;
 }
 
+enum status txn_begin_again(struct txn *txn) {
+    CHECK(txn->phase == TXN_PHASE_OPEN && txn->shard_count == 0);
+    txn->watermark_entry.number = 0;
+    /* Each further attempt would wait for a floor, and abort again (T4). */
+    if (!cluster_fault_has_lasted(txn->cluster, &(struct cluster_fault){0})) return STATUS_OK;
+    txn_abandon(txn);
+    return STATUS_ABORTED;
+}
+
 void txn_send_abort(struct txn *txn, uint16_t shard) {
     const struct route_shard *route = route_shard_find(&txn->cluster->route, shard);
     if (route == NULL || !route->is_reachable) return;
@@ -795,7 +804,6 @@ enum status txn_commit_with_writes(struct txn *txn, const struct message *writes
         txn->phase = TXN_PHASE_UNKNOWN;
         return status;
     }
-    txn->watermark_entry.number = 0;
     return STATUS_ABORTED;
 }
 

@@ -214,6 +214,10 @@ void txn_abandon(struct txn *txn);
  * ABORTED, or UNKNOWN_OUTCOME. */
 MUST_USE enum status txn_resolve_autocommit(struct txn *txn, uint16_t shard,
                                             struct change_result *rows_out);
+/* Lets an autocommit statement run again under a new transaction number, after the commit that came
+ * with its writes has aborted (X8). Returns OK, or ends the transaction and returns ABORTED if the
+ * system shard has been unavailable for as long as a request waits. */
+MUST_USE enum status txn_begin_again(struct txn *txn);
 /* Tries to abort a write request that also carried the commit (COMMIT_AFTER), after its statement
  * was killed. Returns CANCELLED if it has aborted, OK if it had already committed, or
  * UNKNOWN_OUTCOME. */
@@ -229,7 +233,7 @@ void txn_forget_rpc(struct txn *txn, struct rpc *rpc);
 void txn_committed_with_write(struct txn *txn, uint64_t since_us);
 /* Commits an autocommit transaction whose last request to each shard is a WRITE that is counted but
  * not sent (X24). `writes` is parallel to txn->shards. Returns OK or UNKNOWN_OUTCOME. After ABORTED
- * the transaction is still open but holds nothing, and its next request begins a new one. */
+ * the transaction is still open but holds nothing, as txn_begin_again requires. */
 MUST_USE enum status txn_commit_with_writes(struct txn *txn, const struct message *writes,
                                             struct change_result *rows_out);
 /* Makes an addressed message the WRITE that `from` describes. */

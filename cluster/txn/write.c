@@ -306,8 +306,7 @@ static enum status batch_resolve(struct write_batch *batch, const struct write_g
         txn_abandon(txn);
         return STATUS_ABORTED;
     }
-    txn->watermark_entry.number = 0;
-    return STATUS_END;
+    return txn_begin_again(txn) == STATUS_OK ? STATUS_END : STATUS_ABORTED;
 }
 
 /* ---- the parts of long rows (WRITE-6) ---- */

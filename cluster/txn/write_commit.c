@@ -79,5 +79,5 @@ enum status write_commit_send(struct write_batch *batch, struct change_result *r
     if (status != STATUS_ABORTED) return status;
     *debt_of(batch) = (uint16_t)MIN(*debt_of(batch) + ABORT_DEBT, DEBT_MAX);
     cluster->write_commit_abort_count++;
-    return STATUS_END; /* WRITE-COMMIT-1 */
+    return txn_begin_again(txn) == STATUS_OK ? STATUS_END : STATUS_ABORTED; /* WRITE-COMMIT-1 */
 }

@@ -26,6 +26,7 @@ static bool watch(struct test_cluster *test_cluster, const struct message *messa
 
 static void create(struct test_cluster_fiber *fiber) {
     CHECK(test_cluster_create_table(fiber, "t", TEST_CLUSTER_PLAIN) == STATUS_OK);
+    CHECK(test_cluster_create_table(fiber, "u", TEST_CLUSTER_UNIQUE) == STATUS_OK);
 }
 
 static void insert(struct test_cluster_fiber *fiber) {
@@ -101,5 +102,28 @@ Test(floor, a_commit_that_gets_none_for_ten_seconds_aborts_and_releases_its_lock
     scene.lost_kind = 0;
     test_cluster_call(scene.cluster, NODE_SQL_FIRST, insert_missing, &scene);
     cr_assert_eq(scene.missing_count, abort_count);
+    test_cluster_close(scene.cluster);
+}
+
+/* The commit comes with one WRITE in `t`, and with two in `u` (X24). */
+static void insert_with_commit(struct test_cluster_fiber *fiber) {
+    struct scene *scene = fiber->argument;
+    const int64_t id = scene->next_id++;
+    const struct table *table = test_cluster_table(fiber->cluster, id % 2 == 0 ? "t" : "u");
+    const enum status status = test_cluster_insert_now(fiber, table, id, id);
+    CHECK(status == STATUS_ABORTED || status == STATUS_UNAVAILABLE);
+    scene->abort_count += status == STATUS_ABORTED && id % 2 == 0;
+}
+
+Test(floor, an_autocommit_write_is_not_repeated_while_the_system_shard_stays_down) {
+    struct scene scene;
+    scene_open(&scene);
+    test_cluster_kill(scene.cluster, NODE_STORAGE_FIRST);
+    test_cluster_kill(scene.cluster, NODE_STORAGE_FIRST + 1);
+    test_cluster_run_for(scene.cluster, 1000000);
+    for (uint32_t i = 0; i < CLIENT_COUNT; i++)
+        test_cluster_spawn(scene.cluster, NODE_SQL_FIRST, insert_with_commit, &scene);
+    test_cluster_run_fibers(scene.cluster, 11000000);
+    cr_assert_gt(scene.abort_count, 0);
     test_cluster_close(scene.cluster);
 }
