@@ -81,6 +81,8 @@ struct scan_spec {
     /* A non-locking scan prefetches the next rows while the caller processes the current ones. Set
      * this only if all rows are needed and the transaction writes nothing during the scan. */
     uint8_t reads_ahead;
+    /* The caller needs all rows, so a request for a snapshot may last many steps (T13). */
+    uint8_t has_long_reads;
     /* The caller of a locking scan may stop at any row, so the scan locks only as many rows as
      * scan_set_demand requests. */
     uint8_t locks_on_demand;

@@ -120,6 +120,9 @@ static void draw_workloads(struct sim_cluster_options *options) {
     if (has[FEATURE_TINY_STEPS]) options->step_rows = 4;
     /* The clients conflict so often that few commits would be lazy otherwise. */
     options->prompt_commit_count = seed_doubled(seed, "prompt commits", 1, 2);
+    /* Commits, moves and failovers then fall between the steps of a long read. */
+    options->long_read_pause_us =
+        seed_doubled(seed, "long read pause", has[FEATURE_BUCKET_CLIENTS] ? 1000 : 20, 3);
     if (has[FEATURE_COLUMNS] || has[FEATURE_VARIANTS] || has[FEATURE_BINLOG]) {
         options->row_bytes_max = SHORT_ROW_BYTES;
         options->value_part_bytes = seed_doubled(seed, "value parts", 4000, 2);

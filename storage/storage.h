@@ -77,6 +77,8 @@ struct store_options {
     enum eviction_mode eviction_mode;
     /* Tests set this pause between the stages of a checkpoint, to stand in for a large shard. */
     uint32_t capture_pause_us;
+    /* Tests set this pause between the steps of a long read, whose work takes no simulated time. */
+    uint32_t long_read_pause_us;
     bool compacts_always; /* Tests set this to move rows in memory all the time. */
 };
 

@@ -125,6 +125,8 @@ enum read_lock_flags {
  *     byte_limit  Bounds the size of one reply, not of the whole scan.
  *     resume      The cursor from the previous reply, or empty in the first request.
  *     until       The cursor at which the scan ends, or empty.
+ *     may_yield   If it is 1, the sender needs all rows. A snapshot read then goes on for many
+ *                 steps, until its reply is full (T13).
  *
  * A cursor is | u32 index into positions | index entry |. It lies just after that entry, or before
  * the position if the entry is empty.
@@ -147,6 +149,7 @@ enum read_lock_flags {
     F(u32, row_limit)                                                                              \
     F(u32, byte_limit)                                                                             \
     F(u8, lock_flags)                                                                              \
+    F(u8, may_yield)                                                                               \
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
@@ -155,7 +158,7 @@ enum read_lock_flags {
 
 enum rows_more {
     ROWS_MORE_NONE = 0,
-    ROWS_MORE_FULL = 1, /* The reply is full, or the shard has done one step's work. */
+    ROWS_MORE_FULL = 1, /* The reply is full, or the request has done enough work. */
     /* The next row belongs to a prepared transaction whose outcome is not known yet. */
     ROWS_MORE_OUTCOME = 2,
     /* A request that must not wait has met a locked row. That is a dry run (READ_PROBE), or a

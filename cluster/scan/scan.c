@@ -226,6 +226,7 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
     read->flags =
         (uint8_t)(spec->flags | part->replica_flag | (part->requests_keys ? READ_WITH_KEYS : 0));
     read->lock_flags = scan->lock_flags;
+    read->may_yield = spec->has_long_reads;
     read->position_kind = (uint8_t)spec->position_kind;
     read->byte_limit =
         SHORT_ROW_BYTES * cluster_batch_rows(txn->cluster, ANSWER_BYTES_MAX / SHORT_ROW_BYTES);

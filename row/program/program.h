@@ -260,6 +260,11 @@ MUST_USE enum status program_start_encoded(const struct program *program, struct
 /* Sets the arena for temporary values, such as large decimals and cast strings. The caller may
  * reset it between rows. By default the run's own arena is used. */
 void program_set_scratch(struct program_run *run, struct arena *scratch);
+/* Continues a run after a pause, with a new scratch arena and a work budget of which nothing is
+ * spent. The run's former program need not exist any more. `program` replaces it, and must come
+ * from the same bytes and an equal input layout. */
+void program_begin_step(struct program_run *run, const struct program *program,
+                        struct arena *scratch);
 struct work_budget;
 /* Returns the run's work budget, which counts CPU work over all rows. A shard sets a limit in it,
  * because a shard cannot suspend. A caller on a fiber sets the budget's waiter instead, so that the

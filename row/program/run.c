@@ -498,6 +498,14 @@ enum status program_start_encoded(const struct program *program, struct slice pa
 }
 
 void program_set_scratch(struct program_run *run, struct arena *scratch) { run->scratch = scratch; }
+
+void program_begin_step(struct program_run *run, const struct program *program,
+                        struct arena *scratch) {
+    run->program = program;
+    run->scratch = scratch;
+    run->work_budget.spent = 0;
+}
+
 struct work_budget *program_work(struct program_run *run) {
     return &run->work_budget;
 }

@@ -76,7 +76,7 @@ struct sim_cluster_options {
     size_t memory_bytes;
     uint32_t log_segment_bytes, table_count, tail_bytes, part_bytes;
     uint64_t checkpoint_log_bytes, log_held_bytes, log_gap_bytes;
-    uint32_t write_buffer_bytes, sorted_block_bytes, capture_pause_us;
+    uint32_t write_buffer_bytes, sorted_block_bytes, capture_pause_us, long_read_pause_us;
     uint32_t pace_look_us, step_work;
     uint32_t prompt_commit_count; /* as in struct cluster_options */
     /* The most rows that a storage node handles in one step. It is also used as `batch_rows` in

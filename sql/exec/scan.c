@@ -150,6 +150,7 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .counting = scan_counting_of(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
+    spec.has_long_reads = plan->has_long_reads && (spec.reads_ahead || spec.is_collected);
     if (plan->is_whole_statement && execution->context->statement_extent) {
         spec.extent = SCAN_WHOLE_STATEMENT;
     }

@@ -472,6 +472,7 @@ enum status plan_scan_with(struct planner *planner, const struct scan_goal *want
     scan->path = path;
     scan->partitions = plan_partitions_of(planner, path, want);
     scan->row_slot = want->row_slot;
+    scan->has_long_reads = path->kind != ACCESS_POINT && rule_is_on(planner, RULE_LONG_READS);
     scan_columns(planner, scan);
     scan_split(planner, scan, want);
     planner->scan_count++;

@@ -11,6 +11,7 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
     queue->source = source;
     pool_open(&queue->pool, source, sizeof(struct request), count_max);
     list_open(&queue->ready);
+    list_open(&queue->yielded);
     list_open(&queue->all);
     deadline_open(&queue->timeout, source);
     queue->next_id = 1;
@@ -19,6 +20,7 @@ void request_queue_open(struct request_queue *queue, struct chunk_source *source
 void request_queue_close(struct request_queue *queue) {
     LIST_EACH(link, &queue->all) {
         struct request *request = CONTAINER_OF(link, struct request, all_link);
+        if (request->progress != NULL) request_progress_close(request->progress);
         arena_close(&request->request_arena);
     }
     deadline_close(&queue->timeout);
@@ -38,6 +40,7 @@ struct request *request_take(struct request_queue *queue, const struct message *
     request->renewal_count = 0;
     request->since_us = request->held_us = 0;
     request->pins.names = buffer_of(&request->request_arena);
+    request->progress = NULL;
     request->wait = REQUEST_RUNNING;
     list_push_last(&queue->all, &request->all_link);
     return request;
@@ -49,6 +52,7 @@ void request_give(struct request_queue *queue, struct request *request) {
     deadline_disarm(&queue->timeout, &request->timeout);
     list_remove(&request->all_link);
     fragment_unpin_all(&request->pins);
+    if (request->progress != NULL) request_progress_close(request->progress);
     arena_close(&request->request_arena);
     pool_give(&queue->pool, request);
 }
@@ -93,4 +97,19 @@ struct request *request_next_ready(struct request_queue *queue) {
     CHECK(request->wait == REQUEST_READY);
     request->wait = REQUEST_RUNNING;
     return request;
+}
+
+bool request_progress_count(struct request_progress *progress, size_t bytes, uint64_t total_max) {
+    const uint64_t total = *progress->total - progress->counted_bytes + bytes;
+    if (total > total_max) return false;
+    *progress->total = total;
+    progress->counted_bytes = bytes;
+    return true;
+}
+
+void request_progress_close(struct request_progress *progress) {
+    CHECK(*progress->total >= progress->counted_bytes);
+    *progress->total -= progress->counted_bytes;
+    struct arena arena = progress->arena; /* Closing it frees `progress`. */
+    arena_close(&arena);
 }

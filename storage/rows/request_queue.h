@@ -32,7 +32,15 @@ enum request_wait {
     /* The request is a read on a backup. It waits until the backup has applied the log up to the
      * position that the primary has named, the read index (T11). */
     REQUEST_COVER,
+    REQUEST_NEXT_STEP, /* is a long read that has yielded (T13) */
     REQUEST_RUNNING,
+};
+
+/* The memory in which a request keeps its progress between steps. The struct lies in that arena. */
+struct request_progress {
+    struct arena arena;
+    uint64_t *total; /* the bytes that all such requests of the store have counted */
+    size_t counted_bytes;
 };
 
 struct request {
@@ -61,12 +69,15 @@ struct request {
      * or WRITER_NONE. */
     uint32_t queued_slot;
     struct wait_clock waits;
+    struct request_progress *progress; /* It is freed with the request, and may be NULL. */
+    uint64_t next_step_us;             /* when it may run again in state REQUEST_NEXT_STEP */
 };
 
 struct request_queue {
     struct chunk_source *source;
     struct pool pool;
     struct list ready;            /* requests that can run again, in order (REQUEST-QUEUE-2) */
+    struct list yielded;          /* requests in state REQUEST_NEXT_STEP, in order */
     struct list all;              /* all requests, oldest first */
     struct deadline_heap timeout; /* deadlines of the requests that have a timeout */
     uint64_t next_id;
@@ -93,5 +104,11 @@ void request_make_ready(struct request_queue *queue, struct request *request);
 void request_resume(struct request_queue *queue, struct request *request);
 /* Removes and returns the first ready request, or returns NULL if there is none. */
 struct request *request_next_ready(struct request_queue *queue);
+
+/* Counts `bytes` for the request instead of its former size. Returns false, and changes nothing, if
+ * the total would exceed total_max. */
+MUST_USE bool request_progress_count(struct request_progress *progress, size_t bytes,
+                                     uint64_t total_max);
+void request_progress_close(struct request_progress *progress);
 
 #endif

@@ -504,7 +504,7 @@ void shard_on_deadline(struct shard *shard, struct effects *out) {
     move_on_deadline(shard);
     hand_over_on_deadline(shard, out);
     backup_replica_on_deadline(shard, out);
-    follower_read_work(shard, out);
+    follower_read_on_deadline(shard, out);
     if (shard->feed != NULL) feed_serve(shard, out);
     if (!shard_leads(shard)) return;
     replica_on_deadline(shard, out);

@@ -7,6 +7,7 @@
 #define ROWS_PERCENT          84
 #define WRITE_BUFFER_SHARE    32
 #define BLOCK_CACHE_SHARE     24
+#define LONG_READ_SHARE       64
 #define TAIL_SHARE            128
 #define REDO_BUFFER_SHARE     512
 #define REDO_BUFFER_BYTES_MIN (768 * KIB)
@@ -32,5 +33,6 @@ struct store_budget budget_divide(const struct store_options *options, uint64_t 
                                  ? MIN(options->write_buffer_bytes * 16, bytes / BLOCK_CACHE_SHARE)
                                  : bytes / BLOCK_CACHE_SHARE,
         .tail_bytes = bytes / TAIL_SHARE,
+        .long_read_bytes = bytes / LONG_READ_SHARE,
     };
 }

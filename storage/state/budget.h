@@ -1,7 +1,7 @@
 /* storage/state/budget.h: the division of a store's memory among its consumers.
  *
- *     | rows, indexes and locks | write buffers | block cache | log | the rest |
- *                84%                 2 x 1/32        1/24       1%
+ *     | rows, indexes and locks | write buffers | block cache | log | long reads | the rest |
+ *                84%                 2 x 1/32        1/24       1%       1/64
  *
  * The rest is for the sorting of flushes, compactions, messages, the holes of the heap, and the
  * rows that a backup applies before eviction catches up. The rows also give up the process_bytes of
@@ -18,7 +18,8 @@ struct store_budget {
     uint64_t row_bytes;                             /* the limit of row memory (ROWS-MEMORY-1) */
     uint64_t write_buffer_bytes, redo_buffer_bytes; /* each of two */
     uint64_t block_cache_bytes;
-    uint64_t tail_bytes; /* the applied log that all shards together keep for lagging peers */
+    uint64_t tail_bytes;      /* the applied log that all shards together keep for lagging peers */
+    uint64_t long_read_bytes; /* the state that all long reads keep between their steps (T13) */
 };
 
 /* Divides `total_bytes`, which must not exceed options->memory_bytes. Only the rows can shrink

@@ -27,7 +27,7 @@
 #include "base/planted.h"
 #include "storage/replica/backup_replica.h"
 #include "storage/txn/lazy_commit.h"
-#include "storage/txn/run.h"
+#include "storage/txn/long_read.h"
 #include "wire/pack.h"
 
 #define PATIENCE_US       100000 /* the longest that a read waits for the backup to catch up */
@@ -112,13 +112,17 @@ static bool rows_are_consistent(const struct shard *shard, const struct read *re
            (undecided_up_to(shard, UINT64_MAX) == NULL || read_is_of_one_key(read));
 }
 
-/* Returns false if too many reads wait. */
-static bool read_await_blocks(const struct run *run) {
+/* Queues a read that waits for blocks or has yielded. Returns false if too many reads wait. */
+static bool read_suspend(struct run *run, enum run_result result) {
     struct follower_reads *reads = run->shard->follower_reads;
     const uint64_t now_us = run->shard->store->now_us;
-    struct request *request = run->request;
-    if (request == NULL) request = request_take(&reads->queue, run->message);
+    struct request *request = run_keep_request(run, &reads->queue);
     if (request == NULL) return false;
+    if (result == RUN_YIELD) {
+        wait_clock_switch(&request->waits, LISTED_WAIT_NONE, now_us);
+        long_read_enqueue(run->shard, &reads->queue, request);
+        return true;
+    }
     wait_clock_switch(&request->waits, LISTED_WAIT_DISK, now_us);
     request_await_blocks(run->shard, &reads->disk_waiting, request);
     request_wait_until(&reads->queue, request, now_us + DISK_PATIENCE_US);
@@ -135,7 +139,7 @@ static void read_run(struct shard *shard, const struct message *message, struct 
         shard_refuse(shard, message, STATUS_TOO_LARGE, out);
     } else {
         const enum run_result result = participant_read(&run).result;
-        if (result == RUN_WAIT_DISK && read_await_blocks(&run)) return;
+        if ((result == RUN_WAIT_DISK || result == RUN_YIELD) && read_suspend(&run, result)) return;
         if (result == RUN_DONE)
             shard->follower_reads->count++;
         else
@@ -384,12 +388,19 @@ void follower_read_work(struct shard *shard, struct effects *out) {
     reads_run_ready(shard, out);
 }
 
+void follower_read_on_deadline(struct shard *shard, struct effects *out) {
+    follower_read_work(shard, out);
+    struct request *request = long_read_next_due(shard, &shard->follower_reads->queue);
+    if (request != NULL) read_run(shard, request->message, request, out);
+}
+
 uint64_t follower_read_deadline(const struct shard *shard) {
     const struct follower_reads *reads = shard->follower_reads;
     const uint64_t disk_us = list_is_empty(&reads->disk_waiting)
                                  ? UINT64_MAX
                                  : deadline_earliest_us(&reads->queue.timeout);
-    if (reads->machine.state == NONE) return disk_us;
+    const uint64_t step_us = MIN(disk_us, long_read_deadline(&reads->queue));
+    if (reads->machine.state == NONE) return step_us;
     bool has_reads = !list_is_empty(&reads->batch) || !list_is_empty(&reads->arrived);
-    return MIN(disk_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
+    return MIN(step_us, reads->asked_us + (has_reads ? PATIENCE_US : COVER_PATIENCE_US));
 }

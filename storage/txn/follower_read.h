@@ -39,5 +39,7 @@ void follower_read_on_applied(struct shard *shard);
 void follower_read_work(struct shard *shard, struct effects *out);
 bool follower_read_is_quiescent(const struct shard *shard);
 uint64_t follower_read_deadline(const struct shard *shard);
+/* Works like follower_read_work, and also runs one step of a long read (T13). */
+void follower_read_on_deadline(struct shard *shard, struct effects *out);
 
 #endif

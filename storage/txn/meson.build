@@ -11,6 +11,7 @@ sources = files(
     'lazy_commit.c',
     'lock_description.c',
     'lock_report.c',
+    'long_read.c',
     'orphan_resolver.c',
     'participant.c',
     'participant_cache.c',

@@ -5,7 +5,8 @@
  *                 ^ '-> suspended: a copy of the message waits in a queue
  *                 '------- ready <- lock granted, outcome known, blocks read, memory freed, timeout
  *
- * A resumed request runs again from its start. participant_commit.c and participant_end.c end
+ * A resumed request runs again from its start, but a long read continues at its saved cursor
+ * (long_read.h). participant_commit.c and participant_end.c end
  * transactions.
  */
 #include "storage/replica/durable.h"
@@ -14,6 +15,7 @@
 #include "storage/txn/hot_keys.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/lock_report.h"
+#include "storage/txn/long_read.h"
 #include "storage/txn/orphan_resolver.h"
 #include "storage/txn/run.h"
 #include "storage/txn/wait_report.h"
@@ -554,15 +556,15 @@ static const enum listed_wait_kind wait_kinds[] = {
     [RUN_WAIT_BUCKET] = LISTED_WAIT_BUCKET,
     [RUN_WAIT_DISK] = LISTED_WAIT_DISK,
     [RUN_AGAIN] = LISTED_WAIT_NONE,
+    [RUN_YIELD] = LISTED_WAIT_NONE,
 };
 
 /* Copies the request and puts it into the queue of the event that it waits for (REQUEST-QUEUE-1).
  */
 static void run_suspend(struct run *run, const struct run_end *end) {
     struct participants *participants = run->shard->participants;
-    struct request *request = run->request;
     const struct wait_clock *earlier = run_waits(run);
-    if (request == NULL) request = request_take(&participants->requests, run->message);
+    struct request *request = run_keep_request(run, &participants->requests);
     if (request == NULL) {
         if (run->txn != NULL) participant_end(run->shard, run->txn, STATUS_ABORTED, run->out);
         shard_refuse(run->shard, run->message, STATUS_BUSY, run->out);
@@ -570,7 +572,8 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     }
     if (run->request == NULL && earlier != NULL) request->waits = *earlier;
     wait_clock_switch(&request->waits, wait_kinds[end->result], run->shard->store->now_us);
-    participants->wait_count += end->result != RUN_AGAIN && end->result != RUN_WAIT_DISK;
+    participants->wait_count +=
+        end->result != RUN_AGAIN && end->result != RUN_YIELD && end->result != RUN_WAIT_DISK;
     if (run->txn != NULL && end->result != RUN_WAIT_TRANSACTION) {
         run->txn->suspended = request;
         request->writer_slot = run->txn->slot;
@@ -602,6 +605,7 @@ static void run_suspend(struct run *run, const struct run_end *end) {
     case RUN_WAIT_DISK: run_wait_for_disk(run, request); return;
     case RUN_WAIT_BUCKET: run_hold(run, request); return;
     case RUN_AGAIN: request_make_ready(&participants->requests, request); return;
+    case RUN_YIELD: long_read_enqueue(run->shard, &participants->requests, request); return;
     case RUN_DONE: break;
     }
     UNREACHABLE();
@@ -650,6 +654,11 @@ void participant_on_request(struct shard *shard, const struct message *message,
         shard->participants->requests_to_sample = hot_keys_sample(shard, message);
     run_request(shard, message, NULL, out);
     shard->participants->is_budget_spent = shard->participants->work_left == 0;
+}
+
+void participant_continue_read(struct shard *shard, struct effects *out) {
+    struct request *request = long_read_next_due(shard, &shard->participants->requests);
+    if (request != NULL) run_request(shard, request->message, request, out);
 }
 
 void participant_begin_step(struct shard *shard) {

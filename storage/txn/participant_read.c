@@ -2,7 +2,7 @@
  * reads.
  *
  *   (PARTICIPANT-READ-1) A snapshot read first raises the shard's max read timestamp (T2), and
- *       leaves no other state.
+ *       leaves no other state once it has replied. It may last many steps (long_read.h).
  *   (PARTICIPANT-READ-2) A non-locking read of the newest versions is one step, waits for prepared
  *       rows (T8), and needs a leader check, in which the backups confirm the primary (T10).
  *   (PARTICIPANT-READ-3) A snapshot read needs a leader check only if its count of failovers
@@ -21,27 +21,16 @@
  *       leaves no state, so it needs no transaction, request number or leader check.
  */
 #include "base/hash.h"
+#include "base/planted.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
 #include "row/format/stub.h"
 #include "storage/txn/branch.h"
+#include "storage/txn/long_read.h"
 #include "storage/txn/participant_parts.h"
-#include "storage/txn/participant_scan.h"
 #include "wire/pack.h"
 
 #define COLLECTED_BYTES_MAX ((size_t)2 * MIB)
-
-struct read_answer {
-    struct buffer rows;
-    uint32_t row_count, byte_limit;
-    /* A pushed-down aggregate or top-n stops and returns its partial result when the arena reaches
-     * this size (PARTICIPANT-READ-5). */
-    size_t arena_bytes_max;
-    size_t probed_bytes; /* the reply size that a dry run (READ_PROBE) has counted */
-    bool is_collected, is_keys_only, is_with_keys, has_stubs;
-    /* whether each row is preceded by its key or by the hash that names its lock */
-    bool has_prefixes;
-};
 
 static void read_refuse(struct run *run, enum status status, uint32_t detail) {
     CHECK(status != STATUS_OK);
@@ -238,14 +227,16 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
     const struct read_answer *answer = scan->context;
     if (answer->is_collected)
         return (scan->accepted > 0 || answer->has_stubs) &&
-               scan->run->out->arena->used_bytes + row_size > answer->arena_bytes_max;
+               scan->program_arena->used_bytes + answer->rows.size + row_size >
+                   answer->arena_bytes_max;
     return answer->byte_limit != 0 && answer->row_count > 0 &&
            answer->rows.size + row_size > answer->byte_limit;
 }
 
 static enum scan_stop read_accept(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
-    if (read_is_full(scan, row.size)) return SCAN_STOP_FULL;
+    answer->is_full = read_is_full(scan, row.size);
+    if (answer->is_full) return SCAN_STOP_FULL;
     if (scan->is_unfiltered || (row_is_stub(row) && read_needs_parts(scan, row)))
         return read_put_stub(scan, key, row);
     enum status status =
@@ -338,6 +329,8 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
                                 .rows = buffer_slice(&rows->rows),
                                 .locked_rows = buffer_slice(&scan->locked_rows.packed),
                                 .waits = run_waits_encoded(run)};
+    if (rows->rows.arena != run->out->arena) /* A long read's arena is freed first. */
+        answer.rows.rows = arena_copy(run->out->arena, answer.rows.rows);
     answer.rows.expiry_min = (uint64_t)scan->expiry_min;
     answer.rows.examined = position_scan_examined(scan);
     if (read->cache_bytes_max > 0)
@@ -443,9 +436,41 @@ static enum status read_open_locking(struct position_scan *scan, struct read_ans
     return STATUS_OK;
 }
 
-struct run_end participant_read(struct run *run) {
-    CHECK(run->message->header.kind == MESSAGE_READ);
+/* Runs the scan for one step, and replies unless the request waits or yields. */
+static struct run_end read_scan(struct position_scan *scan, struct long_read *long_read) {
+    struct read_answer *rows = scan->context;
+    enum scan_stop stop = position_scan_run(scan);
+    /* The rows of earlier steps count as progress, so the request does not start again. */
+    if (long_read_has_progress(long_read)) {
+        scan->has_progress = true;
+        if (stop == SCAN_STOP_LOAD) stop = SCAN_STOP_FULL;
+    }
+    const struct run_end end =
+        stop == SCAN_STOP_FULL ? long_read_yield(long_read, scan, rows) : run_done();
+    return end.result != RUN_DONE ? end : read_stopped(scan->run, scan, rows, stop);
+}
+
+/* Prepares the program and the reply, and opens the scan. Its table and index must be known. */
+static enum status read_open(struct position_scan *scan, const struct long_read *long_read) {
+    const struct read *read = &scan->run->message->read;
+    struct read_answer *rows = scan->context;
+    const enum status status = position_scan_program(scan, read->program, read->parameters);
+    if (status != STATUS_OK) return status;
+    *rows = (struct read_answer){
+        .rows = buffer_of(scan->run->out->arena),
+        .arena_bytes_max = scan->program_arena->used_bytes + COLLECTED_BYTES_MAX,
+        .byte_limit = read->byte_limit,
+        .is_collected = scan->program != NULL && program_is_collected(scan->program),
+        .is_keys_only = (read->flags & READ_KEYS_ONLY) != 0,
+        .is_with_keys = (read->flags & READ_WITH_KEYS) != 0};
+    rows->has_prefixes = rows->is_with_keys || (read->lock_mode != LOCK_NONE &&
+                                                (read->lock_flags & READ_WITH_LOCK_HASH) != 0);
+    return long_read_open_scan(long_read, scan, rows);
+}
+
+static struct run_end read_step(struct run *run) {
     const struct read *read = &run->message->read;
+    struct read_answer rows;
     struct position_scan scan = {.run = run,
                                  .lock_mode = (enum lock_mode)read->lock_mode,
                                  .wait_policy = read->wait_policy,
@@ -454,17 +479,10 @@ struct run_end participant_read(struct run *run) {
                                  .lock_wait_ms = read->lock_wait_ms,
                                  .row_limit = read->row_limit,
                                  .positions = read->positions,
-                                 .accept = read_accept};
+                                 .accept = read_accept,
+                                 .context = &rows};
     scan.expiry = (struct expiry_filter){read->expiry_kind, read->expiry_column,
                                          (int64_t)read->expiry_threshold};
-    struct read_answer rows = {.rows = buffer_of(run->out->arena),
-                               .arena_bytes_max = run->out->arena->used_bytes + COLLECTED_BYTES_MAX,
-                               .byte_limit = read->byte_limit,
-                               .is_keys_only = (read->flags & READ_KEYS_ONLY) != 0,
-                               .is_with_keys = (read->flags & READ_WITH_KEYS) != 0};
-    rows.has_prefixes = rows.is_with_keys || (read->lock_mode != LOCK_NONE &&
-                                              (read->lock_flags & READ_WITH_LOCK_HASH) != 0);
-    scan.context = &rows;
     enum status status = read_view(run, &scan.view);
     if (status == STATUS_END) return (struct run_end){RUN_WAIT_TRANSACTION, scan.view.writer};
     if (status == STATUS_OK)
@@ -473,14 +491,15 @@ struct run_end participant_read(struct run *run) {
     if (status == STATUS_OK)
         status = table_index_ordinal(scan.table, run->message->header.schema_version,
                                      read->index_id, &scan.ordinal);
-    if (status == STATUS_OK) status = position_scan_program(&scan, read->program, read->parameters);
-    if (status == STATUS_OK) status = position_scan_open(&scan, read->resume, read->until);
+    if (status != STATUS_OK) return read_failed(run, status, 0);
+    struct long_read *long_read = long_read_begin_step(&scan);
+    status = read_open(&scan, long_read);
     if (status != STATUS_OK) return read_failed(run, status, 0);
     struct run_end end;
-    if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
-        return end;
+    const bool is_in_doubt =
+        scope_is_in_doubt(run) && !(PLANTED(LONG_READ_CEDED) && long_read_has_progress(long_read));
+    if (is_in_doubt && !scope_admit_scan(run, scan.table, scan.ordinal, &end)) return end;
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
-    rows.is_collected = scan.program != NULL && program_is_collected(scan.program);
     /* An aggregating or top-n program applies the row limit to its own output, so the scan has
      * none. */
     if (rows.is_collected) scan.row_limit = 0;
@@ -489,5 +508,12 @@ struct run_end participant_read(struct run *run) {
     if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
     if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);
-    return read_stopped(run, &scan, &rows, position_scan_run(&scan));
+    return read_scan(&scan, long_read);
+}
+
+struct run_end participant_read(struct run *run) {
+    CHECK(run->message->header.kind == MESSAGE_READ);
+    const struct run_end end = read_step(run);
+    long_read_end_step(run);
+    return end;
 }

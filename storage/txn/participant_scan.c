@@ -43,31 +43,42 @@
 
 enum status position_scan_program(struct position_scan *scan, struct slice program_bytes,
                                   struct slice parameters) {
-    CHECK(scan->table != NULL && scan->program_run == NULL);
+    CHECK(scan->table != NULL);
     struct run *run = scan->run;
+    if (scan->program_arena == NULL) scan->program_arena = run->out->arena;
     enum status status =
         table_program_open(&run->shard->schema, scan->table, program_bytes, &scan->program);
     if (status != STATUS_OK || scan->program == NULL) return status;
     scan->has_filter = program_has_filter(scan->program);
     /* The stored row of an index table may lack its strings (row/format/entry_row.h). */
     if (scan->has_filter && scan->table->layout->is_index_table) return STATUS_INVALID;
-    status = program_start_encoded(scan->program, parameters, run->out->arena, &scan->program_run);
-    if (status != STATUS_OK) return status;
+    if (scan->program_run == NULL) {
+        /* The run borrows its strings, and the message does not outlast the step. */
+        if (scan->program_arena != run->out->arena)
+            parameters = arena_copy(scan->program_arena, parameters);
+        status = program_start_encoded(scan->program, parameters, scan->program_arena,
+                                       &scan->program_run);
+        if (status != STATUS_OK) return status;
+    }
+    program_begin_step(scan->program_run, scan->program, run->out->arena);
     struct work_budget *work_budget = program_work(scan->program_run);
     work_budget->limit = 2 * (uint64_t)run->shard->store->options.step_work;
     scan->work_budget = work_budget;
     return STATUS_OK;
 }
 
-/* Skips `count` keys or ranges. Returns false if the request has fewer. */
-static bool positions_skip(struct position_scan *scan, uint32_t count) {
+/* Skips the keys or ranges before the current one. Returns false if the request has fewer. */
+static bool positions_skip(struct position_scan *scan) {
     struct slice point;
     struct pack_range range;
-    for (uint32_t i = 0; i < count; i++) {
+    (void)reader_take(&scan->reader, scan->mark.offset);
+    for (uint32_t i = scan->mark.position; i < scan->position; i++) {
         bool there = scan->position_kind == POSITION_POINTS ? unpack_point(&scan->reader, &point)
                                                             : unpack_range(&scan->reader, &range);
         if (!there) return false;
     }
+    scan->mark =
+        (struct position_mark){scan->position, scan->positions.size - reader_left(&scan->reader)};
     return true;
 }
 
@@ -97,7 +108,7 @@ enum status position_scan_open(struct position_scan *scan, struct slice resume,
     scan->is_resumed = scan->position > 0 || scan->entry.size > 0;
     if (scan->entry.size > 0 && (scan->row_limit == 0 || scan->row_limit >= LONG_RANGE_ENTRIES))
         scan->range_length = LONG_RANGE_ENTRIES;
-    return positions_skip(scan, scan->position) ? STATUS_OK : STATUS_CORRUPT;
+    return positions_skip(scan) ? STATUS_OK : STATUS_CORRUPT;
 }
 
 uint32_t position_scan_examined(const struct position_scan *scan) {

@@ -35,6 +35,12 @@ struct position_cursor {
     struct slice entry;
 };
 
+/* The offset in bytes at which a key or range begins in the request's list. */
+struct position_mark {
+    uint32_t position;
+    size_t offset;
+};
+
 struct position_scan {
     struct run *run;
     struct shard_table *table;
@@ -48,6 +54,8 @@ struct position_scan {
     struct slice positions;
     const struct program *program; /* the pushed-down program, or NULL */
     struct program_run *program_run;
+    /* The arena of program_run. The caller sets it if the run must outlast the step. */
+    struct arena *program_arena;
     const struct work_budget *work_budget; /* the work budget of program_run */
     bool has_filter;
     struct expiry_filter expiry; /* the TTL filter, which applies before the program's filter */
@@ -65,6 +73,8 @@ struct position_scan {
     uint32_t position; /* the number of the current key or range */
     /* the index key after which the current range continues; empty at its start */
     struct buffer entry;
+    /* position_scan_open looks for the cursor's position from here, and moves the mark to it. */
+    struct position_mark mark;
     struct position_cursor until; /* where the scan ends */
     struct reader reader;         /* reads the request's keys or ranges after the current one */
     struct pack_range range;      /* the current range */
@@ -95,8 +105,8 @@ struct position_scan {
     uint32_t error_detail;
 };
 
-/* Decodes the pushed-down program and its parameters. Returns CORRUPT or INVALID if they are
- * malformed. */
+/* Decodes the pushed-down program and its parameters, or continues the scan's program_run if it has
+ * one. Returns CORRUPT or INVALID if they are malformed. */
 MUST_USE enum status position_scan_program(struct position_scan *scan, struct slice program,
                                            struct slice parameters);
 /* Begins at the cursor `resume` and ends at `until` (PARTICIPANT-SCAN-1). Either may be empty.

@@ -35,6 +35,8 @@ struct run {
     bool exceeds_pins;      /* A pinned table has refused a write, so eviction cannot help. */
     uint32_t limit_detail;  /* the reply's error_detail if txn_check_limit has refused, or 0 */
     struct slice stub_key;  /* the long row for whose parts a CHANGE has to wait */
+    /* The state of a long read in its first step, until the queued request takes it over. */
+    struct request_progress *new_progress;
 };
 
 /* The result of a request handler: either the handler is done with the request, or the request must
@@ -48,6 +50,7 @@ enum run_result {
     RUN_WAIT_DISK,        /* blocks of the sorted files were requested (L7) */
     RUN_WAIT_BUCKET,      /* a bucket is about to change its owner (E3, E5) */
     RUN_AGAIN,            /* the work budget is spent, and the request continues in a later step */
+    RUN_YIELD, /* like RUN_AGAIN, for a long read, which lets other requests go first (T13) */
 };
 struct run_end {
     enum run_result result;
@@ -83,6 +86,8 @@ static inline bool txn_awaits_append(const struct shard_txn *txn) {
 }
 
 struct run_end participant_read(struct run *run);
+/* Runs one step of the long read whose turn it is, if one is due (LONG-READ-4). */
+void participant_continue_read(struct shard *shard, struct effects *out);
 struct run_end participant_write(struct run *run);
 struct run_end participant_change(struct run *run);
 struct run_end participant_on_unlock(struct run *run);

@@ -71,6 +71,7 @@ static enum listed_wait_kind request_wait_kind(const struct shard *shard,
     case REQUEST_READY:
     case REQUEST_TRANSACTION:
     case REQUEST_COVER:
+    case REQUEST_NEXT_STEP:
     case REQUEST_RUNNING: break;
     }
     return LISTED_WAIT_NONE;
