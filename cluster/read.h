@@ -69,7 +69,9 @@ struct scan_spec {
      * (X12). Without this flag it locks only existing rows. */
     uint8_t locks_ranges;
     /* The program that is pushed down to the shards aggregates or sorts, so a reply does not
-     * consist of the scanned rows themselves. */
+     * consist of the scanned rows themselves. With SCAN_INDEX_ORDER, the program must have ordered
+     * groups and no top-n. Unless the scan locks, it then returns the partial results of each group
+     * one after the other (T14). */
     uint8_t is_collected;
     /* A range scan normally skips the statement's own writes, so that an UPDATE never meets a row
      * twice (the Halloween problem). With this flag it skips only what is written after scan_open.

@@ -20,6 +20,7 @@ row_sources = files(
     'table/partition_hash.c',
     'program/builder.c',
     'program/collect.c',
+    'program/ordered_groups.c',
     'program/program.c',
     'program/run.c',
     'format/row.c',

@@ -341,7 +341,9 @@ struct absent_key scan_absent_key(const struct scan_spec *spec) {
 
 enum scan_merge scan_merge_of(const struct scan *scan) {
     const struct scan_spec *spec = &scan->spec;
-    if (scan->part_count == 1 || spec->is_collected) return MERGE_NOT;
+    if (scan->part_count == 1) return MERGE_NOT;
+    if (spec->is_collected && (spec->order != SCAN_INDEX_ORDER || scan_is_locking(scan)))
+        return MERGE_NOT;
     if (index_has_key_list(&spec->table->definition->indexes[spec->index])) return MERGE_NOT;
     /* A locking scan is always merged, because a limit must lock the first rows in index order. */
     bool is_locking = scan_is_locking(scan);

@@ -259,7 +259,7 @@ enum status program_builder_finish(struct program_builder *builder, struct buffe
     if (builder->too_large) return STATUS_TOO_LARGE;
     size_t start = out->size;
     buffer_append_byte(out, FORMAT_LEVEL);
-    buffer_append_byte(out, 0);
+    buffer_append_byte(out, builder->has_ordered_groups ? PROGRAM_ORDERED_GROUPS : 0);
     put_u16(out, builder->register_count);
     put_u16(out, builder->param_count);
     put_u16(out, builder->filter);

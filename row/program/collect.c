@@ -17,26 +17,15 @@
  *   (PROGRAM-COLLECT-4) A row's strings are charged to the work budget before any state changes, so
  *       a row that exceeds the budget leaves no trace.
  */
+#include "row/program/collect.h"
+
 #include <math.h>
 
 #include "base/hash.h"
 #include "base/yielding_copy.h"
-#include "row/program/private.h"
 
 #define SLOT_COUNT_FIRST 64
 #define ROW_COUNT_FIRST  64
-
-struct accumulator {
-    uint64_t count;     /* the non-NULL values seen, which is also the result of COUNT */
-    struct value value; /* the current result of MIN, MAX, FIRST or a bit function */
-    uint32_t capacity;  /* size of the reusable memory at value.bytes (PROGRAM-COLLECT-2) */
-    /* SUM adds integers and small decimals of scale `scale` here, because 64-bit addition is fast.
-     * sum_flush moves this part into `exact`. */
-    int64_t small;
-    uint8_t scale;
-    double approximate;
-    struct decimal exact;
-};
 
 struct group {
     struct group *next_in_slot, *next;
@@ -150,10 +139,8 @@ static enum status group_find(struct program_run *run, struct group **out) {
 
 /* --- aggregates --- */
 
-/* Stores a copy of `value` in the accumulator. A string reuses the memory of the previous one if it
- * fits (PROGRAM-COLLECT-2). */
-static void accumulator_keep(struct accumulator *a, const struct value *value,
-                             const struct program_run *run) {
+void accumulator_keep(struct accumulator *a, const struct value *value,
+                      const struct program_run *run) {
     bool has_bytes = value->kind == VALUE_STRING || value->kind == VALUE_JSON;
     if (!has_bytes || a->value.kind != value->kind || value->size > a->capacity) {
         a->value = value_keep(run, value);
@@ -257,18 +244,9 @@ static enum status accumulate(struct program_run *run, const struct program_aggr
     UNREACHABLE();
 }
 
-/* Finds or creates the group of the current row. If the key values are identical to those of a
- * recently used group, it skips the type conversion and the hash lookup. */
-static enum status group_of_row(struct program_run *run, struct group **out) {
+enum status collect_convert_keys(struct program_run *run) {
     const struct program *program = run->program;
     struct value *keys = run->output_values;
-    for (uint32_t i = 0; i < program->group_count; i++)
-        keys[i] = *program_operand_value(run, program->outputs[i].operand, &keys[i]);
-    struct group **recent =
-        &collected_of(run)->recent[values_fingerprint(keys, program->group_count)];
-    *out = *recent;
-    if (*out != NULL && values_are_identical((*out)->keys, keys, program->group_count))
-        return STATUS_OK;
     for (uint32_t i = 0; i < program->group_count; i++) {
         const struct value key = keys[i];
         enum status status =
@@ -276,7 +254,19 @@ static enum status group_of_row(struct program_run *run, struct group **out) {
         if (status == STATUS_UNSUPPORTED) return status;
         program_warn(run, status);
     }
-    enum status status = group_find(run, recent);
+    return STATUS_OK;
+}
+
+/* Finds or creates the group of the current row. If the key values are identical to those of a
+ * recently used group, it skips the type conversion and the hash lookup. */
+static enum status group_of_row(struct program_run *run, struct group **out) {
+    const struct value *keys = run->output_values;
+    const uint32_t key_count = run->program->group_count;
+    struct group **recent = &collected_of(run)->recent[values_fingerprint(keys, key_count)];
+    *out = *recent;
+    if (*out != NULL && values_are_identical((*out)->keys, keys, key_count)) return STATUS_OK;
+    enum status status = collect_convert_keys(run);
+    if (status == STATUS_OK) status = group_find(run, recent);
     *out = *recent;
     return status;
 }
@@ -299,25 +289,40 @@ static uint64_t group_work(struct program_run *run) {
     return work_budget;
 }
 
-static enum status collect_group(struct program_run *run, struct slice row) {
+enum status collect_evaluate(struct program_run *run, struct slice row) {
     const struct program *program = run->program;
-    struct group *group = program->group_count == 0 ? collected_of(run)->first : NULL;
     enum status status = program_run_section(run, SECTION_OUTPUT, row);
     if (status == STATUS_OK && program->collects_long_texts)
         status = program_spend(run, group_work(run));
-    if (status == STATUS_OK && group == NULL) status = group_of_row(run, &group);
+    if (status != STATUS_OK) return status;
+    struct value *keys = run->output_values;
+    for (uint32_t i = 0; i < program->group_count; i++)
+        keys[i] = *program_operand_value(run, program->outputs[i].operand, &keys[i]);
+    return STATUS_OK;
+}
+
+enum status collect_accumulate(struct program_run *run, struct accumulator *accumulators) {
+    const struct program *program = run->program;
+    enum status status = STATUS_OK;
     for (uint32_t i = 0; i < program->aggregate_count && status == STATUS_OK; i++) {
         const struct program_aggregate *item = &program->aggregates[i];
         if (item->function == AGGREGATE_COUNT_ROWS) {
-            group->accumulators[i].count++;
+            accumulators[i].count++;
             continue;
         }
         struct value place;
         const struct value *value = program_operand_value(run, item->operand, &place);
         if (value->kind == VALUE_NULL) continue;
-        status = accumulate(run, item, &group->accumulators[i], value);
+        status = accumulate(run, item, &accumulators[i], value);
     }
     return status;
+}
+
+static enum status collect_group(struct program_run *run, struct slice row) {
+    struct group *group = run->program->group_count == 0 ? collected_of(run)->first : NULL;
+    enum status status = collect_evaluate(run, row);
+    if (status == STATUS_OK && group == NULL) status = group_of_row(run, &group);
+    return status == STATUS_OK ? collect_accumulate(run, group->accumulators) : status;
 }
 
 /* Computes the value of an aggregate in the type of its output column. */
@@ -354,7 +359,7 @@ static enum status accumulator_result(struct program_run *run, const struct prog
             status = decimal_fit(&a->exact, type->precision, type->scale, &fitting);
         }
         if (status != STATUS_OK && status != STATUS_TRUNCATED) return status;
-        *out = value_of_decimal(&fitting, run->arena);
+        *out = value_of_decimal(&fitting, run->scratch);
         return STATUS_OK;
     }
     case AGGREGATE_MIN:
@@ -362,6 +367,18 @@ static enum status accumulator_result(struct program_run *run, const struct prog
     case AGGREGATE_FIRST: *out = a->count > 0 ? a->value : value_null(); return STATUS_OK;
     }
     UNREACHABLE();
+}
+
+enum status collect_encode(struct program_run *run, struct value *values_io,
+                           struct accumulator *accumulators, struct buffer *out) {
+    const struct program *program = run->program;
+    for (uint32_t i = 0; i < program->aggregate_count; i++) {
+        enum status status = accumulator_result(run, &program->aggregates[i], &accumulators[i],
+                                                &values_io[program->group_count + i]);
+        if (status != STATUS_OK) return status;
+    }
+    struct slice row;
+    return row_encode_yielding(program->output, values_io, run->work_budget.waiter, out, &row);
 }
 
 /* --- ordered rows --- */
@@ -506,20 +523,11 @@ enum status program_collect_alone(struct program_run *run, struct slice row) {
 }
 
 static enum status keep_group(struct program_run *run, struct group *group) {
-    const struct program *program = run->program;
-    struct value *values = run->output_values;
-    for (uint32_t i = 0; i < program->group_count; i++) values[i] = group->keys[i];
-    for (uint32_t i = 0; i < program->aggregate_count; i++) {
-        enum status status =
-            accumulator_result(run, &program->aggregates[i], &group->accumulators[i],
-                               &values[program->group_count + i]);
-        if (status != STATUS_OK) return status;
-    }
-    struct slice row;
-    run->collected->scratch_row.size = 0;
-    enum status status = row_encode_yielding(program->output, values, run->work_budget.waiter,
-                                             &run->collected->scratch_row, &row);
-    if (status == STATUS_OK) keep_row(run, row, UINT64_MAX);
+    struct buffer *row = &run->collected->scratch_row;
+    for (uint32_t i = 0; i < run->program->group_count; i++) run->output_values[i] = group->keys[i];
+    row->size = 0;
+    enum status status = collect_encode(run, run->output_values, group->accumulators, row);
+    if (status == STATUS_OK) keep_row(run, buffer_slice(row), UINT64_MAX);
     return status;
 }
 

@@ -2,11 +2,13 @@
  *
  * A serialised program has these fields, with all numbers little endian:
  *
- *   version u8 | 0 u8 | registers u16 | params u16 | filter u16 | limit u16 |
+ *   version u8 | flags u8 | registers u16 | params u16 | filter u16 | limit u16 |
  *   three sections: start u16, end u16 |
  *   counts u16: code, types, outputs, groups, aggregates, orders |
  *   code, 12 bytes each | types | outputs, groups: operand u16, type u16 |
  *   aggregates: function u16, operand u16, type u16 | orders: column u16, flags u16
+ *
+ * A program with PROGRAM_ORDERED_GROUPS may be followed by its finisher, in the same form.
  */
 #ifndef ROW_PROGRAM_PRIVATE_H
 #define ROW_PROGRAM_PRIVATE_H
@@ -16,6 +18,8 @@
 #include "row/format/row_parts.h"
 #include "row/program/program.h"
 #include "row/text/collation.h"
+
+enum program_flag { PROGRAM_ORDERED_GROUPS = 1 };
 
 struct program_code {
     uint8_t op;  /* enum program_op */
@@ -64,9 +68,12 @@ struct program {
      * budget. Strings and IN lists are charged separately. */
     uint32_t work_costs[SECTION_COUNT];
     bool collects_long_texts; /* whether a group key or aggregate argument can be a long string */
+    bool has_ordered_groups;
+    const struct program *finisher; /* the program for finished groups, or NULL */
 };
 
-struct collected; /* the groups and sorted rows (collect.c) */
+struct collected;      /* the groups and sorted rows (collect.c) */
+struct ordered_groups; /* the open group (ordered_groups.c) */
 
 struct program_run {
     const struct program *program;
@@ -80,6 +87,8 @@ struct program_run {
     struct value *output_values; /* one value for each output column */
     struct row_parts row;
     struct collected *collected;
+    struct ordered_groups *ordered_groups;
+    struct program_run *finisher; /* the run of program->finisher, or NULL */
     uint64_t limit;
     uint32_t warning_count;
     enum status warning_first;

@@ -9,6 +9,8 @@
  *   (PROGRAM-3) Every collation and type is known. STORE appears only in SECTION_ASSIGN.
  *   (PROGRAM-4) A program does not have both outputs and groups. Its sort order names only columns
  *       of the output row.
+ *   (PROGRAM-5) Only a program with ordered groups has a finisher, which returns its input rows
+ *       unchanged.
  *
  * The kinds of the operands depend on the values, so the instructions check them at run time.
  */
@@ -31,7 +33,10 @@ struct lists { /* the parsed but still unverified lists that struct program does
 
 static bool read_program(struct reader *reader, struct program *program, struct lists *lists,
                          struct arena *arena) {
-    if (reader_u8(reader) != FORMAT_LEVEL || reader_u8(reader) != 0) return false;
+    if (reader_u8(reader) != FORMAT_LEVEL) return false;
+    const uint8_t flags = reader_u8(reader);
+    if ((flags & ~PROGRAM_ORDERED_GROUPS) != 0) return false;
+    program->has_ordered_groups = flags != 0;
     program->register_count = reader_u16(reader);
     program->param_count = reader_u16(reader);
     program->filter = reader_u16(reader);
@@ -70,7 +75,7 @@ static bool read_program(struct reader *reader, struct program *program, struct 
         arena, take_items(reader, program->aggregate_count, sizeof(struct program_aggregate)));
     lists->orders =
         copy_items(arena, take_items(reader, program->order_count, sizeof(struct program_order)));
-    return !reader->failed && reader_left(reader) == 0;
+    return !reader->failed;
 }
 
 /* --- verification --- */
@@ -199,6 +204,7 @@ static bool lists_legal(const struct program *program) {
     bool has_groups = program->group_count > 0 || program->aggregate_count > 0;
     /* A program has output expressions or groups, never both (PROGRAM-4). */
     if (program->output_count > 0 && has_groups) return false;
+    if (program->has_ordered_groups && program->group_count == 0) return false;
     uint32_t items = MAX(program->output_count, program->group_count);
     for (uint32_t i = 0; i < items; i++) {
         const struct program_output_item *item = &program->outputs[i];
@@ -298,20 +304,36 @@ static void derive_work_costs(struct program *program) {
     }
 }
 
-enum status program_open(struct slice bytes, const struct row_layout *input, struct arena *arena,
-                         struct program **out) {
+/* Reads and verifies the next program. Returns NULL if it is not valid. */
+static struct program *program_take(struct reader *reader, const struct row_layout *input,
+                                    struct arena *arena) {
     struct program *program = arena_new(arena, struct program);
-    struct reader reader = reader_of(bytes);
     struct lists lists = {NULL};
-    *out = NULL;
     program->input = input;
-    if (bytes.size > PROGRAM_BYTES_MAX) return STATUS_CORRUPT;
-    if (!read_program(&reader, program, &lists, arena)) return STATUS_CORRUPT;
-    if (!sections_legal(program) || !lists_legal(program)) return STATUS_CORRUPT;
+    if (!read_program(reader, program, &lists, arena)) return NULL;
+    if (!sections_legal(program) || !lists_legal(program)) return NULL;
     derive_output(program, arena);
-    if (!derive_order(program, &lists, arena)) return STATUS_CORRUPT;
+    if (!derive_order(program, &lists, arena)) return NULL;
     derive_assigned(program, arena);
     derive_work_costs(program);
+    return program;
+}
+
+enum status program_open(struct slice bytes, const struct row_layout *input, struct arena *arena,
+                         struct program **out) {
+    struct reader reader = reader_of(bytes);
+    *out = NULL;
+    if (bytes.size > PROGRAM_BYTES_MAX) return STATUS_CORRUPT;
+    struct program *program = program_take(&reader, input, arena);
+    if (program == NULL) return STATUS_CORRUPT;
+    if (program->has_ordered_groups && reader_left(&reader) > 0) {
+        const struct program *finisher = program_take(&reader, program->output, arena);
+        if (finisher == NULL || finisher->output != finisher->input) /* PROGRAM-5 */
+            return STATUS_CORRUPT;
+        program->finisher = finisher;
+        program->param_count = MAX(program->param_count, finisher->param_count);
+    }
+    if (reader_left(&reader) > 0) return STATUS_CORRUPT;
     *out = program;
     return STATUS_OK;
 }
@@ -334,6 +356,10 @@ bool program_only_counts(const struct program *program) {
     return program->aggregate_count > 0 && program->group_count == 0 &&
            program->filter == OPERAND_NONE && output->start == output->end;
 }
+bool program_has_ordered_groups(const struct program *program) {
+    return program->has_ordered_groups;
+}
+const struct program *program_finisher(const struct program *program) { return program->finisher; }
 uint32_t program_param_count(const struct program *program) { return program->param_count; }
 const struct row_layout *program_input_layout(const struct program *program) {
     return program->input;

@@ -13,6 +13,7 @@
  *   - program_assign computes the row with some columns replaced, for UPDATE.
  *   - program_collect adds the row to its group's aggregates, or to the first n rows in an order
  *     (top-n). The partial results are returned as rows.
+ *   - program_group_in_order aggregates rows that arrive in the order of their groups.
  *
  * An operand is a column of the input row, a parameter or a register. Conditions use SQL's
  * three-valued logic, with the values NULL, 0 and 1. Comparisons follow value_compare, so the
@@ -138,6 +139,8 @@ struct program_builder {
     uint32_t section; /* the current section, or SECTION_COUNT before the first */
     program_operand filter, limit;
     bool too_large;
+    /* The planner sets this if the scan returns the rows of each group one after the other. */
+    bool has_ordered_groups;
 };
 
 void program_builder_open(struct program_builder *builder, struct arena *arena,
@@ -207,7 +210,11 @@ void program_add_order(struct program_builder *builder, uint32_t output_column, 
  * which must include any OFFSET. */
 void program_set_limit(struct program_builder *builder, program_operand param);
 /* Appends the serialised program to `out`. Returns TOO_LARGE if it exceeds one of the PROGRAM_*_MAX
- * limits. */
+ * limits.
+ *
+ * A program with ordered groups may be followed by a second one, its finisher. The finisher's input
+ * is the row of a group, and both use the same parameters. It may have only a filter, an order and a
+ * limit. The planner adds it if no group has rows in two shards (ORDERED-GROUPS-1). */
 MUST_USE enum status program_builder_finish(struct program_builder *builder, struct buffer *out);
 
 /* --- opening and inspecting --- */
@@ -228,6 +235,10 @@ bool program_is_collected(const struct program *program);
 /* Returns whether the program is just COUNT(*), without a filter or groups. The caller may then use
  * program_count and skip reading the rows. */
 bool program_only_counts(const struct program *program);
+/* Returns whether the caller may use program_group_in_order instead of program_collect. */
+bool program_has_ordered_groups(const struct program *program);
+/* Returns the program that filters and sorts finished groups, or NULL. */
+const struct program *program_finisher(const struct program *program);
 uint32_t program_param_count(const struct program *program);
 const struct row_layout *program_input_layout(const struct program *program);
 /* Returns the layout of the output rows. This is the input layout if the program has no outputs,
@@ -312,5 +323,24 @@ MUST_USE enum status program_collect_alone(struct program_run *run, struct slice
  * of other shards. Top-n rows are always sorted and limited. */
 MUST_USE enum status program_finish(struct program_run *run);
 MUST_USE enum status program_next(struct program_run *run, struct slice *row_out);
+
+/* --- grouping in index order ---
+ * A run that uses these functions must not use program_collect, which ignores the finisher. The
+ * row of a group is valid until the next call. */
+
+struct group_change {
+    bool has_begun; /* The row is the first of a group, so the previous group has ended. */
+    /* The row of that previous group. It is empty if there was none or the finisher has taken it. */
+    struct slice ended;
+};
+/* Adds a row that passed the filter. After BUSY, nothing has changed. */
+MUST_USE enum status program_group_in_order(struct program_run *run, struct slice row,
+                                            struct group_change *change_out);
+/* Ends the current group as unfinished, and returns its row, or an empty slice if there is none.
+ * The next group is unfinished too. Call it at the end, and before a row that bypasses the run. */
+MUST_USE enum status program_cut_group(struct program_run *run, struct slice *group_out);
+/* Returns the run from which program_finish and program_next take the top-n of the finished groups,
+ * or NULL if the program has no such limit. */
+struct program_run *program_top_groups(const struct program_run *run);
 
 #endif

@@ -470,10 +470,8 @@ static enum status limit_of(const struct program *program, const struct value *p
     return legal ? STATUS_OK : STATUS_INVALID;
 }
 
-enum status program_start(const struct program *program, const struct value *params,
-                          uint32_t param_count, struct arena *arena, struct program_run **out) {
-    *out = NULL;
-    if (param_count < program->param_count) return STATUS_INVALID;
+static enum status run_open(const struct program *program, const struct value *params,
+                            struct arena *arena, struct program_run **out) {
     struct program_run *run = arena_new(arena, struct program_run);
     run->program = program;
     run->params = params;
@@ -484,6 +482,19 @@ enum status program_start(const struct program *program, const struct value *par
     run->output_values = arena_array(arena, struct value, program->output->column_count);
     enum status status = limit_of(program, params, &run->limit);
     if (status == STATUS_OK) *out = run;
+    return status;
+}
+
+enum status program_start(const struct program *program, const struct value *params,
+                          uint32_t param_count, struct arena *arena, struct program_run **out) {
+    *out = NULL;
+    if (param_count < program->param_count) return STATUS_INVALID;
+    struct program_run *finisher = NULL;
+    enum status status = program->finisher == NULL
+                             ? STATUS_OK
+                             : run_open(program->finisher, params, arena, &finisher);
+    if (status == STATUS_OK) status = run_open(program, params, arena, out);
+    if (status == STATUS_OK) (*out)->finisher = finisher;
     return status;
 }
 
@@ -504,6 +515,9 @@ void program_begin_step(struct program_run *run, const struct program *program,
     run->program = program;
     run->scratch = scratch;
     run->work_budget.spent = 0;
+    if (run->finisher == NULL) return;
+    run->finisher->program = program->finisher;
+    run->finisher->scratch = scratch;
 }
 
 struct work_budget *program_work(struct program_run *run) {

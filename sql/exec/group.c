@@ -12,6 +12,8 @@
  *       subtotal after the groups that it sums up. They cannot be spilled, so the statement's
  *       memory budget limits them.
  */
+#include "sql/exec/group.h"
+
 #include "base/yielding_sort.h"
 #include "row/text/collation.h"
 #include "sql/exec/distinct_spill.h"
@@ -57,9 +59,8 @@ static uint32_t group_find(struct group_stage *self, struct execution *execution
     return group;
 }
 
-/* Merges one partial aggregate, which a shard has computed, into the group's state. */
-static void group_merge(struct aggregate_state *states, const struct plan_group *plan,
-                        struct execution *execution, uint32_t place) {
+void group_merge_partial(struct aggregate_state *states, const struct plan_group *plan,
+                         struct execution *execution, uint32_t place) {
     const struct plan_partial *partial = &plan->partials[place];
     const struct value *count =
         partial->count_slot == UINT32_MAX ? NULL : &execution->slots[partial->count_slot];
@@ -73,8 +74,8 @@ static enum status group_add(struct group_stage *self, struct execution *executi
     struct aggregate_state *states = value_table_note(&self->groups, group);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
-        if (plan->partials != NULL)
-            group_merge(states, plan, execution, i);
+        if (plan->partials != NULL && !plan->aggregates[i].is_distinct)
+            group_merge_partial(states, plan, execution, i);
         else if (self->distinct_spill != NULL && aggregate_can_defer_distinct(&plan->aggregates[i]))
             status = distinct_spill_add(self->distinct_spill, execution, group, i);
         else
@@ -233,6 +234,8 @@ static void group_rewind(struct stage *stage, struct execution *execution) {
 }
 
 struct stage *exec_group_open(struct execution *execution, const struct plan_node *node) {
+    if (node->group->is_ordered && !txn_reads_lock(execution->context->txn))
+        return ordered_group_open(execution, node);
     struct group_stage *self = arena_new(execution->arena, struct group_stage);
     self->stage.next = group_next;
     self->stage.rewind = group_rewind;

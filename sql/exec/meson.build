@@ -17,6 +17,7 @@ sources = files(
     'match.c',
     'measure.c',
     'in_subquery.c',
+    'ordered_group.c',
     'overflow.c',
     'hash_spill.c',
     'partition_choice.c',

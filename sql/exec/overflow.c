@@ -13,6 +13,7 @@ struct suspects {
 };
 
 static void suspects_add(struct suspects *suspects, const struct expr *expr) {
+    if (expr->kind == EXPR_SLOT && expr->origin != NULL) expr = expr->origin; /* a computed key */
     bool is_computed_here = (expr->flags & EXPR_STATEMENT_CONSTANT) != 0;
     if (is_computed_here || suspects->text.size > MYSQL_ERROR_TEXT_MAX) return;
     if (expr->kind != EXPR_ARITHMETIC && expr->kind != EXPR_NEGATE) {

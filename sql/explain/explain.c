@@ -114,6 +114,10 @@ static void print_scan(struct tree *tree, const struct plan_scan *scan) {
         CHECK(status == STATUS_OK);
         if (program_has_filter(program)) buffer_printf(&tree->out, ", with pushed condition");
         if (program_has_groups(program)) buffer_printf(&tree->out, ", with pushed aggregates");
+        if (program_has_ordered_groups(program)) buffer_printf(&tree->out, " in index order");
+        const struct program *finisher = program_finisher(program);
+        if (finisher != NULL && program_has_filter(finisher))
+            buffer_printf(&tree->out, ", with pushed HAVING");
     }
     if (scan->bloom_filter_count > 0) buffer_printf(&tree->out, ", with Bloom filter");
     if (scan->is_gathered) buffer_printf(&tree->out, ", batched over outer rows");

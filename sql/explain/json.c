@@ -260,7 +260,8 @@ static void print_operation(struct report *report, const struct plan_node *node,
     put_truth(report, "using_filesort", node->kind == PLAN_SORT);
     if (node->kind != PLAN_SORT)
         put_truth(report, "using_temporary_table",
-                  node->kind == PLAN_DISTINCT || node->group->key_count > 0);
+                  node->kind == PLAN_DISTINCT ||
+                      (node->group->key_count > 0 && !node->group->is_ordered));
     print_rows(report, node->input);
     end(report, '}');
 }

@@ -168,7 +168,8 @@ static enum status send_nodes(struct table_list *list, const struct plan_node *n
         list->has_window = true;
         note_ignored_frames(list->execution, node->window);
     }
-    if (node->kind == PLAN_GROUP && node->group->key_count > 0) list->has_group = true;
+    if (node->kind == PLAN_GROUP && node->group->key_count > 0 && !node->group->is_ordered)
+        list->has_group = true;
     if (node->kind == PLAN_SET) {
         for (uint32_t i = 0; i < node->set.arm_count && status == STATUS_OK; i++) {
             if (!node->set.is_of_one_table) list->select_type = i == 0 ? "PRIMARY" : "UNION";

@@ -7,6 +7,7 @@ sources = files(
     'dependent_join.c',
     'derived.c',
     'gather.c',
+    'group_order.c',
     'hint.c',
     'index_merge.c',
     'join.c',

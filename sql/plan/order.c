@@ -15,10 +15,8 @@
 #include "sql/parse/ast_query.h"
 #include "sql/plan/private.h"
 
-/* Returns part number `part` of an index entry, or NULL past the end. The entries of a secondary
- * index end with the parts of the primary key. */
-static const struct index_part *entry_part(const struct table_definition *definition,
-                                           const struct index_definition *index, uint32_t part) {
+const struct index_part *plan_entry_part(const struct table_definition *definition,
+                                         const struct index_definition *index, uint32_t part) {
     if (part < index->part_count) return &index->parts[part];
     const struct index_definition *primary = &definition->indexes[0];
     bool is_behind = index != primary && part - index->part_count < primary->part_count;
@@ -32,16 +30,14 @@ enum path_order plan_path_order(const struct access_path *path, uint32_t column,
     while (*part < index->part_count && index->parts[*part].column != column &&
            access_part_is_single(path, *part))
         ++*part;
-    const struct index_part *next = entry_part(definition, index, *part);
+    const struct index_part *next = plan_entry_part(definition, index, *part);
     bool is_it = next != NULL && next->column == column && next->prefix_chars == 0;
     bool is_descending = is_it && (next->flags & INDEX_PART_DESCENDING) != 0;
     if (!is_it || (is_descending && *part >= index->part_count)) return PATH_UNORDERED;
     return is_descending ? PATH_DESCENDING : PATH_ASCENDING;
 }
 
-/* Returns whether the column has a single value in all rows of the path, so that it does not affect
- * their order. */
-static bool is_fixed(const struct access_path *path, uint32_t column) {
+bool plan_path_fixes_column(const struct access_path *path, uint32_t column) {
     const struct index_definition *index = &path->table->definition->indexes[path->index];
     for (uint32_t i = 0; access_part_is_single(path, i); i++)
         if (index->parts[i].column == column && index->parts[i].prefix_chars == 0) return true;
@@ -65,7 +61,7 @@ bool plan_path_has_order(struct planner *planner, const struct plan_scan *scan,
     for (uint32_t i = 0; i < query->order_count && !is_whole_entry(path, part); i++) {
         const struct expr *column = plan_order_column(planner, select, query->order[i].expr);
         if (column == NULL || column->table != scan->bound) return false;
-        if (is_fixed(path, column->column)) continue;
+        if (plan_path_fixes_column(path, column->column)) continue;
         const bool is_first = part == 0;
         enum path_order order = plan_path_order(path, column->column, &part);
         bool goes_back = query->order[i].is_descending != (order == PATH_DESCENDING);
@@ -271,7 +267,9 @@ static struct plan_node *sort_make(struct planner *planner, struct plan_node *ro
     if (counts_all) return sort;
     sort->sort.limit = query->limit;
     sort->sort.offset = query->offset;
-    if (!is_distinct) plan_push_top(planner, sort, select);
+    if (is_distinct) return sort;
+    plan_push_top(planner, sort, select);
+    plan_push_top_groups(planner, sort, select);
     return sort;
 }
 

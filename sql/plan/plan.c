@@ -334,6 +334,7 @@ static void plan_grouping(struct planner *planner, const struct bound_select *se
     grouped->rows = group->key_count == 0 ? 1 : MAX(1.0, (*node)->rows / 10);
     if (!plan_min_max(planner, grouped) && !plan_loose_groups(planner, grouped))
         plan_push_group(planner, grouped);
+    plan_push_having(planner, grouped, select);
     *node = plan_groups_for_variables(planner, select, grouped);
 }
 

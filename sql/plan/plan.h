@@ -38,7 +38,7 @@ enum plan_kind {
     PLAN_LATERAL,   /* lateral join, which runs its inner side again for each outer row */
     PLAN_FILTER,
     PLAN_APPLY,   /* runs subqueries for each row and stores their results in slots */
-    PLAN_GROUP,   /* hash aggregation */
+    PLAN_GROUP,   /* aggregation, by hashing or in index order */
     PLAN_PROJECT, /* computes items into their slots */
     PLAN_DISTINCT,
     PLAN_SORT, /* sorts; with a limit it keeps only the first rows */
@@ -122,8 +122,8 @@ struct plan_scan {
     /* The shards aggregate. The output columns are the group keys, followed by the partial
      * aggregates. */
     uint8_t is_grouped;
-    /* The shards sort, and each request returns only its first rows. Their number, LIMIT plus
-     * OFFSET, is the program's last parameter. */
+    /* The shards sort, and each request returns only its first rows, or its first finished groups.
+     * Their number, LIMIT plus OFFSET, is the program's last parameter. */
     uint8_t is_top;
     struct expr *top_limit, *top_offset;
     /* If not NULL, a slot (an element of the execution's array of values) through which the SORT
@@ -176,6 +176,7 @@ struct plan_join {
     uint8_t is_automatic_index;
 };
 
+struct group_finisher;
 struct plan_group {
     struct expr **keys;
     uint32_t *key_slots;
@@ -184,8 +185,14 @@ struct plan_group {
     uint32_t aggregate_count;
     uint8_t has_rollup, has_level;
     uint32_t level_slot; /* with has_level, receives the number of keys that are not rolled up */
-    /* One entry per aggregate if the scan below aggregates in the shards, or else NULL. */
+    /* One entry per aggregate if the scan below aggregates in the shards, or else NULL. A DISTINCT
+     * aggregate has no partial result. The shards group by its arguments instead. */
     const struct plan_partial *partials;
+    /* Unless it locks, the scan below returns the partial results of each group one after the other,
+     * and within a group those with equal DISTINCT arguments. */
+    uint8_t is_ordered;
+    /* Not NULL if the shards can finish groups (plan/group_order.c). Execution does not use it. */
+    struct group_finisher *finisher;
 };
 
 /* Window functions that share PARTITION BY and ORDER BY. The input is sorted by both. */

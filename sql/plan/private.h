@@ -521,6 +521,10 @@ double plan_selectivity(struct planner *planner, const struct scan_goal *want, u
 /* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
     const struct plan_group *group; /* the aggregation, or NULL for a top-N sort */
+    /* The shards group by these: the keys of `group`, and the arguments of its DISTINCT aggregates. */
+    struct expr **keys;
+    uint32_t key_count;
+    bool has_ordered_groups; /* the path returns the rows with equal `keys` one after the other */
     /* The sort keys of a top-N sort. order_exprs has the same keys as expressions over the table's
      * columns. */
     const struct bound_order *orders;
@@ -531,6 +535,30 @@ struct scan_push {
  * STATUS_UNSUPPORTED, and leaves the scan unchanged, if the shards cannot run it. */
 MUST_USE enum status plan_scan_push(struct planner *planner, struct plan_scan *scan,
                                     const struct scan_push *push);
+
+/* Returns whether the shards can compute the value of an expression over the table's rows. */
+bool plan_is_computable(struct planner *planner, const struct bound_table *table,
+                        struct expr *expr);
+
+/* ---- plan/group_order.c ---- */
+
+/* A shard's memory for one request holds about this many groups (PARTICIPANT-READ-5). */
+#define SHARD_GROUPS_MAX 10000.0
+/* Estimates the number of groups that the shards form. Keys that are no columns are ignored. */
+double plan_pushed_group_count(struct planner *planner, const struct plan_scan *scan,
+                               const struct scan_push *push);
+/* Returns the scan's path or a better one if it has the order of the groups, and otherwise NULL. */
+struct access_path *plan_group_path(struct planner *planner, const struct plan_scan *scan,
+                                    const struct scan_push *push);
+/* Lets a GROUP and its scan rely on the order of `path`, after the aggregation has been pushed. */
+void plan_group_in_order(struct planner *planner, struct plan_node *grouped,
+                         struct access_path *path, const struct scan_push *push);
+/* These two let the shards apply the block's HAVING, and then its ORDER BY and LIMIT, to the groups
+ * that they finish. The SQL daemon's operators stay in the plan. */
+void plan_push_having(struct planner *planner, struct plan_node *grouped,
+                      const struct bound_select *select);
+void plan_push_top_groups(struct planner *planner, const struct plan_node *sort,
+                          const struct bound_select *select);
 
 /* Makes MIN and MAX over a single scan read only the ends of indexes (sql/plan/rewrite/min_max.c).
  * Returns false if no index is suitable. */
@@ -567,6 +595,13 @@ bool plan_path_has_order(struct planner *planner, const struct plan_scan *scan,
 /* Returns an ascending sort key on `slot`, in which a GROUP stores the value of `key`. */
 struct bound_order plan_group_order(struct planner *planner, const struct expr *key, uint32_t slot);
 
+/* Returns part number `part` of an index entry, or NULL past the end. The entries of a secondary
+ * index end with the parts of the primary key. */
+const struct index_part *plan_entry_part(const struct table_definition *definition,
+                                         const struct index_definition *index, uint32_t part);
+/* Returns whether the column has a single value in all rows of the path, so that it does not affect
+ * their order. */
+bool plan_path_fixes_column(const struct access_path *path, uint32_t column);
 /* Adds the operators for the query's ORDER BY and LIMIT above `root`, and returns the new root. */
 struct plan_node *plan_order_and_limit(struct planner *planner, struct plan_node *root,
                                        const struct bound_query *query,

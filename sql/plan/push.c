@@ -7,8 +7,10 @@
  *
  *   (PUSH-1) The scan must take no locks and leave no condition or VIRTUAL column for the SQL
  *       daemon to evaluate.
- *   (PUSH-2) Group keys must be plain columns. Aggregate arguments and sort keys must be plain
- *       columns or numeric expressions that the shards can evaluate.
+ *   (PUSH-2) Aggregate arguments and sort keys must be plain columns or numeric expressions that
+ *       the shards can evaluate. A group key may also be a computed date or short string.
+ *   (PUSH-3) The arguments of COUNT, SUM and AVG with DISTINCT become further group keys in the
+ *       shards. GROUP removes the duplicates that remain, because they come from several replies.
  *   - The row of a group must fit into a message whatever its values are, which rules out several
  *     long strings.
  *   - A partial result is exact wherever SQL's result is. Sums of integers and decimals have 65
@@ -16,10 +18,12 @@
  */
 #include "cluster/statistics.h"
 #include "sql/expr/aggregate.h"
+#include "sql/expr/node.h"
 #include "sql/plan/cost.h"
 #include "sql/plan/private.h"
 
-#define COLD_SHARE_MIN 0.25 /* With fewer cold rows, the primary key is the faster scan. */
+#define COLD_SHARE_MIN         0.25 /* With fewer cold rows, the primary key is the faster scan. */
+#define COMPUTED_KEY_BYTES_MAX 65536
 
 /* Returns whether the node is a plain scan into which aggregation or top-N may be pushed (PUSH-1).
  */
@@ -64,9 +68,36 @@ static bool is_number_of(struct planner *planner, struct expr *expr, const struc
            plan_is_pushable(planner, scan->bound, expr);
 }
 
+/* Returns whether the shards can group by the expression (PUSH-2). */
+static bool key_may_push(struct planner *planner, struct expr *key, const struct plan_scan *scan) {
+    if (key->kind == EXPR_COLUMN) return is_column_of(key, scan);
+    if (!rule_is_on(planner, RULE_GROUP_EXPRESSION_PUSHDOWN)) return false;
+    const struct column_type *type = &key->type;
+    const bool is_date = type->kind == COLUMN_DATE || type->kind == COLUMN_DATETIME;
+    const bool is_short_string =
+        column_kind_is_string(type->kind) && column_type_bytes_max(type) <= COMPUTED_KEY_BYTES_MAX;
+    if (is_date || is_short_string) return plan_is_computable(planner, scan->bound, key);
+    return is_number_of(planner, key, scan);
+}
+
+static bool distinct_may_push(struct planner *planner, const struct bound_aggregate *aggregate,
+                              const struct plan_scan *scan) {
+    if (!rule_is_on(planner, RULE_DISTINCT_PUSHDOWN) || !aggregate_can_defer_distinct(aggregate))
+        return false;
+    for (uint32_t i = 0; i < aggregate->arg_count; i++) {
+        struct expr *arg = aggregate->args[i];
+        /* The shards compare in the collation of the type, and the aggregate in its own. */
+        if (column_kind_is_string(arg->type.kind) && arg->collation != arg->type.collation)
+            return false;
+        if (!key_may_push(planner, arg, scan)) return false;
+    }
+    return true;
+}
+
 static bool aggregate_may_push(struct planner *planner, const struct bound_aggregate *aggregate,
                                const struct plan_scan *scan) {
-    if (aggregate->is_distinct || aggregate->arg_count > 1) return false;
+    if (aggregate->is_distinct) return distinct_may_push(planner, aggregate, scan);
+    if (aggregate->arg_count > 1) return false;
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     if (aggregate->arg_count == 0) return kind == AGGREGATE_KIND_COUNT;
     struct expr *arg = aggregate->args[0];
@@ -97,14 +128,40 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     UNREACHABLE();
 }
 
-static bool group_may_push(struct planner *planner, const struct plan_group *group,
+/* Returns the position of the first of the shards' group keys that equals `expr`, or their count. */
+static uint32_t push_find_key(const struct scan_push *push, const struct expr *expr) {
+    uint32_t place = 0;
+    while (place < push->key_count && !expr_equal(push->keys[place], expr)) place++;
+    return place;
+}
+
+/* Lists the keys by which the shards group (PUSH-3). Returns false if there are too many. */
+static bool push_list_keys(struct planner *planner, struct scan_push *push) {
+    const struct plan_group *group = push->group;
+    uint32_t count = group->key_count;
+    for (uint32_t i = 0; i < group->aggregate_count; i++)
+        if (group->aggregates[i].is_distinct) count += group->aggregates[i].arg_count;
+    if (count > group->key_count && count > PLAN_KEYS_COMPARED_MAX) return false;
+    push->keys = arena_array(planner->arena, struct expr *, count + 1);
+    for (uint32_t i = 0; i < group->key_count; i++) push->keys[push->key_count++] = group->keys[i];
+    for (uint32_t i = 0; i < group->aggregate_count; i++) {
+        const struct bound_aggregate *aggregate = &group->aggregates[i];
+        for (uint32_t k = 0; aggregate->is_distinct && k < aggregate->arg_count; k++)
+            if (push_find_key(push, aggregate->args[k]) == push->key_count)
+                push->keys[push->key_count++] = aggregate->args[k];
+    }
+    return true;
+}
+
+static bool group_may_push(struct planner *planner, const struct scan_push *push,
                            const struct plan_scan *scan) {
+    const struct plan_group *group = push->group;
     uint64_t bytes_max = 0; /* the largest possible size of a result row */
     if (group->has_rollup || group->has_level) return false;
-    for (uint32_t i = 0; i < group->key_count; i++) {
-        if (!is_column_of(group->keys[i], scan)) return false;
-        bytes_max += column_type_bytes_max(&group->keys[i]->type);
-    }
+    for (uint32_t i = 0; i < group->key_count; i++)
+        if (!key_may_push(planner, group->keys[i], scan)) return false;
+    for (uint32_t i = 0; i < push->key_count; i++)
+        bytes_max += column_type_bytes_max(&push->keys[i]->type);
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
         const struct bound_aggregate *aggregate = &group->aggregates[i];
         if (!aggregate_may_push(planner, aggregate, scan)) return false;
@@ -112,6 +169,62 @@ static bool group_may_push(struct planner *planner, const struct plan_group *gro
     }
     if (bytes_max > MESSAGE_BYTES_MAX / 2) return false;
     return group->key_count + group->aggregate_count > 0;
+}
+
+static bool push_has_computed_key(const struct scan_push *push) {
+    for (uint32_t i = 0; i < push->key_count; i++)
+        if (push->keys[i]->kind != EXPR_COLUMN) return true;
+    return false;
+}
+
+static bool group_has_distinct(const struct plan_group *group) {
+    for (uint32_t i = 0; i < group->aggregate_count; i++)
+        if (group->aggregates[i].is_distinct) return true;
+    return false;
+}
+
+/* Returns whether a grouping with computed keys or DISTINCT aggregates is better left to the SQL
+ * daemon, if the shards would have to hash it. */
+static bool push_gains_nothing(struct planner *planner, const struct scan_push *push,
+                               const struct plan_scan *scan) {
+    const bool has_distinct = group_has_distinct(push->group);
+    if (!has_distinct && !push_has_computed_key(push)) return false;
+    /* The groups of a small table then come in the order of their first rows, as on InnoDB. */
+    if (scan->path->rows <= ASSUMED_TABLE_ROWS)
+        return push->group->key_count > 0 && !planner->has_order;
+    return has_distinct && plan_pushed_group_count(planner, scan, push) >
+                               MAX(SHARD_GROUPS_MAX, scan->path->rows / 2);
+}
+
+/* Returns an expression that reads the shards' group key number `place` from the scan's output. */
+static struct expr *pushed_key(struct planner *planner, const struct plan_scan *scan,
+                               uint32_t place, struct expr *key) {
+    if (key->kind == EXPR_COLUMN) return key;
+    struct expr *value = plan_group_order(planner, key, scan->columns[place]->slot).expr;
+    value->flags |= EXPR_NULLABLE;
+    value->origin = key;
+    return value;
+}
+
+/* Lets GROUP take its computed keys and DISTINCT arguments from the shards. */
+static void group_read_pushed_keys(struct planner *planner, struct plan_group *group,
+                                   const struct plan_scan *scan, const struct scan_push *push) {
+    struct expr **keys = arena_array(planner->arena, struct expr *, group->key_count + 1);
+    for (uint32_t i = 0; i < group->key_count; i++)
+        keys[i] = pushed_key(planner, scan, i, group->keys[i]);
+    struct bound_aggregate *aggregates =
+        arena_array(planner->arena, struct bound_aggregate, group->aggregate_count + 1);
+    for (uint32_t i = 0; i < group->aggregate_count; i++) {
+        aggregates[i] = group->aggregates[i];
+        if (!aggregates[i].is_distinct) continue;
+        aggregates[i].args = arena_array(planner->arena, struct expr *, aggregates[i].arg_count);
+        for (uint32_t k = 0; k < aggregates[i].arg_count; k++) {
+            struct expr *arg = group->aggregates[i].args[k];
+            aggregates[i].args[k] = pushed_key(planner, scan, push_find_key(push, arg), arg);
+        }
+    }
+    group->keys = keys;
+    group->aggregates = aggregates;
 }
 
 /* Lets the aggregation of a whole table scan its narrowest index that has the needed columns, if
@@ -142,17 +255,27 @@ void plan_push_group(struct planner *planner, struct plan_node *grouped) {
     struct plan_node *node = grouped->input;
     struct plan_group *group = grouped->group;
     if (!rule_is_on(planner, RULE_AGGREGATE_PUSHDOWN) || !scan_may_push(planner, node)) return;
-    if (!group_may_push(planner, group, node->scan)) return;
+    struct scan_push push = {.group = group};
+    if (!push_list_keys(planner, &push) || !group_may_push(planner, &push, node->scan)) return;
+    struct access_path *ordered = plan_group_path(planner, node->scan, &push);
+    if (ordered == NULL && push_gains_nothing(planner, &push, node->scan)) return;
+    push.has_ordered_groups = ordered != NULL;
     group->partials = arena_array(planner->arena, struct plan_partial, group->aggregate_count + 1);
-    const struct scan_push push = {.group = group};
     if (plan_scan_push(planner, node->scan, &push) != STATUS_OK) {
         group->partials = NULL;
         return;
     }
     rule_fired(planner, RULE_AGGREGATE_PUSHDOWN);
     node->scan->is_grouped = 1;
-    /* Another index would change the order in which groups appear. */
-    if (group->key_count == 0) scan_prefer_narrow_index(planner, node->scan);
+    if (group_has_distinct(group)) rule_fired(planner, RULE_DISTINCT_PUSHDOWN);
+    if (push_has_computed_key(&push)) {
+        rule_fired(planner, RULE_GROUP_EXPRESSION_PUSHDOWN);
+        group_read_pushed_keys(planner, group, node->scan, &push);
+    }
+    if (ordered != NULL)
+        plan_group_in_order(planner, grouped, ordered, &push);
+    else if (group->key_count == 0) /* Another index would change the order of the groups. */
+        scan_prefer_narrow_index(planner, node->scan);
     node->slot_count = node->scan->column_count;
     node->slots = arena_array(planner->arena, uint32_t, node->slot_count + 1);
     for (uint32_t i = 0; i < node->slot_count; i++) node->slots[i] = node->scan->columns[i]->slot;

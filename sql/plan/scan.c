@@ -68,9 +68,11 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* Returns whether the shards can evaluate a condition or number. It is compiled into a throwaway
- * program, so that a rejected condition leaves no instructions in the scan's real one. */
-bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
+/* Returns whether `compile` accepts the expression. It is compiled into a throwaway program, so that
+ * a rejected one leaves no instructions in the scan's real program. */
+static bool compiles(struct planner *planner, const struct bound_table *table, struct expr *expr,
+                     enum status (*compile)(const struct expr *, struct expr_program *,
+                                            program_operand *)) {
     if (!rule_is_on(planner, RULE_CONDITION_PUSHDOWN)) return false;
     struct program_builder builder;
     program_builder_open(&builder, planner->arena, table->base->layout->column_count);
@@ -81,7 +83,16 @@ bool plan_is_pushable(struct planner *planner, const struct bound_table *table, 
                                    .arena = planner->arena,
                                    .guards = &planner->guards};
     program_operand operand;
-    return expr_to_condition(expr, &program, &operand) == STATUS_OK && !builder.too_large;
+    return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large;
+}
+
+bool plan_is_pushable(struct planner *planner, const struct bound_table *table, struct expr *expr) {
+    return compiles(planner, table, expr, expr_to_condition);
+}
+
+bool plan_is_computable(struct planner *planner, const struct bound_table *table,
+                        struct expr *expr) {
+    return compiles(planner, table, expr, expr_to_program);
 }
 
 static bool is_covered(const struct plan_scan *scan, uint32_t conjunct) {
@@ -268,7 +279,8 @@ static struct column_type partial_type(const struct bound_aggregate *aggregate,
     return column_type_decimal(DECIMAL_PRECISION_MAX, type.kind == COLUMN_DECIMAL ? type.scale : 0);
 }
 
-/* Appends a column for a partial aggregate to the scan's output, and gives it a new slot. */
+/* Appends a column for a partial aggregate or a computed key to the scan's output, and gives it a
+ * new slot. */
 static enum status add_partial(struct planner *planner, struct plan_scan *scan,
                                const struct column_type *type, uint32_t *slot_out) {
     struct bound_column *column = plan_slot_new(planner, scan->bound, type);
@@ -304,26 +316,54 @@ static enum status emit_aggregate(struct planner *planner, struct plan_scan *sca
     return add_partial(planner, scan, &count, &partial->count_slot);
 }
 
+/* Returns the type in which the shards send a computed group key. It is the widest of its kind,
+ * because a cached plan also runs with longer literals than those that gave the key its type. */
+static struct column_type computed_key_type(const struct column_type *type) {
+    if (column_kind_is_integer(type->kind))
+        return column_type_bigint(column_type_is_unsigned(type) ? COLUMN_UNSIGNED : 0);
+    if (type->kind == COLUMN_DECIMAL)
+        return column_type_decimal(DECIMAL_PRECISION_MAX, type->scale);
+    struct column_type wide = {
+        .kind = type->kind, .scale = type->scale, .collation = type->collation};
+    if (!column_kind_is_string(type->kind)) return wide;
+    wide.kind = column_kind_is_text(type->kind) ? COLUMN_LONGTEXT : COLUMN_LONGBLOB;
+    wide.scale = 0;
+    return wide;
+}
+
+static enum status emit_key(struct planner *planner, struct plan_scan *scan, const struct expr *key,
+                            struct expr_program *program) {
+    if (key->kind == EXPR_COLUMN) {
+        scan->columns[scan->column_count++] = scan->bound->columns[key->column];
+        program_add_group(program->builder, operand_column(key->column),
+                          &scan->bound->base->layout->columns[key->column].type);
+        return STATUS_OK;
+    }
+    program_operand operand;
+    uint32_t slot;
+    const struct column_type type = computed_key_type(&key->type);
+    const enum status status = expr_to_program(key, program, &operand);
+    if (status != STATUS_OK) return status;
+    program_add_group(program->builder, operand, &type);
+    return add_partial(planner, scan, &type, &slot);
+}
+
 static enum status emit_groups(struct planner *planner, struct plan_scan *scan,
-                               const struct plan_group *group, struct expr_program *program) {
-    struct program_builder *builder = program->builder;
-    program_begin(builder, SECTION_OUTPUT);
+                               const struct scan_push *push, struct expr_program *program) {
+    const struct plan_group *group = push->group;
+    program->builder->has_ordered_groups = push->has_ordered_groups;
+    program_begin(program->builder, SECTION_OUTPUT);
     scan->columns = arena_array(planner->arena, struct bound_column *,
-                                group->key_count + 2 * group->aggregate_count + 1);
+                                push->key_count + 2 * group->aggregate_count + 1);
     scan->column_count = 0;
-    for (uint32_t i = 0; i < group->key_count; i++) {
-        uint32_t column = group->keys[i]->column;
-        scan->columns[scan->column_count++] = scan->bound->columns[column];
-        program_add_group(builder, operand_column(column),
-                          &scan->bound->base->layout->columns[column].type);
-    }
+    enum status status = STATUS_OK;
+    for (uint32_t i = 0; i < push->key_count && status == STATUS_OK; i++)
+        status = emit_key(planner, scan, push->keys[i], program);
     struct plan_partial *partials = (struct plan_partial *)(uintptr_t)group->partials;
-    for (uint32_t i = 0; i < group->aggregate_count; i++) {
-        enum status status =
-            emit_aggregate(planner, scan, &group->aggregates[i], program, &partials[i]);
-        if (status != STATUS_OK) return status;
-    }
-    return STATUS_OK;
+    for (uint32_t i = 0; i < group->aggregate_count && status == STATUS_OK; i++)
+        if (!group->aggregates[i].is_distinct)
+            status = emit_aggregate(planner, scan, &group->aggregates[i], program, &partials[i]);
+    return status;
 }
 
 /* ---- programs ---- */
@@ -399,7 +439,7 @@ static void columns_with_room(struct planner *planner, struct plan_scan *scan, u
 static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
                                 const struct scan_push *push, struct expr_program *program) {
     if (push != NULL && push->group != NULL) {
-        return emit_groups(planner, scan, push->group, program);
+        return emit_groups(planner, scan, push, program);
     }
     bool is_computed = push != NULL && has_computed(push);
     if (is_computed && scan->column_count == 0) return STATUS_UNSUPPORTED;

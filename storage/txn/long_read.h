@@ -35,6 +35,11 @@ struct read_answer {
     bool is_collected, is_keys_only, is_with_keys, has_stubs;
     /* whether each row is preceded by its key or by the hash that names its lock */
     bool has_prefixes;
+    /* The read groups in index order, and writes each group into `rows` when it ends. */
+    bool is_ordered;
+    /* The reply ends with the prefixes of the group that is being aggregated, at this offset. */
+    bool has_open_group;
+    size_t group_at;
     bool is_full; /* whether a row has found no room */
 };
 

@@ -19,6 +19,9 @@
  *       returned as a stub without parts, and the SQL daemon evaluates it.
  *   (PARTICIPANT-READ-8) A dry run (probe) only predicts the locking read that follows it. It
  *       leaves no state, so it needs no transaction, request number or leader check.
+ *   (PARTICIPANT-READ-9) A group in index order has the position and the index key of its first
+ *       row, so that the SQL daemon can merge the shards' groups like rows. A stub and the end of
+ *       a reply leave the groups on both sides unfinished (T14).
  */
 #include "base/hash.h"
 #include "base/planted.h"
@@ -166,7 +169,8 @@ __attribute__((noinline)) static void read_put_prefixes(struct position_scan *sc
  * by the hash that names its lock. */
 static inline size_t read_open_row(struct position_scan *scan, struct slice key, struct slice row) {
     struct read_answer *answer = scan->context;
-    size_t opened = pack_row_open(&answer->rows, answer->is_collected ? 0 : scan->position);
+    const bool has_position = !answer->is_collected || answer->is_ordered;
+    size_t opened = pack_row_open(&answer->rows, has_position ? scan->position : 0);
     if (answer->has_prefixes) read_put_prefixes(scan, key, row);
     return opened;
 }
@@ -199,6 +203,38 @@ static inline enum status read_put(struct position_scan *scan, struct slice key,
     return status;
 }
 
+/* Completes the reply's open group with its row, or removes it if `group` is empty. */
+static void read_close_group(struct read_answer *answer, struct slice group) {
+    if (!answer->has_open_group) return;
+    answer->has_open_group = false;
+    if (group.size == 0) {
+        answer->rows.size = answer->group_at;
+        return;
+    }
+    buffer_append(&answer->rows, group);
+    pack_row_close(&answer->rows, answer->group_at);
+    answer->row_count++;
+}
+
+/* Adds a row to its group in index order (PARTICIPANT-READ-9). */
+static enum status read_group(struct position_scan *scan, struct slice key, struct slice row) {
+    struct read_answer *answer = scan->context;
+    struct group_change change;
+    const enum status status = program_group_in_order(scan->program_run, row, &change);
+    if (status != STATUS_OK || !change.has_begun) return status;
+    read_close_group(answer, change.ended);
+    answer->group_at = read_open_row(scan, key, row);
+    answer->has_open_group = true;
+    return STATUS_OK;
+}
+
+static enum status read_cut_group(struct position_scan *scan) {
+    struct slice group;
+    const enum status status = program_cut_group(scan->program_run, &group);
+    if (status == STATUS_OK) read_close_group(scan->context, group);
+    return status;
+}
+
 static bool read_needs_parts(const struct position_scan *scan, struct slice stub) {
     const struct read_answer *answer = scan->context;
     if (scan->program == NULL) return !answer->is_keys_only;
@@ -214,6 +250,10 @@ static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key
     const struct read *read = &scan->run->message->read;
     struct read_answer *answer = scan->context;
     if (read->lock_mode == LOCK_NONE && read->snapshot == 0) return SCAN_STOP_FULL;
+    if (answer->is_ordered) {
+        scan->status = read_cut_group(scan);
+        if (scan->status != STATUS_OK) return SCAN_STOP_FAILED;
+    }
     size_t opened = read_open_row(scan, key, row);
     stub_append_uncut(row, &answer->rows);
     pack_row_close(&answer->rows, opened);
@@ -225,10 +265,12 @@ static enum scan_stop read_put_stub(struct position_scan *scan, struct slice key
 /* Returns whether the next row would make the reply too long. */
 static bool read_is_full(const struct position_scan *scan, size_t row_size) {
     const struct read_answer *answer = scan->context;
-    if (answer->is_collected)
-        return (scan->accepted > 0 || answer->has_stubs) &&
-               scan->program_arena->used_bytes + answer->rows.size + row_size >
-                   answer->arena_bytes_max;
+    if (answer->is_collected) {
+        const size_t bytes = scan->program_arena->used_bytes + answer->rows.size + row_size;
+        if ((scan->accepted > 0 || answer->has_stubs) && bytes > answer->arena_bytes_max)
+            return true;
+        if (!answer->is_ordered) return false;
+    }
     return answer->byte_limit != 0 && answer->row_count > 0 &&
            answer->rows.size + row_size > answer->byte_limit;
 }
@@ -239,8 +281,9 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     if (answer->is_full) return SCAN_STOP_FULL;
     if (scan->is_unfiltered || (row_is_stub(row) && read_needs_parts(scan, row)))
         return read_put_stub(scan, key, row);
-    enum status status =
-        answer->is_collected ? program_collect(scan->program_run, row) : read_put(scan, key, row);
+    enum status status = !answer->is_collected ? read_put(scan, key, row)
+                         : answer->is_ordered  ? read_group(scan, key, row)
+                                               : program_collect(scan->program_run, row);
     if (status == STATUS_OK) return SCAN_STOP_NONE;
     if (status == STATUS_BUSY) return read_put_stub(scan, key, row);
     scan->status = status;
@@ -271,10 +314,18 @@ static enum scan_stop read_accept_probe(struct position_scan *scan, struct slice
 /* Appends the groups or top-n rows that this request has collected, as partial results. */
 static enum status read_collected(struct position_scan *scan, struct read_answer *answer) {
     CHECK(scan->program_run != NULL && answer->is_collected);
-    enum status status = program_finish(scan->program_run);
+    struct program_run *run = scan->program_run;
+    enum status status = STATUS_OK;
+    if (answer->is_ordered) {
+        status = read_cut_group(scan);
+        run = program_top_groups(run);
+    }
+    if (status != STATUS_OK || run == NULL) return status;
+    if (answer->is_ordered && answer->is_with_keys) return STATUS_INVALID; /* A top-n has none. */
+    status = program_finish(run);
     struct slice row;
     while (status == STATUS_OK) {
-        status = program_next(scan->program_run, &row);
+        status = program_next(run, &row);
         if (status != STATUS_OK) break;
         pack_row(&answer->rows, 0, row);
         answer->row_count++;
@@ -465,6 +516,9 @@ static enum status read_open(struct position_scan *scan, const struct long_read 
         .is_with_keys = (read->flags & READ_WITH_KEYS) != 0};
     rows->has_prefixes = rows->is_with_keys || (read->lock_mode != LOCK_NONE &&
                                                 (read->lock_flags & READ_WITH_LOCK_HASH) != 0);
+    /* A locking scan may skip or repeat rows, so it groups by hashing. */
+    rows->is_ordered = rows->is_collected && read->lock_mode == LOCK_NONE &&
+                       program_has_ordered_groups(scan->program);
     return long_read_open_scan(long_read, scan, rows);
 }
 
