@@ -1,7 +1,7 @@
 /* ordered_groups.c: aggregation of rows that arrive in the order of their group keys.
  *
  * A group ends when the key changes, so only one group is in memory. This is the sort-based
- * aggregation of Graefe ("Query Evaluation Techniques for Large Databases", 1993, section 4.2).
+ * aggregation of Graefe ("Query Evaluation Techniques for Large Databases", 1993).
  *
  * If all rows of a group are in one shard, the planner adds a finisher to the program. That is a
  * second program, whose input is the row of a group. It applies HAVING and keeps the top-n groups.

@@ -213,8 +213,8 @@ void program_set_limit(struct program_builder *builder, program_operand param);
  * limits.
  *
  * A program with ordered groups may be followed by a second one, its finisher. The finisher's input
- * is the row of a group, and both use the same parameters. It may have only a filter, an order and a
- * limit. The planner adds it if no group has rows in two shards (ORDERED-GROUPS-1). */
+ * is the row of a group, and both use the same parameters. It may have only a filter, an order and
+ * a limit. The planner adds it if no group has rows in two shards (ORDERED-GROUPS-1). */
 MUST_USE enum status program_builder_finish(struct program_builder *builder, struct buffer *out);
 
 /* --- opening and inspecting --- */
@@ -330,7 +330,7 @@ MUST_USE enum status program_next(struct program_run *run, struct slice *row_out
 
 struct group_change {
     bool has_begun; /* The row is the first of a group, so the previous group has ended. */
-    /* The row of that previous group. It is empty if there was none or the finisher has taken it. */
+    /* The row of that group. It is empty if there was none, or if the finisher has taken it. */
     struct slice ended;
 };
 /* Adds a row that passed the filter. After BUSY, nothing has changed. */

@@ -2,6 +2,7 @@
  *
  *     strip     It always has the same rows, and the sum of their amounts is 0.
  *     calls     It has the same ids. Its shard key is the second part of its primary key.
+ *     berths    It is sharded by cabin, and each cabin has the same number of rows.
  *     latches   Each of its few rows has a counter that only rises.
  *     nights    Intruders insert into one range of it, and holders empty that range.
  *     stays     It is sharded by room, and holders lock the range of one empty room.
@@ -18,6 +19,8 @@
 #define INTRUSION_US    12000 /* The time that a holder gives the intruders after a cut-over. */
 #define LATCH_COUNT     4
 #define TOKEN_COUNT     16
+#define CABIN_BERTHS    4
+#define CABIN_COUNT     (BUCKET_CLIENT_ROWS / CABIN_BERTHS)
 #define NIGHT_ID_END    1000000
 
 static struct history *history_of(const struct bucket_client *client) {
@@ -98,6 +101,34 @@ static void scan_aggregates(struct bucket_client *client) {
     if (answer.numbers[0] != BUCKET_CLIENT_ROWS || answer.numbers[1] != 0)
         history_violation(history_of(client), FOUND_ROUTING, "strip has %ld rows with the sum %ld",
                           (long)answer.numbers[0], (long)answer.numbers[1]);
+}
+
+/* Checks BUCKET-CLIENT-6. Each query returns groups with a column n. */
+static void scan_groups(struct bucket_client *client) {
+    static_assert(CABIN_BERTHS == 4, "the queries name this number");
+    static const struct {
+        const char *text;
+        int64_t count, sum;
+    } queries[] = {
+        {"SELECT COUNT(*) n FROM berths GROUP BY cabin HAVING n = 4", CABIN_COUNT,
+         BUCKET_CLIENT_ROWS},
+        {"SELECT MAX(berth) n FROM berths GROUP BY cabin HAVING MIN(berth) = 0", CABIN_COUNT,
+         3 * CABIN_COUNT},
+        {"SELECT COUNT(*) n FROM berths GROUP BY cabin HAVING n < 4", 0, 0},
+        {"SELECT COUNT(*) n FROM berths GROUP BY cabin ORDER BY n, cabin LIMIT 9", 9,
+         9 * CABIN_BERTHS},
+        {"SELECT COUNT(DISTINCT berth) n FROM berths GROUP BY cabin", CABIN_COUNT,
+         BUCKET_CLIENT_ROWS},
+        {"SELECT COUNT(DISTINCT spot) n FROM strip FORCE INDEX (spot) WHERE spot > 0", 1,
+         BUCKET_CLIENT_ROWS},
+        {"SELECT COUNT(*) n FROM strip GROUP BY id % 4 ORDER BY n LIMIT 9", 4, BUCKET_CLIENT_ROWS},
+    };
+    struct sql_client_answer answer = sql_answer_new(&client->sql_client);
+    const uint32_t choice = some_number(client, 0, ARRAY_COUNT(queries) - 1);
+    if (!sql_run(&answer, "SELECT COUNT(*), SUM(n) FROM (%s) g", queries[choice].text)) return;
+    if (answer.numbers[0] != queries[choice].count || answer.numbers[1] != queries[choice].sum)
+        history_violation(history_of(client), FOUND_ROUTING, "%s has %ld groups with the sum %ld",
+                          queries[choice].text, (long)answer.numbers[0], (long)answer.numbers[1]);
 }
 
 /* Checks BUCKET-CLIENT-5. Changing a row's primary key deletes the old row. */
@@ -262,6 +293,12 @@ static bool make_tables(struct sql_client_answer *answer) {
                            "slot INT, UNIQUE KEY (slot))") &&
            sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.calls (id INT, epoch INT, "
                            "PRIMARY KEY (id, epoch)) ENGINE = NDB PARTITION BY KEY (epoch)") &&
+           sql_run(answer, "CREATE TABLE IF NOT EXISTS moves.berths (cabin INT, berth INT, "
+                           "PRIMARY KEY (cabin, berth)) PARTITION BY KEY (cabin)") &&
+           sql_run(
+               answer,
+               "INSERT IGNORE INTO moves.berths %s %u) SELECT id %% %u, (id - 1) DIV %u FROM ids",
+               numbers, BUCKET_CLIENT_ROWS, CABIN_COUNT, CABIN_COUNT) &&
            sql_run(answer, "INSERT IGNORE INTO moves.calls %s %u) SELECT id, id %% 2 FROM ids",
                    numbers, BUCKET_CLIENT_ROWS) &&
            sql_run(answer, "INSERT IGNORE INTO moves.tokens %s %u) SELECT id, id FROM ids", numbers,
@@ -285,7 +322,7 @@ static void find_tables(struct sql_client *client) {
 
 static void bucket_turn(struct sql_client *sql_client) {
     static void (*const actions[BUCKET_ROLE_COUNT][5])(struct bucket_client *) = {
-        [BUCKET_SCANNER] = {scan_rows, scan_rows, scan_rows, scan_aggregates, scan_tokens},
+        [BUCKET_SCANNER] = {scan_rows, scan_rows, scan_groups, scan_aggregates, scan_tokens},
         [BUCKET_HOLDER] = {hold_row, hold_room, hold_room, hold_range, hold_snapshot},
         [BUCKET_INTRUDER] = {intrude, intrude, intrude, intrude, intrude}};
     struct bucket_client *client = CONTAINER_OF(sql_client, struct bucket_client, sql_client);

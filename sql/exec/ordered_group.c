@@ -1,9 +1,9 @@
 /* exec/ordered_group.c: GROUP BY and DISTINCT aggregates over an input in index order.
  *
- * The scan below merges the partial results of the shards by their index keys, so those of one group
- * arrive one after the other. The operator returns a group when the key changes, and needs neither a
- * hash table nor spill files (Graefe, "Query Evaluation Techniques for Large Databases", 1993,
- * section 4.2). The arguments of a DISTINCT aggregate follow the keys in the index, so a value is a
+ * The scan below merges the partial results of the shards by their index keys, so those of one
+ * group arrive one after the other. The operator returns a group when the key changes, and needs
+ * neither a hash table nor spill files (Graefe, "Query Evaluation Techniques for Large Databases",
+ * 1993). The arguments of a DISTINCT aggregate follow the keys in the index, so a value is a
  * duplicate exactly if the previous row of the group had it too.
  *
  *   (ORDERED-GROUP-1) The row that ends a group is added to the next one at once, because its slots

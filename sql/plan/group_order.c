@@ -29,7 +29,7 @@ struct group_finisher {
     /* The scan's program and the number of its parameters, both without the finisher. */
     struct slice program;
     uint32_t parameter_count;
-    /* Stands for the rows of groups in the expressions of the finisher. Only its address is used. */
+    /* Stands for the rows of groups in the finisher's expressions. Only its address is used. */
     struct bound_table table;
     struct expr **conditions; /* the conjuncts of HAVING that the finisher evaluates */
     uint32_t condition_count;
@@ -37,7 +37,8 @@ struct group_finisher {
 
 /* ---- the order of groups ---- */
 
-/* A list of columns by which rows are grouped: the first `count` of `keys`, and all of `more`. */
+/* The columns by which rows are grouped: the group keys, and perhaps the arguments of a DISTINCT
+ * aggregate. */
 struct grouping {
     struct expr *const *keys, *const *more;
     uint32_t count, more_count;
@@ -74,7 +75,7 @@ static bool path_has_grouping(const struct access_path *path, const struct group
 }
 
 static bool path_has_groups(const struct access_path *path, const struct plan_group *group) {
-    if (path->kind == ACCESS_POINT || access_is_inverted(path)) return false;
+    if (path->kind == ACCESS_POINT || path->skips || access_is_inverted(path)) return false;
     struct grouping grouping = {.keys = group->keys, .count = group->key_count};
     if (!path_has_grouping(path, &grouping)) return false;
     for (uint32_t i = 0; i < group->aggregate_count; i++) {
@@ -129,11 +130,10 @@ struct access_path *plan_group_path(struct planner *planner, const struct plan_s
     if (!rule_is_on(planner, RULE_ORDERED_GROUPING) || bound->kind != BOUND_QUERY ||
         bound->has_routine || push->key_count == 0 || push->key_count > 2 * INDEX_PART_COUNT_MAX)
         return NULL;
-    /* Two TIMESTAMPs that are apart in the index may have the same local time. */
     for (uint32_t i = 0; i < push->key_count; i++) {
-        const struct expr *key = push->keys[i];
-        if (key->kind != EXPR_COLUMN ||
-            scan->bound->base->layout->columns[key->column].type.kind == COLUMN_TIMESTAMP)
+        if (push->keys[i]->kind != EXPR_COLUMN) return NULL;
+        /* DISTINCT compares local times, and two that are equal may be apart in the index. */
+        if (i >= push->group->key_count && push->keys[i]->type.kind == COLUMN_TIMESTAMP)
             return NULL;
     }
     if (path_has_groups(scan->path, push->group)) return scan->path;
@@ -191,7 +191,8 @@ static bool is_compared_alike(const struct column_type *type) {
 static uint32_t output_of(const struct plan_node *grouped, const struct expr *expr) {
     const struct plan_group *group = grouped->group;
     const struct plan_scan *scan = grouped->input->scan;
-    if (expr->kind != EXPR_SLOT || !is_compared_alike(&expr->type)) return COLUMN_NONE;
+    const bool reads_slot = expr->kind == EXPR_SLOT || expr->kind == EXPR_COLUMN;
+    if (!reads_slot || !is_compared_alike(&expr->type)) return COLUMN_NONE;
     for (uint32_t i = 0; i < group->key_count; i++)
         if (group->key_slots[i] == expr->slot) return i;
     for (uint32_t i = 0; i < group->aggregate_count; i++) {

@@ -188,8 +188,8 @@ struct plan_group {
     /* One entry per aggregate if the scan below aggregates in the shards, or else NULL. A DISTINCT
      * aggregate has no partial result. The shards group by its arguments instead. */
     const struct plan_partial *partials;
-    /* Unless it locks, the scan below returns the partial results of each group one after the other,
-     * and within a group those with equal DISTINCT arguments. */
+    /* Unless it locks, the scan below returns the partial results of each group one after the
+     * other, and within a group those with equal DISTINCT arguments. */
     uint8_t is_ordered;
     /* Not NULL if the shards can finish groups (plan/group_order.c). Execution does not use it. */
     struct group_finisher *finisher;

@@ -521,7 +521,7 @@ double plan_selectivity(struct planner *planner, const struct scan_goal *want, u
 /* The aggregation or top-N sort that a scan's program performs in the shards. */
 struct scan_push {
     const struct plan_group *group; /* the aggregation, or NULL for a top-N sort */
-    /* The shards group by these: the keys of `group`, and the arguments of its DISTINCT aggregates. */
+    /* The shards group by the keys of `group`, and by the arguments of its DISTINCT aggregates. */
     struct expr **keys;
     uint32_t key_count;
     bool has_ordered_groups; /* the path returns the rows with equal `keys` one after the other */

@@ -128,7 +128,7 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     UNREACHABLE();
 }
 
-/* Returns the position of the first of the shards' group keys that equals `expr`, or their count. */
+/* Returns the position of `expr` among the shards' group keys, or their count if it is none. */
 static uint32_t push_find_key(const struct scan_push *push, const struct expr *expr) {
     uint32_t place = 0;
     while (place < push->key_count && !expr_equal(push->keys[place], expr)) place++;

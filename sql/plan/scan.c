@@ -68,8 +68,8 @@ static void scan_columns(struct planner *planner, struct plan_scan *scan) {
     }
 }
 
-/* Returns whether `compile` accepts the expression. It is compiled into a throwaway program, so that
- * a rejected one leaves no instructions in the scan's real program. */
+/* Returns whether `compile` accepts the expression. It is compiled into a throwaway program, so
+ * that a rejected one leaves no instructions in the scan's real program. */
 static bool compiles(struct planner *planner, const struct bound_table *table, struct expr *expr,
                      enum status (*compile)(const struct expr *, struct expr_program *,
                                             program_operand *)) {

@@ -24,7 +24,6 @@
  *       a reply leave the groups on both sides unfinished (T14).
  */
 #include "base/hash.h"
-#include "base/planted.h"
 #include "row/format/entry_row.h"
 #include "row/format/key_row.h"
 #include "row/format/stub.h"
@@ -270,6 +269,7 @@ static bool read_is_full(const struct position_scan *scan, size_t row_size) {
         if ((scan->accepted > 0 || answer->has_stubs) && bytes > answer->arena_bytes_max)
             return true;
         if (!answer->is_ordered) return false;
+        row_size = 0; /* The row only adds to a group. */
     }
     return answer->byte_limit != 0 && answer->row_count > 0 &&
            answer->rows.size + row_size > answer->byte_limit;
@@ -550,9 +550,8 @@ static struct run_end read_step(struct run *run) {
     status = read_open(&scan, long_read);
     if (status != STATUS_OK) return read_failed(run, status, 0);
     struct run_end end;
-    const bool is_in_doubt =
-        scope_is_in_doubt(run) && !(PLANTED(LONG_READ_CEDED) && long_read_has_progress(long_read));
-    if (is_in_doubt && !scope_admit_scan(run, scan.table, scan.ordinal, &end)) return end;
+    if (scope_is_in_doubt(run) && !scope_admit_scan(run, scan.table, scan.ordinal, &end))
+        return end;
     if (read->flags & READ_PART) parts_view(scan.table, read->positions, &scan.view);
     /* An aggregating or top-n program applies the row limit to its own output, so the scan has
      * none. */

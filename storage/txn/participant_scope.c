@@ -174,6 +174,11 @@ bool scope_admit_scan(struct run *run, const struct shard_table *table, uint32_t
     if (!table->layout->is_movable) return true;
     struct bucket_set *scope = arena_new(run->out->arena, struct bucket_set);
     enum status status = scope_of_scan(run, table, ordinal, scope);
+    if (PLANTED(LONG_READ_CEDED) && status == STATUS_OLD_MAP && run->request != NULL &&
+        run->request->progress != NULL) {
+        *scope = ownership_owned(run->shard);
+        status = STATUS_OK;
+    }
     if (status != STATUS_OK) {
         *end_out = scope_refuse(run, status);
         return false;

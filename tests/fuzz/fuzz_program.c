@@ -25,6 +25,24 @@ static struct slice make_row(const struct row_layout *layout, int64_t id, struct
     return row;
 }
 
+static void run_in_order(const struct program *program, struct program_run *run,
+                         struct arena *arena) {
+    const struct row_layout *output = program_output_layout(program);
+    struct slice row;
+    for (int64_t i = 0; i < 2 * ROW_COUNT; i++) {
+        struct buffer in = buffer_of(arena);
+        struct group_change change;
+        row = make_row(program_input_layout(program), i, &in);
+        if (program_group_in_order(run, row, &change) != STATUS_OK) return;
+        CHECK(change.ended.size == 0 || row_verify(output, change.ended) == STATUS_OK);
+    }
+    if (program_cut_group(run, &row) != STATUS_OK) return;
+    CHECK(row_verify(output, row) == STATUS_OK);
+    struct program_run *top = program_top_groups(run);
+    if (top == NULL || program_finish(top) != STATUS_OK) return;
+    while (program_next(top, &row) == STATUS_OK) CHECK(row_verify(output, row) == STATUS_OK);
+}
+
 static void run(const struct program *program, const struct row_layout *layout,
                 struct arena *arena) {
     struct value params[PARAM_COUNT] = {value_of_int(1),
@@ -38,6 +56,7 @@ static void run(const struct program *program, const struct row_layout *layout,
     struct program_run *run;
     struct slice row;
     if (program_start(program, params, PARAM_COUNT, arena, &run) != STATUS_OK) return;
+    if (program_has_ordered_groups(program)) run_in_order(program, run, arena);
     for (int64_t i = 0; i < ROW_COUNT; i++) {
         struct buffer in = buffer_of(arena), out = buffer_of(arena);
         struct slice input = make_row(layout, i, &in), output;

@@ -153,6 +153,7 @@ live_tests = {
     'sql/expiry_time': [],
     'sql/full_text': ['extended'],
     'sql/grammar': [],
+    'sql/grouping': [],
     'sql/index_lookups': [],
     'sql/manual': [],
     'sql/pipelining': [],

@@ -62,6 +62,7 @@ shard_tests = {
     'txn/chain': 'txn/test_chain.c',
     'txn/inherited_range': 'txn/test_inherited_range.c',
     'txn/orphan_resolver': 'txn/test_orphan_resolver.c',
+    'txn/long_read': 'txn/test_long_read.c',
     'txn/participant': 'txn/test_participant.c',
     'txn/participant_load': 'txn/test_participant_load.c',
     'txn/participant_range': 'txn/test_participant_range.c',

@@ -195,7 +195,9 @@ def cursor_of(cluster):
 
 @pytest.fixture(scope="module")
 def one_shard(cluster):
-    return cursor_of(cluster)
+    cursor = cursor_of(cluster)
+    cursor.execute("SET tessera_switch = 'long_reads=off'")  # One long read could hide the scan of a whole table.
+    return cursor
 
 
 @pytest.fixture(scope="module")

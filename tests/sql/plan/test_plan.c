@@ -126,7 +126,10 @@ static const struct plan_case trees[] = {
     /* GROUP BY and aggregates */
     {"SELECT COUNT(*) FROM a", {"Aggregate", "with pushed aggregates"}, NULL},
     {"SELECT x, SUM(id) FROM a GROUP BY x", {"Group aggregate by", "with pushed aggregates"}, NULL},
-    {"SELECT x, COUNT(DISTINCT name) FROM a GROUP BY x", {"Group aggregate by"}, "pushed"},
+    {"SELECT x, COUNT(DISTINCT name) FROM a GROUP BY x",
+     {"Group aggregate by", "with pushed aggregates"},
+     NULL},
+    {"SELECT x, GROUP_CONCAT(DISTINCT name) FROM a GROUP BY x", {"Group aggregate by"}, "pushed"},
     {"SELECT COUNT(*) FROM a JOIN c ON a.name = c.v", {"Aggregate"}, "pushed agg"},
     {"SELECT DISTINCT name FROM a", {"Remove duplicates"}, NULL},
     {"SELECT DISTINCT name FROM a ORDER BY name", {"Sort with duplicate removal"}, "Remove"},

@@ -169,8 +169,7 @@ Test(plan_push, explain_shows_pushed_operations) {
     expect_extra("SELECT COUNT(*) FROM t", "Using pushed aggregates");
     expect_extra("SELECT a, MAX(s) FROM t GROUP BY a", "Using pushed aggregates");
     expect_extra("SELECT id FROM t ORDER BY s LIMIT 5", "Using pushed limit");
-    cr_expect(strstr(exec_world_run(world, "EXPLAIN SELECT COUNT(DISTINCT a) FROM t"), "pushed") ==
-              NULL);
+    expect_extra("SELECT COUNT(DISTINCT a) FROM t", "Using pushed aggregates");
     cr_expect(strstr(exec_world_run(world, "EXPLAIN SELECT SUM(a / 2) FROM t"), "pushed") == NULL);
     cr_expect(strstr(exec_world_run(world, "EXPLAIN SELECT id FROM t ORDER BY s"), "pushed") ==
               NULL);
