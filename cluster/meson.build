@@ -58,6 +58,7 @@ cluster_sources = files(
     'txn/reroute.c',
     'scan/scan_divide.c',
     'scan/scan.c',
+    'scan/scan_join.c',
     'scan/scan_merge.c',
     'scan/scan_unique.c',
     'txn/sequence.c',

@@ -11,6 +11,7 @@
 struct cluster;
 struct expiry_filter;
 struct partition_set;
+struct scan_join;
 struct table;
 struct txn;
 
@@ -107,6 +108,8 @@ struct scan_spec {
      * cursor there. It fails with OLD_MAP if buckets have moved. */
     const struct expiry_filter *expiry;
     struct slice *resume_out;
+    /* The joins that the shards perform (cluster/join.h), or NULL. It requires is_collected. */
+    const struct scan_join *join;
 };
 
 struct scan_row {
@@ -124,6 +127,8 @@ struct scan_batch {
      * version. The caller may only apply its filter to it. Unless the caller rejects it, the scan
      * waits for the lock and then returns the row's newest version. */
     bool ends_with_preview;
+    /* The rows are results of scan_spec.join. Otherwise they are those of a scan without it. */
+    bool is_joined;
 };
 
 struct scan;

@@ -22,6 +22,7 @@ row_sources = files(
     'program/collect.c',
     'program/ordered_groups.c',
     'program/program.c',
+    'program/pushed_join.c',
     'program/run.c',
     'format/row.c',
     'format/row_layout.c',

@@ -26,7 +26,7 @@ static void draw_topology(struct sim_cluster_options *options) {
     uint32_t shards = 1;
     if (has[FEATURE_SEVERAL_SHARDS])
         shards = seed_range(seed, "shards", 2, 2u * options->replica_count);
-    if (has[FEATURE_MIGRATIONS]) shards = MAX(shards, 2u);
+    if (has[FEATURE_MIGRATIONS] || has[FEATURE_JOINS]) shards = MAX(shards, 2u);
     /* Lock order matters only across shards, and lookups use index tables only with many. */
     if (has[FEATURE_LOCK_ORDER]) shards = MAX(shards, 3u);
     if (has[FEATURE_LOOKUPS]) shards = 6 / groups;
@@ -62,7 +62,7 @@ static void draw_storage(struct sim_cluster_options *options) {
         options->capture_pause_us = seed_doubled(seed, "capture pause", 2000, 4);
     options->pace_look_us = seed_doubled(seed, "pace", 500, 3);
     options->log_held_bytes = seed_doubled(seed, "held log", 8 * KIB, 7);
-    if (seed_chance(seed, "short steps", 0.25))
+    if (seed_chance(seed, "short steps", options->has[FEATURE_JOINS] ? 0.7 : 0.25))
         options->step_work = seed_doubled(seed, "step work", 256, 5);
     /* The controller sends the whole dictionary to a SQL daemon in parts of this size. With tiny
      * parts, such a transfer takes many round trips and overlaps with DDL, and some changes are too

@@ -121,6 +121,8 @@ enum read_lock_flags {
  *     index_id    0 is the primary key. Its points use the hash index, its ranges the ordered one.
  *     program     A filter, projection or aggregate that the shard runs (row/program/program.h).
  *                 If it is empty, the shard returns all columns of all rows.
+ *     joins       Joins that run before the program's aggregates or top-n, or empty (K5). They are
+ *                 encoded as in row/program/pushed_join.h, and need a snapshot.
  *     row_limit   The most rows to return. 0 means no limit.
  *     byte_limit  Bounds the size of one reply, not of the whole scan.
  *     resume      The cursor from the previous reply, or empty in the first request.
@@ -153,6 +155,7 @@ enum read_lock_flags {
     F(u32, lock_round)                                                                             \
     F(bytes, program)                                                                              \
     F(bytes, parameters)                                                                           \
+    F(bytes, joins)                                                                                \
     F(bytes, positions)                                                                            \
     F(bytes, resume) F(bytes, until) F(bytes, buckets) EXPIRY_FIELDS(F) CACHE_REQUEST_FIELDS(F)
 
@@ -175,7 +178,8 @@ enum rows_more {
  * OUT_OF_RANGE. has_stubs says that some rows are stubs, which are long rows without their long
  * values (row/format/stub.h). The SQL daemon must complete those and run the program on them
  * itself. In the reply to a locking READ, expiry_min is the lowest value of the expiry column among
- * the rows that have passed the filter and will expire, or 0 (X17). */
+ * the rows that have passed the filter and will expire, or 0 (X17). join_examined has a u32
+ * for each of the request's joins, which counts the rows that it has read from an index. */
 #define ROWS_FIELDS(F)                                                                             \
     F(u8, status)                                                                                  \
     F(u32, error_detail)                                                                           \
@@ -185,6 +189,7 @@ enum rows_more {
     F(bytes, rows)                                                                                 \
     F(bytes, resume)                                                                               \
     F(bytes, owners)                                                                               \
+    F(bytes, join_examined)                                                                        \
     CACHE_REPLY_FIELDS(F) EXAMINED_FIELD(F) WAITS_FIELD(F) F(u64, expiry_min)
 
 enum write_kind {

@@ -91,14 +91,18 @@ struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table
     return expiry_filter_at(table->definition, EXPIRY_LIVE_ROWS, expiry_statement_time_us(txn));
 }
 
+struct expiry_filter expiry_filter_of_snapshot(struct txn *txn, const struct table *table) {
+    if (!txn_hides_expired(txn, table)) return (struct expiry_filter){.kind = EXPIRY_ALL_ROWS};
+    return expiry_filter_at(table->definition, EXPIRY_LIVE_ROWS, snapshot_time_us(txn));
+}
+
 struct expiry_filter expiry_filter_of_scan(const struct scan *scan) {
     struct txn *txn = scan->txn;
     const struct scan_spec *spec = &scan->spec;
     if (spec->expiry != NULL) return *spec->expiry;
-    if (!txn_hides_expired(txn, spec->table) || txn->snapshot == 0 ||
-        scan_lock_mode(txn, spec) != LOCK_NONE)
+    if (txn->snapshot == 0 || scan_lock_mode(txn, spec) != LOCK_NONE)
         return expiry_filter_of(txn, spec->table);
-    return expiry_filter_at(spec->table->definition, EXPIRY_LIVE_ROWS, snapshot_time_us(txn));
+    return expiry_filter_of_snapshot(txn, spec->table);
 }
 
 bool txn_row_is_expired(struct txn *txn, const struct table *table, struct slice row) {

@@ -48,6 +48,8 @@ uint64_t expiry_statement_time_us(struct txn *txn);
 /* These return the filter for the newest rows of the table, and the filter of a scan. */
 struct expiry_filter expiry_filter_of(struct txn *txn, const struct table *table);
 struct expiry_filter expiry_filter_of_scan(const struct scan *scan);
+/* Returns the filter for a read at the transaction's snapshot, which it must have. */
+struct expiry_filter expiry_filter_of_snapshot(struct txn *txn, const struct table *table);
 void expiry_end_statement(struct txn *txn);
 /* Records that a locking read has returned a row with this value in the expiry column. */
 void expiry_note_read(struct txn *txn, const struct table *table, int64_t value);

@@ -53,6 +53,7 @@
 #include "cluster/scan/overflow.h"
 #include "cluster/temp_table/temp_table.h"
 #include "cluster/txn/absent.h"
+#include "row/format/stub.h"
 #include "row/program/program.h"
 
 #define ANSWER_BYTES_MAX 65536
@@ -242,6 +243,10 @@ static void part_fill_read(const struct scan_part *part, const struct txn_shard 
         return;
     }
     read->row_limit = spec->row_limit == 0 ? 0 : spec->row_limit - scan->rows_given;
+    if (spec->join != NULL) {
+        scan_join_fill_read(spec->join, arena, read);
+        return;
+    }
     read->program = arena_copy(arena, spec->program);
     read->parameters = arena_copy(arena, spec->parameters);
 }
@@ -718,6 +723,7 @@ static enum status part_absorb(struct scan_part *part) {
     scan->txn->read_bytes += rows->rows.size;
     expiry_note_read(scan->txn, scan->spec.table, (int64_t)rows->expiry_min);
     if (scan->entries_of == NULL) scan_note_examined(scan, rows->examined);
+    if (scan->spec.join != NULL) scan_join_note_examined(scan, rows->join_examined);
     part->has_more =
         rows->more != ROWS_MORE_NONE && scan->locking.round == ROUND_NONE && !is_blocked;
     if (scan->spec.resume_out != NULL && part->has_more) {
@@ -825,7 +831,9 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     uint32_t count = scan_merge_rows(scan);
     if (scan->txn->is_kept && !scan_rows_fit(scan, count))
         return scan_fail(scan, STATUS_OLD_SCHEMA);
+    bool is_joined = spec->join != NULL && !scan->keeps_program;
     if (scan->unfinished != NULL) {
+        is_joined &= !row_is_stub(scan->rows[0].bytes);
         enum status status = overflow_finish(scan->unfinished, &scan->rows[0]);
         if (status == STATUS_END) scan_reject(scan, &scan->rows[0]);
         if (status != STATUS_OK) return status == STATUS_END ? status : scan_fail(scan, status);
@@ -835,8 +843,8 @@ static enum status scan_give_batch(struct scan *scan, struct scan_batch *batch_o
     if (count == 0) return STATUS_END;
     scan->rows_given += count;
     scan->rows_in_use = count;
-    *batch_out =
-        (struct scan_batch){scan->rows, count, scan_row_is_preview(scan, &scan->rows[count - 1])};
+    *batch_out = (struct scan_batch){scan->rows, count,
+                                     scan_row_is_preview(scan, &scan->rows[count - 1]), is_joined};
     return STATUS_OK;
 }
 

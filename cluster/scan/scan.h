@@ -266,6 +266,12 @@ void scan_divide_part(struct scan_part *part);
 /* Returns the part from which a row of the scan has come. */
 struct scan_part *scan_part_of_row(const struct scan *scan, const struct scan_row *row);
 
+/* ---- scan_join.c ---- */
+
+void scan_join_fill_read(const struct scan_join *join, struct arena *arena, struct read *read);
+/* Counts the inner rows that a reply reports in its field join_examined. */
+void scan_join_note_examined(const struct scan *scan, struct slice counts);
+
 /* ---- scan_merge.c ---- */
 
 /* Moves part_first and part_end on to the next group of shards and partitions to read, after the

@@ -50,6 +50,7 @@ enum history_outcome {
     F(TWICE, "twice")             /* two clients got something that is exclusive */                \
     F(COUNT, "count")             /* a row count or an insert id was wrong */                      \
     F(INDEX, "index")             /* an index disagrees with its table */                          \
+    F(JOIN, "join")               /* a join in the shards has given a wrong result */              \
     F(FILES, "files")             /* an LSM tree disagrees with the rows in memory */              \
     F(ROUTING, "routing")         /* a search has missed a shard that has its rows */              \
     F(CONSTRAINT, "constraint")   /* a row violates a constraint or trigger */                     \

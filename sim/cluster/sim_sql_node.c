@@ -15,6 +15,7 @@
 #include "sim/workload/atomicity_client.h"
 #include "sim/workload/cache_client.h"
 #include "sim/workload/expiry_client.h"
+#include "sim/workload/join_client.h"
 #include "sim/workload/lookup_client.h"
 #include "sim/workload/monitor_client.h"
 #include "sim/workload/replicated_client.h"
@@ -46,6 +47,7 @@ struct sql_node_machine {
     struct sql_client cache_clients[CACHE_CLIENT_COUNT];
     struct sql_client monitor_clients[MONITOR_CLIENT_COUNT];
     struct sql_client lookup_clients[LOOKUP_CLIENT_COUNT];
+    struct sql_client join_clients[JOIN_CLIENT_COUNT];
     struct sql_client replicated_clients[REPLICATED_CLIENT_COUNT];
     struct expiry_client expiry_clients[EXPIRY_CLIENT_COUNT];
     struct sql_client purger;
@@ -159,6 +161,9 @@ static void sql_node_open_plain_workloads(struct sql_node_machine *sql_node,
     if (has[FEATURE_LOOKUPS])
         sql_node_open_plain_clients(sql_node, common, sql_node->lookup_clients, LOOKUP_CLIENT_COUNT,
                                     lookup_client_open);
+    if (has[FEATURE_JOINS])
+        sql_node_open_plain_clients(sql_node, common, sql_node->join_clients, JOIN_CLIENT_COUNT,
+                                    join_client_open);
     if (has[FEATURE_REPLICATED])
         sql_node_open_plain_clients(sql_node, common, sql_node->replicated_clients,
                                     REPLICATED_CLIENT_COUNT, replicated_client_open);

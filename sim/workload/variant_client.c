@@ -32,6 +32,7 @@ static const struct varied_table {
     {FEATURE_COLUMNS, "instant.shapes", "twin", NULL},
     {FEATURE_REBUILD, "rebuilt.items", "n", "PRIMARY KEY"},
     {FEATURE_LOOKUPS, "lookups.badges", "n", NULL},
+    {FEATURE_JOINS, "joins.carts", "total", "PRIMARY KEY"},
     /* As in InnoDB, a snapshot shows a row twice if its owner has replaced it under a new key. */
     {FEATURE_CACHED, "cached.accounts", "n", "PRIMARY KEY"},
     {FEATURE_REPLICATED, "replicated.rates", "n", "COMMENT"},

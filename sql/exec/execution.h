@@ -121,6 +121,7 @@ struct stage *exec_values_open(struct execution *execution, const struct plan_no
 struct stage *exec_lookup_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_hash_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_loop_open(struct execution *execution, const struct plan_node *node);
+struct stage *exec_shard_join_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_json_table_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_filter_open(struct execution *execution, const struct plan_node *node);
@@ -182,7 +183,13 @@ struct scan_run {
     /* The caller handles a batch whose last row is a preview: the committed version of a row that
      * another transaction has locked (scan_batch.ends_with_preview). */
     bool takes_previews;
+    const struct scan_join *join; /* the joins that the shards perform, or NULL */
 };
+/* Appends LIMIT plus OFFSET as the last parameter of a top-N scan (plan_scan.is_top). */
+MUST_USE enum status exec_top_parameter(struct execution *execution, const struct plan_scan *scan,
+                                        struct buffer *encoded);
+/* Returns false if the joins are too small to be pushed down on this cluster. */
+bool exec_pushes_joins(const struct execution *execution, const struct plan_shard_join *plan);
 /* Finds the partitions that a scan or change must read: those that pruning leaves (`plan`, which
  * may be NULL) among those that the statement names. Sets *out to NULL if the table is not
  * partitioned or all are read (partition_choice.c). */

@@ -17,6 +17,7 @@
 #include "base/yielding_sort.h"
 #include "row/text/collation.h"
 #include "sql/exec/distinct_spill.h"
+#include "sql/plan/shard_join.h"
 
 struct group_stage {
     struct stage stage;
@@ -59,6 +60,17 @@ static uint32_t group_find(struct group_stage *self, struct execution *execution
     return group;
 }
 
+/* Returns the keys and aggregates for the current input row. Joins that run in the shards return
+ * partial aggregates, and also joined rows. */
+static const struct plan_group *plan_of_row(const struct group_stage *self,
+                                            const struct execution *execution) {
+    const struct plan_group *plan = self->stage.node->group;
+    const struct plan_shard_join *joins = plan->shard_join;
+    return joins == NULL || value_is_null(&execution->slots[joins->is_partial_slot])
+               ? plan
+               : &joins->group;
+}
+
 void group_merge_partial(struct aggregate_state *states, const struct plan_group *plan,
                          struct execution *execution, uint32_t place) {
     const struct plan_partial *partial = &plan->partials[place];
@@ -70,7 +82,7 @@ void group_merge_partial(struct aggregate_state *states, const struct plan_group
 
 static enum status group_add(struct group_stage *self, struct execution *execution,
                              uint32_t group) {
-    const struct plan_group *plan = self->stage.node->group;
+    const struct plan_group *plan = plan_of_row(self, execution);
     struct aggregate_state *states = value_table_note(&self->groups, group);
     enum status status = STATUS_OK;
     for (uint32_t i = 0; i < plan->aggregate_count && status == STATUS_OK; i++) {
@@ -99,7 +111,7 @@ static bool has_keys(const struct group_stage *self, uint32_t group) {
 }
 
 static enum status group_add_row(struct group_stage *self, struct execution *execution) {
-    const struct plan_group *plan = self->stage.node->group;
+    const struct plan_group *plan = plan_of_row(self, execution);
     for (uint32_t i = 0; i < plan->key_count; i++) {
         enum status status = expr_eval(plan->keys[i], execution->eval, &self->keys[i]);
         if (status != STATUS_OK) return status;

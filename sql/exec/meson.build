@@ -24,6 +24,7 @@ sources = files(
     'rows.c',
     'scan.c',
     'set.c',
+    'shard_join.c',
     'simple.c',
     'skip.c',
     'sort.c',

@@ -53,9 +53,8 @@ enum status exec_parameters(struct execution *execution, struct expr **exprs, ui
     return status;
 }
 
-/* Appends LIMIT plus OFFSET as the last parameter of a top-N scan (plan_scan.is_top). */
-static enum status top_parameter(struct execution *execution, const struct plan_scan *scan,
-                                 struct buffer *encoded) {
+enum status exec_top_parameter(struct execution *execution, const struct plan_scan *scan,
+                               struct buffer *encoded) {
     uint64_t limit, offset;
     enum status status = exec_count(execution, scan->top_limit, UINT64_MAX, &limit);
     if (status == STATUS_OK) status = exec_count(execution, scan->top_offset, 0, &offset);
@@ -145,13 +144,14 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
                              .rejects_rows = plan->filter_count > 0 || run->rejects_rows,
                              .is_for_update_statement =
                                  run->takes_previews && is_updated(execution, plan),
-                             .is_collected = plan->is_grouped || plan->is_top,
+                             .is_collected = plan->is_grouped || plan->is_top || run->join != NULL,
+                             .join = run->join,
                              .flags = scan_flags(plan),
                              .counting = scan_counting_of(plan),
                              .order = plan->path->array != NULL ? SCAN_ANY_ORDER : run->order,
                              .extent = SCAN_PART};
     spec.has_long_reads = plan->has_long_reads && (spec.reads_ahead || spec.is_collected);
-    if (plan->is_whole_statement && execution->context->statement_extent) {
+    if (plan->is_whole_statement && execution->context->statement_extent && run->join == NULL) {
         spec.extent = SCAN_WHOLE_STATEMENT;
     }
     enum status status = parameters_append(execution, plan->parameters, plan->parameter_count,
@@ -159,7 +159,8 @@ enum status exec_scan_start(struct execution *execution, const struct plan_scan 
     if (status == STATUS_OK)
         status =
             exec_partitions(execution, plan->bound, plan->partitions, run->arena, &spec.partitions);
-    if (status == STATUS_OK && plan->is_top) status = top_parameter(execution, plan, &parameters);
+    if (status == STATUS_OK && plan->is_top)
+        status = exec_top_parameter(execution, plan, &parameters);
     spec.parameters = buffer_slice(&parameters);
     if (status == STATUS_OK) status = pushed_limit(execution, plan, &spec.row_limit);
     if (status != STATUS_OK) return status;

@@ -15,6 +15,7 @@
 #include "row/text/collation.h"
 #include "sql/exec/measure.h"
 #include "sql/expr/function.h"
+#include "sql/plan/shard_join.h"
 
 #define EXPLAIN_DEPTH_MAX 200
 
@@ -71,11 +72,31 @@ const char *explain_access_type(const struct plan_scan *scan, enum explain_side 
     return explain_is_reference(path) ? "ref" : "range";
 }
 
+const struct plan_shard_join *explain_shard_join(const struct execution *execution,
+                                                 const struct plan_node *node) {
+    const bool is_pushed =
+        node->kind == PLAN_SHARD_JOIN && exec_pushes_joins(execution, node->shard_join);
+    return is_pushed ? node->shard_join : NULL;
+}
+
+const char *explain_join_place(const struct plan_shard_join *joins, const struct plan_node *join,
+                               struct arena *arena) {
+    for (uint32_t i = 0; joins != NULL && i < joins->step_count; i++) {
+        const struct scan_join_table *inner = &joins->steps[i].inner;
+        if (joins->steps[i].node != join) continue;
+        const struct slice index = inner->table->definition->indexes[inner->index].name;
+        return arena_printf(arena, "co-located, using %.*s", (int)index.size,
+                            (const char *)index.data);
+    }
+    return NULL;
+}
+
 /* ---- TREE ---- */
 
 struct tree {
     struct execution *execution;
     struct buffer out;
+    const struct plan_shard_join *joins; /* the last pushed-down joins on the way down, or NULL */
 };
 
 static void print_indent(struct tree *tree, uint32_t depth) {
@@ -154,6 +175,8 @@ static void print_join(struct tree *tree, const struct plan_node *node) {
     buffer_printf(&tree->out, " (");
     print_list(tree, node->join->conditions, node->join->condition_count, " and ");
     buffer_printf(&tree->out, ")");
+    const char *place = explain_join_place(tree->joins, node, tree->execution->arena);
+    if (place != NULL) buffer_printf(&tree->out, ", in the shards: %s", place);
 }
 
 /* Prints an expression. If it only refers to a value that a PROJECT operator below has computed, as
@@ -202,6 +225,14 @@ static void print_window(struct tree *tree, const struct plan_node *node) {
     }
 }
 
+static void print_shard_join(struct tree *tree, const struct plan_node *node) {
+    if (tree->joins != node->shard_join)
+        buffer_printf(&tree->out, "Join in the SQL daemon");
+    else
+        buffer_printf(&tree->out, "Join in the shards, with pushed %s",
+                      node->shard_join->joined.is_top ? "order and limit" : "aggregates");
+}
+
 static void print_line(struct tree *tree, const struct plan_node *node) {
     switch (node->kind) {
     case PLAN_ONCE: buffer_printf(&tree->out, "Rows fetched before execution"); return;
@@ -221,6 +252,7 @@ static void print_line(struct tree *tree, const struct plan_node *node) {
         buffer_printf(&tree->out, "Filter: ");
         print_list(tree, node->filter.conditions, node->filter.condition_count, " and ");
         return;
+    case PLAN_SHARD_JOIN: print_shard_join(tree, node); return;
     case PLAN_APPLY: buffer_printf(&tree->out, "Subqueries: %u", node->apply.count); return;
     case PLAN_GROUP:
         buffer_printf(&tree->out, node->group->key_count > 0 ? "Group aggregate by " : "Aggregate");
@@ -266,7 +298,11 @@ static void print_measure(struct tree *tree, const struct plan_node *node) {
 
 static void print_node(struct tree *tree, const struct plan_node *node, uint32_t depth) {
     if (node == NULL || depth > EXPLAIN_DEPTH_MAX) return;
-    if (node->kind == PLAN_PROJECT) { /* A projection gets no line of its own. */
+    const struct plan_shard_join *joins = explain_shard_join(tree->execution, node);
+    if (joins != NULL) tree->joins = joins;
+    /* An operator that only passes its rows on gets no line of its own. */
+    if (node->kind == PLAN_PROJECT ||
+        (node->kind == PLAN_SHARD_JOIN && joins == NULL && node->gate.count == 0)) {
         print_node(tree, node->input, depth);
         return;
     }

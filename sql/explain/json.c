@@ -11,8 +11,10 @@
 #include "row/json/json.h"
 #include "sql/explain/private.h"
 #include "sql/expr/function.h"
+#include "sql/plan/shard_join.h"
 
 struct report {
+    const struct plan_shard_join *joins; /* the pushed-down joins above, or NULL */
     struct execution *execution;
     struct buffer out;
     uint32_t depth, select_count;
@@ -142,7 +144,9 @@ static void print_scan(struct report *report, const struct plan_node *node,
     print_index(report, scan, side);
     put_number(report, "rows_examined_per_scan", scan->path->rows);
     put_number(report, "rows_produced_per_join", node->rows);
-    put_truth(report, "using_pushed_aggregates", scan->is_grouped);
+    const bool is_outer = report->joins != NULL && report->joins->outer == node;
+    put_truth(report, "using_pushed_aggregates",
+              (is_outer ? &report->joins->joined : scan)->is_grouped);
     const char *shards = explain_fan_out(report->execution, scan);
     if (shards != NULL) put_text(report, "shards", slice_of_text(shards));
     print_columns(report, scan->bound);
@@ -203,6 +207,8 @@ static void print_table(struct report *report, const struct plan_node *node,
                                          : SLICE_LITERAL("Block Nested Loop"));
     if (join != NULL && join->join->kind != JOIN_INNER)
         put_text(report, "join_type", slice_of_text(ways[join->join->kind]));
+    const char *place = explain_join_place(report->joins, join, report->execution->arena);
+    if (place != NULL) put_text(report, "pushed_join", slice_of_text(place));
     print_attached(report, node, join != NULL ? join->join : NULL);
     end(report, '}');
 }
@@ -322,6 +328,7 @@ static void print_rows(struct report *report, const struct plan_node *node) {
     default: break;
     }
     if (node->kind == PLAN_FILTER) report->filter = node;
+    if (node->kind == PLAN_SHARD_JOIN) report->joins = explain_shard_join(report->execution, node);
     if (node->input != NULL)
         print_rows(report, node->input);
     else if (node->kind != PLAN_APPLY)

@@ -6,6 +6,7 @@
 
 #include "row/text/collation.h"
 #include "sql/expr/function.h"
+#include "sql/plan/shard_join.h"
 
 enum { EXPLAIN_COLUMN_COUNT = 12 };
 
@@ -24,6 +25,8 @@ struct table_list {
      * builds once */
     bool has_automatic_index;
     const char *select_type;
+    const struct plan_shard_join *joins; /* the pushed-down joins above, or NULL */
+    const char *join_place;              /* how the shards join the next table, or NULL */
 };
 
 static void extra_add(struct buffer *extra, const char *text) {
@@ -104,8 +107,10 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
         if (is_filtered && node->scan->path->kind != ACCESS_POINT) extra_add(&extra, "Using where");
         if (node->scan->loose != NULL) extra_add(&extra, "Using index for group-by");
         if (node->scan->path->skips) extra_add(&extra, "Using index for skip scan");
-        if (node->scan->is_grouped) extra_add(&extra, "Using pushed aggregates");
-        if (node->scan->is_top) extra_add(&extra, "Using pushed limit");
+        const bool is_outer = list->joins != NULL && list->joins->outer == node;
+        const struct plan_scan *sent = is_outer ? &list->joins->joined : node->scan;
+        if (sent->is_grouped) extra_add(&extra, "Using pushed aggregates");
+        if (sent->is_top) extra_add(&extra, "Using pushed limit");
         const char *shards = explain_fan_out(list->execution, node->scan);
         if (shards != NULL)
             extra_add(&extra, arena_printf(list->execution->arena, "Shards: %s", shards));
@@ -125,6 +130,10 @@ static enum status send_table(struct table_list *list, const struct plan_node *n
     if (list->has_automatic_index) extra_add(&extra, "Using automatic index");
     if (side == SIDE_INNER && node->kind != PLAN_SCAN)
         extra_add(&extra, "Using join buffer (hash join)");
+    if (list->join_place != NULL)
+        extra_add(&extra,
+                  arena_printf(list->execution->arena, "Using pushed join (%s)", list->join_place));
+    list->join_place = NULL;
     list->has_group = list->has_sort = list->has_window = list->has_automatic_index = false;
     if (extra.size > 0) values[11] = explain_text(buffer_slice(&extra));
     list->result->rows_sent++;
@@ -183,8 +192,10 @@ static enum status send_nodes(struct table_list *list, const struct plan_node *n
         if (status != STATUS_OK || node->kind != PLAN_DERIVED || node->query == NULL) return status;
         return send_block(list, node->query->root, "DERIVED");
     }
+    if (node->kind == PLAN_SHARD_JOIN) list->joins = explain_shard_join(list->execution, node);
     list->has_automatic_index = plan_is_automatic_index(node);
     if (!list->has_automatic_index) status = send_nodes(list, node->input, SIDE_OUTER);
+    list->join_place = explain_join_place(list->joins, node, list->execution->arena);
     if (status == STATUS_OK && node->inner != NULL)
         status = send_nodes(list, node->inner, SIDE_INNER);
     for (uint32_t i = 0; node->kind == PLAN_APPLY && i < node->apply.count && status == STATUS_OK;

@@ -375,6 +375,8 @@ struct expr_program {
     uint32_t parameter_count, parameter_capacity;
     /* bit set of the slots that are constant for the whole execution, or NULL */
     const uint64_t *filled;
+    /* bit set of the columns of the tables that the shards join to `table`, or NULL */
+    const uint64_t *joined;
     struct arena *arena;
     struct expr_guards *guards; /* receives guarded operations; if NULL, all of them are pushed */
 };
@@ -384,6 +386,14 @@ struct expr_program {
  * table. Instructions emitted before such a failure are harmless. */
 MUST_USE enum status expr_to_program(const struct expr *expr, struct expr_program *program,
                                      program_operand *operand_out);
+/* Returns whether a column belongs to a table that the shards join to the program's own. */
+bool expr_is_joined(const struct expr *column, const struct expr_program *program);
+/* Returns the parameter in which the shards store such a column (row/program/pushed_join.h). */
+program_operand expr_joined_operand(const struct expr *column, struct expr_program *program);
+/* Returns whether an element of `parameters` is such a column, which cannot be evaluated. */
+static inline bool expr_is_joined_parameter(const struct expr *parameter) {
+    return parameter->kind == EXPR_COLUMN && parameter->eval == NULL;
+}
 /* Compiles a filter like expr_to_program. The result is true exactly when the expression is, but
  * false and NULL may be interchanged. */
 MUST_USE enum status expr_to_condition(const struct expr *expr, struct expr_program *program,

@@ -68,8 +68,32 @@ static uint32_t parameters_of_list(const struct expr *expr, struct expr_program 
     return first;
 }
 
+bool expr_is_joined(const struct expr *column, const struct expr_program *program) {
+    if (program->joined == NULL || column->eval != expr_eval_slot || column->is_computed ||
+        column->table == NULL || column->places != PLACES_OF_TYPE)
+        return false;
+    return (program->joined[column->slot / 64] >> column->slot % 64 & 1) != 0;
+}
+
+program_operand expr_joined_operand(const struct expr *column, struct expr_program *program) {
+    for (uint32_t i = 0; i < program->parameter_count; i++) {
+        const struct expr *parameter = program->parameters[i];
+        if (expr_is_joined_parameter(parameter) && parameter->slot == column->slot)
+            return operand_param(i);
+    }
+    struct expr *own = arena_new(program->arena, struct expr);
+    *own = *column;
+    own->eval = NULL;
+    own->flags |= EXPR_NOT_DETERMINISTIC; /* It equals no other parameter. */
+    return parameter_of(own, program);
+}
+
 static enum status emit_column(const struct expr *expr, struct expr_program *program,
                                program_operand *operand_out) {
+    if (expr_is_joined(expr, program)) {
+        *operand_out = expr_joined_operand(expr, program);
+        return STATUS_OK;
+    }
     if (expr->table != program->table || expr->is_computed) return STATUS_UNSUPPORTED;
     /* Converting a TIMESTAMP to local time needs the session's time zone, which shards lack. */
     if (expr->eval == expr_eval_timestamp) return STATUS_UNSUPPORTED;

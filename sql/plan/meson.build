@@ -44,6 +44,8 @@ sources = files(
     'scan.c',
     'bloom_filter.c',
     'shard_advice.c',
+    'shard_join.c',
+    'shard_join_consumer.c',
     'size.c',
     'skip.c',
     'source_buffer.c',

@@ -701,6 +701,7 @@ enum status plan_statement(const struct plan_input *input, struct plan **plan_ou
         status = plan_query_make(&planner, plan_with_implicit_order(&planner, bound->query), NULL,
                                  &plan->query);
         if (status == STATUS_OK) plan_prune(&planner, plan->query);
+        if (status == STATUS_OK) plan_push_joins(&planner, plan->query);
         if (status == STATUS_OK) mark_whole_statement(&planner, plan->query->root);
         break;
     case BOUND_INSERT: status = plan_insert(&planner, bound->insert, plan); break;

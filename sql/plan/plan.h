@@ -37,6 +37,8 @@ enum plan_kind {
     PLAN_LOOP,      /* nested loop join over stored inner rows */
     PLAN_LATERAL,   /* lateral join, which runs its inner side again for each outer row */
     PLAN_FILTER,
+    /* runs the joins of its input in the shards, for the GROUP or SORT above (shard_join.h) */
+    PLAN_SHARD_JOIN,
     PLAN_APPLY,   /* runs subqueries for each row and stores their results in slots */
     PLAN_GROUP,   /* aggregation, by hashing or in index order */
     PLAN_PROJECT, /* computes items into their slots */
@@ -177,6 +179,7 @@ struct plan_join {
 };
 
 struct group_finisher;
+struct plan_shard_join;
 struct plan_group {
     struct expr **keys;
     uint32_t *key_slots;
@@ -193,6 +196,8 @@ struct plan_group {
     uint8_t is_ordered;
     /* Not NULL if the shards can finish groups (plan/group_order.c). Execution does not use it. */
     struct group_finisher *finisher;
+    /* The joins below if they may run in the shards and give partial aggregates, or else NULL. */
+    const struct plan_shard_join *shard_join;
 };
 
 /* Window functions that share PARTITION BY and ORDER BY. The input is sorted by both. */
@@ -249,6 +254,7 @@ struct plan_node {
             const struct plan_node *above;
         };
         struct plan_join *join;
+        const struct plan_shard_join *shard_join;
         struct {
             struct expr **conditions;
             uint32_t condition_count;

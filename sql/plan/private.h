@@ -73,6 +73,8 @@ struct planner {
     /* The results of the subqueries that run before their block's tables are read, as a set of
      * slots. Scans can send these values to the shards as parameters. */
     uint64_t *filled;
+    /* While joins are pushed down, their columns and parameters (plan/shard_join.c), or NULL. */
+    const struct expr_program *joins_program;
 };
 /* Returns whether optimizer_switch and tessera_switch allow the rule. */
 static inline bool rule_is_on(const struct planner *planner, enum plan_rule rule) {
@@ -633,6 +635,14 @@ void plan_push_bloom_filters(struct planner *planner, struct plan_node *node);
 
 /* ---- plan/push.c ---- */
 
+/* Returns whether aggregation or top-N may be pushed into the scan (PUSH-1). */
+bool plan_scan_may_push(const struct planner *planner, const struct plan_scan *scan);
+/* These two compile the aggregation or the top-N of joined rows into a copy of the joins' scan. The
+ * first lets `group` read the partial results. They return false if the shards cannot do it. */
+bool plan_push_joined_group(struct planner *planner, struct plan_scan *scan,
+                            struct plan_group *group);
+bool plan_push_joined_top(struct planner *planner, struct plan_scan *scan,
+                          const struct scan_push *push);
 /* Pushes partial aggregation into the shards, if the GROUP stands directly above a suitable scan.
  */
 void plan_push_group(struct planner *planner, struct plan_node *grouped);
@@ -655,10 +665,14 @@ void plan_emit_filter(struct expr_program *program, const struct plan_scan *scan
 /* Computes what one execution of the plan adds to MySQL's status counters (plan/reads.c). */
 struct plan_reads plan_reads_of(const struct plan *plan);
 
+/* Pushes joins into the shards, with the aggregation or top-N above them (plan/shard_join.c). It
+ * follows plan_prune. */
+void plan_push_joins(struct planner *planner, const struct plan_query *query);
+
 /* ---- prune.c ---- */
 
-/* Removes the columns that no operator reads from the scans of a query over several tables. It must
- * be the last step of planning. */
+/* Removes the columns that no operator reads from the scans of a query over several tables. The
+ * operators must be complete. */
 void plan_prune(struct planner *planner, const struct plan_query *query);
 
 #endif

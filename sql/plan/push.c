@@ -25,11 +25,7 @@
 #define COLD_SHARE_MIN         0.25 /* With fewer cold rows, the primary key is the faster scan. */
 #define COMPUTED_KEY_BYTES_MAX 65536
 
-/* Returns whether the node is a plain scan into which aggregation or top-N may be pushed (PUSH-1).
- */
-static bool scan_may_push(const struct planner *planner, const struct plan_node *node) {
-    if (node->kind != PLAN_SCAN) return false;
-    const struct plan_scan *scan = node->scan;
+bool plan_scan_may_push(const struct planner *planner, const struct plan_scan *scan) {
     /* Only the SQL daemon can drop a second row with the same unique key (SCAN-14). */
     if (scan->path->kind == ACCESS_POINT && scan->path->index != 0) return false;
     if (access_is_null_safe_key(scan->path)) return false;
@@ -39,11 +35,22 @@ static bool scan_may_push(const struct planner *planner, const struct plan_node 
            scan->bound->virtuals == NULL;
 }
 
+static bool scan_may_push(const struct planner *planner, const struct plan_node *node) {
+    return node->kind == PLAN_SCAN && plan_scan_may_push(planner, node->scan);
+}
+
 /* Returns whether the expression is a column of the scan that the shards can group and sort by
  * (PUSH-2). */
-static bool is_column_of(const struct expr *expr, const struct plan_scan *scan) {
-    return expr->kind == EXPR_COLUMN && expr->table == scan->bound &&
-           expr->type.kind != COLUMN_JSON;
+static bool is_column_of(const struct planner *planner, const struct expr *expr,
+                         const struct plan_scan *scan) {
+    if (expr->kind != EXPR_COLUMN || expr->type.kind == COLUMN_JSON) return false;
+    if (expr->table == scan->bound) return true;
+    if (planner->joins_program == NULL || !expr_is_joined(expr, planner->joins_program))
+        return false;
+    /* A rewrite may have made the column up. */
+    const struct bound_column *column =
+        expr->column < expr->table->column_count ? expr->table->columns[expr->column] : NULL;
+    return column != NULL && column->slot == expr->slot;
 }
 
 static bool is_summed_exactly(const struct column_type *type) {
@@ -70,7 +77,7 @@ static bool is_number_of(struct planner *planner, struct expr *expr, const struc
 
 /* Returns whether the shards can group by the expression (PUSH-2). */
 static bool key_may_push(struct planner *planner, struct expr *key, const struct plan_scan *scan) {
-    if (key->kind == EXPR_COLUMN) return is_column_of(key, scan);
+    if (key->kind == EXPR_COLUMN) return is_column_of(planner, key, scan);
     if (!rule_is_on(planner, RULE_GROUP_EXPRESSION_PUSHDOWN)) return false;
     const struct column_type *type = &key->type;
     const bool is_date = type->kind == COLUMN_DATE || type->kind == COLUMN_DATETIME;
@@ -101,7 +108,7 @@ static bool aggregate_may_push(struct planner *planner, const struct bound_aggre
     enum aggregate_kind kind = aggregate_kind_of(aggregate);
     if (aggregate->arg_count == 0) return kind == AGGREGATE_KIND_COUNT;
     struct expr *arg = aggregate->args[0];
-    if (!is_column_of(arg, scan) && !is_number_of(planner, arg, scan)) return false;
+    if (!is_column_of(planner, arg, scan) && !is_number_of(planner, arg, scan)) return false;
     switch (kind) {
     case AGGREGATE_KIND_COUNT: return true;
     case AGGREGATE_KIND_ANY_VALUE:
@@ -281,6 +288,18 @@ void plan_push_group(struct planner *planner, struct plan_node *grouped) {
     for (uint32_t i = 0; i < node->slot_count; i++) node->slots[i] = node->scan->columns[i]->slot;
 }
 
+bool plan_push_joined_group(struct planner *planner, struct plan_scan *scan,
+                            struct plan_group *group) {
+    struct scan_push push = {.group = group};
+    if (group_has_distinct(group) || !push_list_keys(planner, &push) ||
+        !group_may_push(planner, &push, scan))
+        return false;
+    group->partials = arena_array(planner->arena, struct plan_partial, group->aggregate_count + 1);
+    if (plan_scan_push(planner, scan, &push) != STATUS_OK) return false;
+    group_read_pushed_keys(planner, group, scan, &push);
+    return true;
+}
+
 /* ---- top-n ---- */
 
 struct expr *plan_order_expr(struct planner *planner, const struct bound_select *select,
@@ -302,7 +321,14 @@ const struct expr *plan_order_column(struct planner *planner, const struct bound
 static bool order_may_push(struct planner *planner, const struct plan_scan *scan,
                            struct expr *expr) {
     if (expr->kind != EXPR_COLUMN) return is_number_of(planner, expr, scan);
-    return is_column_of(expr, scan) && expr->type.kind != COLUMN_TIMESTAMP;
+    return is_column_of(planner, expr, scan) && expr->type.kind != COLUMN_TIMESTAMP;
+}
+
+bool plan_push_joined_top(struct planner *planner, struct plan_scan *scan,
+                          const struct scan_push *push) {
+    for (uint32_t i = 0; i < push->order_count; i++)
+        if (!order_may_push(planner, scan, push->order_exprs[i])) return false;
+    return plan_scan_push(planner, scan, push) == STATUS_OK;
 }
 
 void plan_push_top(struct planner *planner, struct plan_node *sort,

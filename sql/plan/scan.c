@@ -82,6 +82,7 @@ static bool compiles(struct planner *planner, const struct bound_table *table, s
                                    .filled = planner->filled,
                                    .arena = planner->arena,
                                    .guards = &planner->guards};
+    if (planner->joins_program != NULL) program.joined = planner->joins_program->joined;
     program_operand operand;
     return compile(expr, &program, &operand) == STATUS_OK && !builder.too_large;
 }
@@ -205,12 +206,28 @@ static bool wants_all_columns(const struct plan_scan *scan) {
            scan->column_count == scan->bound->base->layout->column_count;
 }
 
-static void emit_outputs(struct plan_scan *scan, struct program_builder *builder) {
-    program_begin(builder, SECTION_OUTPUT);
-    const struct row_layout *layout = scan->bound->base->layout;
+/* Returns the operand of a column of the scanned table or of a table that the shards join to it. */
+static program_operand column_operand(const struct bound_column *column,
+                                      struct expr_program *program, struct column_type *type_out) {
+    if (column->table == program->table) {
+        *type_out = column->table->base->layout->columns[column->column].type;
+        return operand_column(column->column);
+    }
+    const struct expr joined = {.kind = EXPR_COLUMN,
+                                .slot = column->slot,
+                                .table = column->table,
+                                .column = column->column};
+    *type_out = column->type;
+    type_out->flags &= ~COLUMN_NOT_NULL;
+    return expr_joined_operand(&joined, program);
+}
+
+static void emit_outputs(struct plan_scan *scan, struct expr_program *program) {
+    program_begin(program->builder, SECTION_OUTPUT);
     for (uint32_t i = 0; i < scan->column_count; i++) {
-        uint32_t column = scan->columns[i]->column;
-        program_add_output(builder, operand_column(column), &layout->columns[column].type);
+        struct column_type type;
+        const program_operand operand = column_operand(scan->columns[i], program, &type);
+        program_add_output(program->builder, operand, &type);
     }
 }
 
@@ -251,7 +268,8 @@ static bool counts_rows(const struct bound_aggregate *aggregate, const struct pl
     if (aggregate_kind_of(aggregate) != AGGREGATE_KIND_COUNT) return false;
     if (aggregate->arg_count == 0) return true;
     const struct expr *arg = aggregate->args[0];
-    return arg->kind == EXPR_COLUMN && !scan->bound->base->layout->columns[arg->column].is_nullable;
+    return arg->kind == EXPR_COLUMN && arg->table == scan->bound &&
+           !scan->bound->base->layout->columns[arg->column].is_nullable;
 }
 
 static enum aggregate_function function_of(const struct bound_aggregate *aggregate) {
@@ -293,7 +311,8 @@ static enum status add_partial(struct planner *planner, struct plan_scan *scan,
 static enum status operand_of(const struct bound_aggregate *aggregate, struct expr_program *program,
                               program_operand *out) {
     const struct expr *arg = aggregate->args[0];
-    if (arg->kind != EXPR_COLUMN) return expr_to_program(arg, program, out);
+    if (arg->kind != EXPR_COLUMN || arg->table != program->table)
+        return expr_to_program(arg, program, out);
     *out = operand_column(arg->column);
     return STATUS_OK;
 }
@@ -334,9 +353,11 @@ static struct column_type computed_key_type(const struct column_type *type) {
 static enum status emit_key(struct planner *planner, struct plan_scan *scan, const struct expr *key,
                             struct expr_program *program) {
     if (key->kind == EXPR_COLUMN) {
-        scan->columns[scan->column_count++] = scan->bound->columns[key->column];
-        program_add_group(program->builder, operand_column(key->column),
-                          &scan->bound->base->layout->columns[key->column].type);
+        struct bound_column *column = key->table->columns[key->column];
+        struct column_type stored;
+        const program_operand read = column_operand(column, program, &stored);
+        scan->columns[scan->column_count++] = column;
+        program_add_group(program->builder, read, &stored);
         return STATUS_OK;
     }
     program_operand operand;
@@ -378,9 +399,9 @@ static void scan_take_back(struct plan_scan *scan) {
 }
 
 /* Returns the position of a table column in the scan's output, or UINT32_MAX. */
-static uint32_t output_of_column(const struct plan_scan *scan, uint32_t column) {
+static uint32_t output_of_column(const struct plan_scan *scan, const struct expr *column) {
     for (uint32_t i = 0; i < scan->column_count; i++) {
-        if (scan->columns[i] != NULL && scan->columns[i]->column == column) return i;
+        if (scan->columns[i] != NULL && scan->columns[i]->slot == column->slot) return i;
     }
     return UINT32_MAX;
 }
@@ -410,7 +431,7 @@ static enum status emit_top(struct planner *planner, struct plan_scan *scan,
         uint32_t place;
         enum status status = STATUS_OK;
         if (expr->kind == EXPR_COLUMN)
-            place = output_of_column(scan, expr->column);
+            place = output_of_column(scan, expr);
         else
             status = emit_computed(planner, scan, expr, program, &place);
         if (status != STATUS_OK || place == UINT32_MAX) return STATUS_UNSUPPORTED;
@@ -444,10 +465,10 @@ static enum status emit_columns(struct planner *planner, struct plan_scan *scan,
     bool is_computed = push != NULL && has_computed(push);
     if (is_computed && scan->column_count == 0) return STATUS_UNSUPPORTED;
     if (is_computed) columns_with_room(planner, scan, push->order_count);
-    if (!is_computed && wants_all_columns(scan))
+    if (!is_computed && program->joined == NULL && wants_all_columns(scan))
         columns_of_whole_rows(planner, scan);
     else if (scan->column_count > 0)
-        emit_outputs(scan, program->builder);
+        emit_outputs(scan, program);
     else
         emit_non_null_marker(scan, program->builder);
     return push == NULL ? STATUS_OK : emit_top(planner, scan, push, program);
@@ -473,6 +494,11 @@ static enum status scan_program(struct planner *planner, struct plan_scan *scan,
                                    .table = scan->bound,
                                    .filled = planner->filled,
                                    .arena = planner->arena};
+    if (planner->joins_program != NULL) { /* The parameters of the joins come first. */
+        program = *planner->joins_program;
+        program.builder = &builder;
+        builder.param_count = program.parameter_count;
+    }
     plan_emit_filter(&program, scan);
     bool is_plain = push == NULL && wants_all_columns(scan) &&
                     scan->pushed_count + scan->bloom_filter_count == 0;

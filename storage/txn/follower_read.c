@@ -28,6 +28,7 @@
 #include "storage/replica/backup_replica.h"
 #include "storage/txn/lazy_commit.h"
 #include "storage/txn/long_read.h"
+#include "storage/txn/participant_join.h"
 #include "wire/pack.h"
 
 #define PATIENCE_US       100000 /* the longest that a read waits for the backup to catch up */
@@ -152,13 +153,15 @@ static void read_run(struct shard *shard, const struct message *message, struct 
  * index, because it has applied every commit up to the read's snapshot (FOLLOWER-READ-2). Schema
  * changes have no timestamp, so the backup must also have the schema version that the read names.
  */
-static bool read_is_covered(struct shard *shard, const struct message *message) {
+static bool read_is_covered(struct shard *shard, const struct message *message,
+                            struct arena *scratch) {
     const struct read *read = &message->read;
     if (PLANTED(READ_UNCOVERED)) return true;
     if (read->snapshot == 0 || read->snapshot > shard->follower_reads->snapshot_covered)
         return false;
     const struct shard_table *table = schema_peek(&shard->schema, read->table_id);
-    return table != NULL && table->version >= message->header.schema_version;
+    return table != NULL && table->version >= message->header.schema_version &&
+           participant_join_has_tables(shard, read, scratch);
 }
 
 /* Queues the read until the backup has caught up. Returns false if the queue is full, or if a
@@ -179,7 +182,7 @@ void follower_read_on_request(struct shard *shard, const struct message *message
     const struct read *read = &message->read;
     if (read->lock_mode != LOCK_NONE || read->txn_number != 0 || read->snapshot > TIMESTAMP_MAX) {
         shard_refuse(shard, message, STATUS_INVALID, out);
-    } else if (read_is_covered(shard, message)) {
+    } else if (read_is_covered(shard, message, out->arena)) {
         shard->participants->work_left = shard->store->options.step_rows;
         read_run(shard, message, NULL, out);
     } else if (!read_wait(shard, message)) {

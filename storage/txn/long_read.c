@@ -97,7 +97,7 @@ static bool long_read_reserve(struct long_read *read, const struct run *run,
                               const struct read_answer *answer) {
     const struct read *request = &run->message->read;
     const size_t bytes = read->progress.arena.used_bytes + ARENA_CHUNK_BYTES +
-                         request->program.size + request->parameters.size +
+                         request->program.size + request->parameters.size + request->joins.size +
                          request->positions.size + (read->has_yielded ? 0 : answer->rows.size);
     return request_progress_count(&read->progress, bytes,
                                   run->shard->store->budget.long_read_bytes);

@@ -20,6 +20,7 @@
 #ifndef STORAGE_TXN_LONG_READ_H
 #define STORAGE_TXN_LONG_READ_H
 
+#include "row/program/pushed_join.h"
 #include "storage/txn/participant_scan.h"
 
 #define LONG_READ_STEPS_MAX 256
@@ -41,6 +42,9 @@ struct read_answer {
     bool has_open_group;
     size_t group_at;
     bool is_full; /* whether a row has found no room */
+    /* The request's joins, or NULL. Each step opens them anew, and adds to their counts of rows. */
+    struct participant_join *join;
+    uint32_t join_examined[PUSHED_JOIN_COUNT_MAX];
 };
 
 struct long_read;

@@ -29,6 +29,7 @@
 #include "row/format/stub.h"
 #include "storage/txn/branch.h"
 #include "storage/txn/long_read.h"
+#include "storage/txn/participant_join.h"
 #include "storage/txn/participant_parts.h"
 #include "wire/pack.h"
 
@@ -290,6 +291,18 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
+/* Accepts the outer row of a request with joins. A row that stays unjoined is returned as a stub. */
+static enum scan_stop read_accept_outer(struct position_scan *scan, struct slice key,
+                                        struct slice row) {
+    struct read_answer *answer = scan->context;
+    answer->is_full = read_is_full(scan, row.size);
+    if (answer->is_full) return SCAN_STOP_FULL;
+    bool is_unjoined = scan->is_unfiltered;
+    const enum scan_stop stop =
+        is_unjoined ? SCAN_STOP_NONE : participant_join_collect(answer->join, row, &is_unjoined);
+    return is_unjoined ? read_put_stub(scan, key, row) : stop;
+}
+
 /* Accepts a row of an index table. */
 static enum scan_stop read_accept_entry(struct position_scan *scan, struct slice key,
                                         struct slice row) {
@@ -384,6 +397,7 @@ static void read_give(struct run *run, struct position_scan *scan, struct read_a
         answer.rows.rows = arena_copy(run->out->arena, answer.rows.rows);
     answer.rows.expiry_min = (uint64_t)scan->expiry_min;
     answer.rows.examined = position_scan_examined(scan);
+    if (rows->join != NULL) answer.rows.join_examined = participant_join_examined(rows->join);
     if (read->cache_bytes_max > 0)
         answer.rows.deferred_bytes_max = participant_deferred_bytes_max(run->shard);
     if (more != ROWS_MORE_NONE) answer.rows.resume = position_scan_resume(scan);
@@ -487,6 +501,14 @@ static enum status read_open_locking(struct position_scan *scan, struct read_ans
     return STATUS_OK;
 }
 
+static enum status read_open_joins(struct position_scan *scan, struct read_answer *answer) {
+    /* The joins may read any column, and an unjoined row must be complete. */
+    scan->only_counts = scan->is_index_only = false;
+    scan->accept = read_accept_outer;
+    if (answer->is_ordered) return STATUS_INVALID;
+    return participant_join_open(scan, answer->join_examined, &answer->join);
+}
+
 /* Runs the scan for one step, and replies unless the request waits or yields. */
 static struct run_end read_scan(struct position_scan *scan, struct long_read *long_read) {
     struct read_answer *rows = scan->context;
@@ -559,7 +581,10 @@ static struct run_end read_step(struct run *run) {
     scan.only_counts = rows.is_collected && read_only_counts(&scan);
     scan.is_index_only = scan.ordinal > 0 && read_is_index_only(&scan);
     if (scan.table->layout->is_index_table) scan.accept = read_accept_entry;
-    if (read->lock_mode != LOCK_NONE) status = read_open_locking(&scan, &rows);
+    if (read->joins.size > 0)
+        status = read_open_joins(&scan, &rows);
+    else if (read->lock_mode != LOCK_NONE)
+        status = read_open_locking(&scan, &rows);
     if (status != STATUS_OK) return read_failed(run, status, 0);
     return read_scan(&scan, long_read);
 }

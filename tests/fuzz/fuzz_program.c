@@ -1,6 +1,8 @@
 /* fuzz_program.c: fuzzes the interpreter of pushdown programs. A program that passes validation
- * must not crash, loop forever or produce malformed rows. */
-#include "row/program/program.h"
+ * must not crash, loop forever or produce malformed rows. An input is a program, or else a u16 size, a
+ * program of that size, and its joins. */
+#include "base/work_budget.h"
+#include "row/program/pushed_join.h"
 #include "tests/base/chunks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -43,7 +45,48 @@ static void run_in_order(const struct program *program, struct program_run *run,
     while (program_next(top, &row) == STATUS_OK) CHECK(row_verify(output, row) == STATUS_OK);
 }
 
-static void run(const struct program *program, const struct row_layout *layout,
+/* Every search of an index finds the same rows. */
+struct all_rows {
+    struct pushed_join_reader reader;
+    struct arena *arena;
+    int64_t next[PUSHED_JOIN_COUNT_MAX];
+};
+
+static enum status all_rows_seek(struct pushed_join_reader *reader, uint32_t place,
+                                 const struct value *keys) {
+    (void)keys;
+    ((struct all_rows *)reader)->next[place] = 0;
+    return STATUS_OK;
+}
+
+static enum status all_rows_next(struct pushed_join_reader *reader, uint32_t place,
+                                 struct slice *row_out) {
+    struct all_rows *rows = (struct all_rows *)reader;
+    struct buffer out = buffer_of(rows->arena);
+    if (rows->next[place] == ROW_COUNT) return STATUS_END;
+    *row_out = make_row(reader->layouts[place], rows->next[place]++, &out);
+    return STATUS_OK;
+}
+
+/* Returns whether the run can still be finished. */
+static bool run_joins(struct program_run *run, struct slice bytes, const struct row_layout *layout,
+                      struct arena *arena) {
+    struct all_rows rows = {{.seek = all_rows_seek, .next = all_rows_next}, .arena = arena};
+    struct pushed_joins joins;
+    struct pushed_join_run *join_run;
+    for (uint32_t i = 0; i < PUSHED_JOIN_COUNT_MAX; i++) rows.reader.layouts[i] = layout;
+    program_work(run)->limit = STEP_WORK_MAX;
+    enum status status = pushed_joins_decode(bytes, arena, &joins);
+    if (status == STATUS_OK)
+        status = pushed_join_start(&joins, run, &rows.reader, arena, &join_run);
+    for (int64_t i = 0; i < ROW_COUNT && (status == STATUS_OK || status == STATUS_BUSY); i++) {
+        struct buffer in = buffer_of(arena);
+        status = pushed_join_collect(join_run, make_row(layout, i, &in));
+    }
+    return status == STATUS_OK || status == STATUS_BUSY;
+}
+
+static void run(const struct program *program, struct slice joins, const struct row_layout *layout,
                 struct arena *arena) {
     struct value params[PARAM_COUNT] = {value_of_int(1),
                                         value_of_uint(UINT64_MAX),
@@ -74,6 +117,7 @@ static void run(const struct program *program, const struct row_layout *layout,
         (void)status;
     }
     if (!program_is_collected(program)) return;
+    if (joins.size > 0 && !run_joins(run, joins, layout, arena)) return;
     if (program_finish(run) != STATUS_OK) return;
     while (program_next(run, &row) == STATUS_OK) {
         CHECK(row_verify(program_output_layout(program), row) == STATUS_OK);
@@ -86,9 +130,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct program *program;
     arena_open(&arena, &chunks.source, 0);
     struct row_layout *layout = row_layout_of_types(types, COLUMN_COUNT, &arena);
-    if (program_open(slice_of(data, size), layout, &arena, &program) == STATUS_OK) {
-        run(program, layout, &arena);
-    }
+    struct reader reader = reader_of(slice_of(data, size));
+    const struct slice first = reader_take(&reader, reader_u16(&reader));
+    if (program_open(slice_of(data, size), layout, &arena, &program) == STATUS_OK)
+        run(program, SLICE_EMPTY, layout, &arena);
+    else if (program_open(first, layout, &arena, &program) == STATUS_OK)
+        run(program, reader_take(&reader, reader_left(&reader)), layout, &arena);
     arena_close(&arena);
     return 0;
 }

@@ -6,6 +6,7 @@ them.
     sqlite   queries and changes, compared with SQLite
     rules    queries with and without the planner's rules
     large    queries over thousands of rows, without each rule that shaped their plan
+    joins    joins in the shards, compared with the same joins in the SQL daemon
     windows  window functions, compared with SQLite
     arrays   searches and changes of JSON arrays, with and without a multi-valued index
     features concurrent changes and ALTERs of a table with variants, compared with a plain table
@@ -28,13 +29,13 @@ import pymysql
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 import variants  # noqa: E402
-from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, windows  # noqa: E402
+from generators import against_sqlite, arrays, features, indexes, large_tables, planner_rules, shard_joins, windows  # noqa: E402
 from generators.indexes import Difference  # noqa: E402
 from generators.known import KnownAnswers  # noqa: E402
 from live import EMBEDDED, Cluster, eviction_of, tmp_table_size  # noqa: E402
 
 GENERATORS = {make.name: make for make in (indexes.Indexes, against_sqlite.Agreed, planner_rules.Rules, large_tables.Large,
-                                           windows.Windows, arrays.Arrays, features.Features)}
+                                           shard_joins.ShardJoins, windows.Windows, arrays.Arrays, features.Features)}
 SHARDED = ("--shards", "8", "--sql", "2", "--durability", "replicated")
 KNOWN = KnownAnswers("differential.known")
 SHOWN_MAX = 20  # A generator stops after this many differences.

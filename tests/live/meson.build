@@ -160,6 +160,7 @@ live_tests = {
     'sql/plan_cost': [],
     'sql/replicated_tables': [],
     'sql/routing': [],
+    'sql/shard_joins': [],
     'sql/shard_key': [],
     'sql/spatial': [],
     'transactions/bank': ['extended'],

@@ -15,6 +15,7 @@ row_tests = [
     'table/expiry',
     'table/partition',
     'program/program',
+    'program/pushed_join',
     'format/stub',
     'table/table',
     'format/row',

@@ -36,6 +36,8 @@ foreach seeds : [
     ['monitor', 903, 906, ['full']],
     ['lookups', 1001, 1004, []],
     ['lookups', 1005, 1010, ['full']],
+    ['joins', 1051, 1053, []],
+    ['joins', 1054, 1060, ['full']],
     ['backups', 1101, 1102, []],
     ['replicated', 1201, 1203, []],
     ['replicated', 1204, 1210, ['full']],

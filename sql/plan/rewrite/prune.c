@@ -137,6 +137,7 @@ static void note_operator(struct pruning *pruning, const struct plan_node *node)
     case PLAN_NEVER:
     case PLAN_DERIVED:
     case PLAN_CTE_WORK:
+    case PLAN_SHARD_JOIN:
     case PLAN_LIMIT: return;
     }
 }

@@ -40,6 +40,8 @@ SELECT COUNT(*), SUM(id) FROM big WHERE c NOT IN (SELECT c FROM few WHERE a < {n
 SELECT COUNT(*), SUM(id) FROM big WHERE EXISTS (SELECT 1 FROM few WHERE few.c = big.c AND few.a < {n})
 SELECT COUNT(*), SUM(id) FROM big WHERE NOT EXISTS (SELECT 1 FROM few WHERE few.c = big.c AND few.a < {n})
 SELECT COUNT(*), SUM(x.id) FROM big x JOIN big y ON y.c = x.b WHERE y.a = {n} AND x.id > {m}
+SELECT few.s, COUNT(*), SUM(big.a), MAX(kinds.k) FROM big LEFT JOIN few ON few.id = big.id JOIN kinds ON kinds.id = big.id WHERE {x} GROUP BY few.s ORDER BY few.s
+SELECT big.id, kinds.c FROM big JOIN kinds USING (id) WHERE {x} ORDER BY kinds.c + big.a DESC, big.id LIMIT {n}
 SELECT a, COUNT(*), MIN(s), SUM(c) FROM big WHERE b < {n} GROUP BY a ORDER BY a
 SELECT COUNT(*), MIN(c), MAX(s) FROM big WHERE {or} OR id < {n}
 SELECT c, id FROM big WHERE {x} ORDER BY c DESC, id LIMIT 7

@@ -1,0 +1,185 @@
+/* join_client.c: the workload of joins that run in the shards. The header has the invariants. */
+#include "sim/workload/join_client.h"
+
+#define PAUSE_US_MAX    8000
+#define HOLD_US_MAX     100000
+#define CART_COUNT      16
+#define ITEM_NUMBER_MAX 12
+
+/* The FROM clauses, and what follows them. Each has the carts as `c` and an inner table `i`. */
+static const char *const joins[] = {
+    "carts c STRAIGHT_JOIN items i ON i.cart = c.id",
+    "carts c LEFT JOIN items i ON i.cart = c.id AND i.amount > 3",
+    "items i STRAIGHT_JOIN carts c ON c.id = i.cart WHERE i.number > 1",
+    "carts c STRAIGHT_JOIN notes i ON i.cart = c.id",
+    "carts c LEFT JOIN notes i ON i.amount = c.id % 4 + 1",
+    "carts c STRAIGHT_JOIN items i ON i.cart = c.id STRAIGHT_JOIN notes n ON n.amount = i.amount",
+    ("carts c STRAIGHT_JOIN items i ON i.cart = c.id WHERE NOT EXISTS "
+     "(SELECT * FROM items o WHERE o.cart = c.id AND o.amount > i.amount)"),
+    ("items i STRAIGHT_JOIN carts c ON c.id = i.cart WHERE EXISTS "
+     "(SELECT * FROM items o WHERE o.cart = i.cart AND o.number < i.number)"),
+};
+
+static uint32_t some_number(struct sql_client *client, uint32_t low, uint32_t high) {
+    return (uint32_t)random_range(&client->random, low, high);
+}
+
+static void change_schema(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    if (random_chance(&client->random, 0.5)) {
+        if (!sql_run(&answer, "CREATE INDEX by_amount ON items (cart, amount)"))
+            (void)sql_run(&answer, "DROP INDEX by_amount ON items");
+    } else if (!sql_run(&answer, "ALTER TABLE items ADD extra INT DEFAULT 7 AFTER number")) {
+        (void)sql_run(&answer, "ALTER TABLE items DROP extra");
+    }
+    sql_history(client)->changes += answer.error == 0;
+    sql_client_sleep(client, random_below(&client->random, 4 * HOLD_US_MAX));
+}
+
+/* ---- Writing ---- */
+
+/* Adds to an item or removes it, and keeps JOIN-CLIENT-1. Returns false after an error. */
+static bool change_cart(struct sql_client_answer *answer) {
+    struct sql_client *client = answer->sql_client;
+    const uint32_t cart = some_number(client, 1, CART_COUNT);
+    const uint32_t number = some_number(client, 1, ITEM_NUMBER_MAX);
+    const uint32_t amount = some_number(client, 1, 5);
+    if (random_chance(&client->random, 0.7))
+        return sql_run(answer, "UPDATE carts SET total = total + %u WHERE id = %u", amount, cart) &&
+               sql_run(answer,
+                       "INSERT INTO items (cart, number, amount) VALUES (%u, %u, %u) "
+                       "ON DUPLICATE KEY UPDATE amount = amount + %u",
+                       cart, number, amount, amount);
+    if (!sql_run(answer, "SELECT id FROM carts WHERE id = %u FOR UPDATE", cart) ||
+        !sql_run(answer, "SELECT amount FROM items WHERE cart = %u AND number = %u FOR UPDATE",
+                 cart, number))
+        return false;
+    return answer->row_count == 0 ||
+           (sql_run(answer, "UPDATE carts SET total = total - %ld WHERE id = %u",
+                    (long)answer->numbers[0], cart) &&
+            sql_run(answer, "DELETE FROM items WHERE cart = %u AND number = %u", cart, number));
+}
+
+static void end_transaction(struct sql_client_answer *answer) {
+    (void)sql_run(answer, "COMMIT");
+    count_outcome(answer->sql_client, sql_outcome_of(answer));
+}
+
+/* Changes two carts, so that the rows are often prepared for a two-phase commit. */
+static void write_carts(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    bool is_whole = sql_run(&answer, "BEGIN");
+    for (uint32_t i = 0; i < 2 && is_whole; i++) is_whole = change_cart(&answer);
+    if (is_whole)
+        end_transaction(&answer);
+    else
+        sql_roll_back(&answer);
+}
+
+/* ---- Checking ---- */
+
+static void check_totals(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    if (sql_run(&answer,
+                "SELECT CAST(SUM(i.amount) AS SIGNED), (SELECT CAST(SUM(total) AS SIGNED) FROM "
+                "carts) FROM %s",
+                joins[0]) &&
+        answer.numbers[0] != answer.numbers[1])
+        history_violation(sql_history(client), FOUND_JOIN,
+                          "the joined items add up to %ld, and the carts to %ld",
+                          (long)answer.numbers[0], (long)answer.numbers[1]);
+}
+
+/* Checks JOIN-CLIENT-2, and returns whether the rows could be read. The shards cannot compute
+ * BIT_XOR, so the SQL daemon performs the second join. */
+static bool compare_places(struct sql_client_answer *answer) {
+    struct sql_client *client = answer->sql_client;
+    const char *join = joins[random_below(&client->random, ARRAY_COUNT(joins))];
+    int64_t found[2][4];
+    for (uint32_t i = 0; i < ARRAY_COUNT(found); i++) {
+        if (!sql_run(answer,
+                     "SELECT COUNT(*), COUNT(i.amount), CAST(SUM(i.amount * c.id) AS SIGNED), "
+                     "MAX(c.total)%s FROM %s",
+                     i == 0 ? "" : ", BIT_XOR(c.id)", join))
+            return false;
+        memcpy(found[i], answer->numbers, sizeof found[i]);
+    }
+    sql_history(client)->comparisons++;
+    if (memcmp(found[0], found[1], sizeof found[0]) != 0)
+        history_violation(sql_history(client), FOUND_JOIN,
+                          "%s has %ld rows (sum %ld) in the shards, and %ld (%ld) otherwise", join,
+                          (long)found[0][0], (long)found[0][2], (long)found[1][0],
+                          (long)found[1][2]);
+    return true;
+}
+
+static void compare_in_transaction(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    bool is_whole = sql_run(&answer, "START TRANSACTION WITH CONSISTENT SNAPSHOT");
+    sql_client_sleep(client,
+                     random_below(&client->random, HOLD_US_MAX) >> some_number(client, 0, 6));
+    for (uint32_t left = some_number(client, 1, 3); is_whole && left > 0; left--) {
+        if (random_chance(&client->random, 0.3)) is_whole = change_cart(&answer);
+        is_whole = is_whole && compare_places(&answer);
+    }
+    if (is_whole)
+        end_transaction(&answer);
+    else
+        sql_roll_back(&answer);
+}
+
+/* ---- The client ---- */
+
+#define NUMBERS                                                                                    \
+    "WITH RECURSIVE ids (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < %u) "
+
+static bool fill_tables(struct sql_client_answer *answer) {
+    const bool is_filled =
+        sql_run(answer, "BEGIN") &&
+        sql_run(answer,
+                "INSERT INTO carts (id, total) " NUMBERS "SELECT id, id * (id DIV 2) FROM ids",
+                CART_COUNT) &&
+        sql_run(answer, "INSERT INTO notes (cart, amount) " NUMBERS "SELECT id, id %% 5 FROM ids",
+                CART_COUNT) &&
+        sql_run(answer,
+                "INSERT INTO items (cart, number, amount) " NUMBERS
+                "SELECT a.id, b.id, a.id FROM ids a JOIN ids b ON b.id <= a.id DIV 2",
+                CART_COUNT) &&
+        sql_run(answer, "COMMIT");
+    if (!is_filled) sql_roll_back(answer);
+    return is_filled;
+}
+
+static void make_tables(struct sql_client *client) {
+    struct sql_client_answer answer = sql_answer_new(client);
+    client->has_tables =
+        sql_run(&answer, "CREATE DATABASE IF NOT EXISTS joins") && sql_run(&answer, "USE joins") &&
+        sql_run(&answer, "SET innodb_lock_wait_timeout = 1") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS carts (id INT PRIMARY KEY, total INT)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS items (cart INT, number INT, amount INT, "
+                         "PRIMARY KEY (cart, number)) PARTITION BY KEY (cart)") &&
+        sql_run(&answer, "CREATE TABLE IF NOT EXISTS notes (cart INT PRIMARY KEY, amount INT) "
+                         "SHARD_RUN_LENGTH = 4") &&
+        sql_run(&answer, "SELECT COUNT(*) FROM carts") &&
+        (answer.numbers[0] > 0 || fill_tables(&answer));
+}
+
+static void join_turn(struct sql_client *client) {
+    const struct workload_options *options = &client->options.common;
+    const uint64_t choice = random_below(&client->random, 10);
+    if (*options->phase == WORKLOAD_AUDIT) return;
+    if (!client->has_tables)
+        make_tables(client);
+    else if (options->makes_tables)
+        change_schema(client);
+    else if (choice < 4)
+        write_carts(client);
+    else if (choice < 7)
+        check_totals(client);
+    else
+        compare_in_transaction(client);
+}
+
+void join_client_open(struct sql_client *client, const struct sql_client_options *options) {
+    sql_client_open_turns(client, options, join_turn, PAUSE_US_MAX);
+}

@@ -1,0 +1,255 @@
+/* exec/shard_join.c: runs a chain of joins in the shards, and joins the rows that they return
+ * unjoined.
+ *
+ *     scan with joins --> partial aggregates, or first rows ------------------> consumer
+ *                     \-> unjoined rows --> stored --> the chain's operators --/
+ *
+ * The operators of the chain stay in the plan as this operator's input (sql/plan/shard_join.c). They
+ * run at most once, after the scan, and read the stored rows in place of their own scan. If an
+ * execution cannot push the joins down, the operator only passes their rows on.
+ */
+#include "sql/plan/shard_join.h"
+#include "cluster/join.h"
+#include "sql/exec/spill.h"
+
+/* Longer parameters would make each request expensive. */
+#define PARAMETER_BYTES_MAX (64 * KIB)
+
+enum shard_join_state {
+    SHARD_JOIN_NEW,
+    SHARD_JOIN_SCANNING,
+    SHARD_JOIN_PASSING, /* It returns the rows of the chain's operators. */
+    SHARD_JOIN_DONE,
+};
+
+/* The outer rows that the shards have not joined. They stand in for the chain's scan. */
+struct unjoined_stage {
+    struct stage stage;
+    struct arena *arena;
+    struct row_store rows;
+    uint64_t at;
+    struct spill *spill; /* The rows that exceed memory, or NULL. */
+    struct spill_reader reader;
+};
+
+struct shard_join_stage {
+    struct stage stage;
+    enum shard_join_state state;
+    struct arena *arena; /* It holds the scan. */
+    struct scan *scan;   /* NULL unless it is open. */
+    struct scan_batch batch;
+    uint32_t at;
+    struct unjoined_stage unjoined;
+};
+
+/* ---- unjoined rows ---- */
+
+static enum status unjoined_add(struct unjoined_stage *self, struct execution *execution) {
+    const struct plan_node *node = self->stage.node;
+    if (self->spill == NULL && !exec_is_full(execution, self->arena)) {
+        row_store_add(&self->rows, execution->slots, execution->context->waiter);
+        return STATUS_OK;
+    }
+    if (self->spill == NULL) {
+        const enum status status = spill_open(execution, self->arena, &self->spill);
+        if (status != STATUS_OK) return status;
+    }
+    struct arena *scratch = execution->eval->arena;
+    struct value *values = arena_array(scratch, struct value, node->slot_count + 1);
+    for (uint32_t i = 0; i < node->slot_count; i++) values[i] = execution->slots[node->slots[i]];
+    return spill_add(execution, self->spill,
+                     row_pack(execution, scratch, values, node->slot_count, 0));
+}
+
+static enum status unjoined_next(struct stage *stage, struct execution *execution) {
+    struct unjoined_stage *self = (struct unjoined_stage *)stage;
+    if (self->at < self->rows.count) {
+        row_store_load(&self->rows, self->at++, execution->slots);
+        return STATUS_OK;
+    }
+    struct packed_row *row;
+    const enum status status =
+        self->spill == NULL ? STATUS_END : spill_read(execution, &self->reader, &row);
+    for (uint32_t i = 0; status == STATUS_OK && i < stage->node->slot_count; i++)
+        execution->slots[stage->node->slots[i]] = row->values[i];
+    return status;
+}
+
+static void unjoined_clear(struct unjoined_stage *self, struct execution *execution) {
+    if (self->spill != NULL) spill_close(execution, self->spill);
+    self->spill = NULL;
+    self->at = 0;
+    arena_reset(self->arena);
+    row_store_open(&self->rows, self->arena, self->stage.node->slots, self->stage.node->slot_count);
+}
+
+/* ---- starting the scan ---- */
+
+/* Makes the lowest join of the chain read from `input`. */
+static void chain_set_input(const struct shard_join_stage *self, const struct execution *execution,
+                            struct stage *input) {
+    const struct plan_node *lowest = self->stage.node->shard_join->steps[0].node;
+    execution->stages[lowest->number]->input = input;
+}
+
+/* Encodes the parameters. Returns false if one of them warns or fails, because the operators might
+ * evaluate it more often than once, or never. */
+static bool parameters_encode(const struct plan_scan *joined, struct execution *execution,
+                              struct buffer *out) {
+    struct diagnostics discarded;
+    struct eval_context eval = *execution->eval;
+    diagnostics_open(&discarded, out->arena, 0);
+    eval.diagnostics = &discarded;
+    for (uint32_t i = 0; i < joined->parameter_count; i++) {
+        struct value value = value_null();
+        const struct expr *expr = joined->parameters[i];
+        if (!expr_is_joined_parameter(expr) && expr_eval(expr, &eval, &value) != STATUS_OK)
+            return false;
+        if (value_holds_bytes(&value) && out->size + value.size > PARAMETER_BYTES_MAX) return false;
+        value_encode(&value, out);
+    }
+    return discarded.warning_count == 0 && discarded.error.number == 0;
+}
+
+/* Returns UNSUPPORTED if the SQL daemon has to join in this execution. */
+static enum status joins_encode(const struct plan_shard_join *plan, struct execution *execution,
+                                struct arena *arena, struct scan_join *out) {
+    struct buffer joins = buffer_of(arena), parameters = buffer_of(arena);
+    for (uint32_t i = 0; i < plan->step_count; i++) {
+        const struct plan_shard_step *step = &plan->steps[i];
+        struct pushed_join join = step->join;
+        out->tables[out->table_count++] = step->inner;
+        const enum status status =
+            txn_name_join_index(execution->context->txn, &step->inner, &join.index);
+        /* The table is newer than the snapshot, which is an error only if a join reads it. */
+        if (status == STATUS_OLD_SNAPSHOT) return STATUS_UNSUPPORTED;
+        if (status != STATUS_OK) return exec_report_failure(execution, status);
+        pushed_join_encode(&join, &joins);
+    }
+    if (!parameters_encode(&plan->joined, execution, &parameters)) return STATUS_UNSUPPORTED;
+    const enum status status =
+        plan->joined.is_top ? exec_top_parameter(execution, &plan->joined, &parameters) : STATUS_OK;
+    out->program = plan->joined.program;
+    out->parameters = buffer_slice(&parameters);
+    out->joins = buffer_slice(&joins);
+    return status;
+}
+
+bool exec_pushes_joins(const struct execution *execution, const struct plan_shard_join *plan) {
+    const struct plan_scan *outer = plan->outer->scan;
+    if (!plan->shows_order) return true;
+    const double shard_count = cluster_shard_count(execution->context->cluster, outer->bound->base);
+    return outer->path->rows > SHARD_JOIN_ORDERED_ROWS_MAX * shard_count;
+}
+
+static enum status shard_join_start(struct shard_join_stage *self, struct execution *execution) {
+    const struct plan_shard_join *plan = self->stage.node->shard_join;
+    const struct plan_scan *outer = plan->outer->scan;
+    self->state = SHARD_JOIN_PASSING;
+    exec_null_slots(execution, self->stage.node);
+    if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
+        return STATUS_OK;
+    struct scan_join *join = arena_new(self->arena, struct scan_join);
+    enum status status = joins_encode(plan, execution, self->arena, join);
+    if (status != STATUS_OK) return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+    struct access_positions positions;
+    self->state = SHARD_JOIN_DONE;
+    status = access_positions(outer->path, execution->eval, self->arena, &positions);
+    if (status != STATUS_OK || positions.count == 0) return status;
+    const struct scan_run run = {.positions = &positions,
+                                 .order = SCAN_ANY_ORDER,
+                                 .arena = self->arena,
+                                 .reads_ahead = true,
+                                 .join = join};
+    status = exec_scan_start(execution, outer, &run, &self->scan);
+    if (status == STATUS_OK)
+        self->state = SHARD_JOIN_SCANNING;
+    else
+        self->scan = NULL;
+    return status;
+}
+
+/* ---- rows ---- */
+
+static void shard_join_close(struct stage *stage, struct execution *execution) {
+    (void)execution;
+    struct shard_join_stage *self = (struct shard_join_stage *)stage;
+    if (self->scan != NULL) scan_close(self->scan);
+    self->scan = NULL;
+}
+
+/* Ends the scan, and lets the chain's operators join the rows that are left. */
+static enum status scan_finish(struct shard_join_stage *self, struct execution *execution) {
+    struct unjoined_stage *unjoined = &self->unjoined;
+    shard_join_close(&self->stage, execution);
+    const bool has_rows = unjoined->rows.count > 0 || unjoined->spill != NULL;
+    self->state = has_rows ? SHARD_JOIN_PASSING : SHARD_JOIN_DONE;
+    exec_null_slots(execution, self->stage.node);
+    chain_set_input(self, execution, &unjoined->stage);
+    if (unjoined->spill == NULL) return STATUS_OK;
+    const enum status status = spill_flush(execution, unjoined->spill);
+    spill_reader_open(&unjoined->reader, unjoined->spill, unjoined->arena);
+    return status;
+}
+
+/* Loads the next row that the shards have computed. Returns END if there is none. */
+static enum status joined_next(struct shard_join_stage *self, struct execution *execution) {
+    const struct plan_shard_join *plan = self->stage.node->shard_join;
+    for (;;) {
+        enum status status = STATUS_OK;
+        if (self->at == self->batch.count) {
+            self->at = self->batch.count = 0;
+            status = scan_next(self->scan, &self->batch);
+            if (status == STATUS_END) return status;
+            if (status != STATUS_OK) return exec_report_failure(execution, status);
+        }
+        const struct slice row = self->batch.rows[self->at++].bytes;
+        const struct plan_scan *scan = self->batch.is_joined ? &plan->joined : plan->outer->scan;
+        row_scatter(scan->output, row, scan->output_slots, execution->eval->arena,
+                    execution->slots);
+        if (self->batch.is_joined && plan->joined.is_grouped)
+            execution->slots[plan->is_partial_slot] = value_of_int(1);
+        if (self->batch.is_joined) return STATUS_OK;
+        status = unjoined_add(&self->unjoined, execution);
+        exec_null_slots(execution, self->stage.node);
+        exec_free_temporaries(execution);
+        if (status == STATUS_OK) status = exec_yield(execution);
+        if (status != STATUS_OK) return status;
+    }
+}
+
+static enum status shard_join_next(struct stage *stage, struct execution *execution) {
+    struct shard_join_stage *self = (struct shard_join_stage *)stage;
+    enum status status = STATUS_OK;
+    if (self->state == SHARD_JOIN_NEW) status = shard_join_start(self, execution);
+    if (status == STATUS_OK && self->state == SHARD_JOIN_SCANNING) {
+        status = joined_next(self, execution);
+        if (status != STATUS_END) return status;
+        status = scan_finish(self, execution);
+    }
+    if (status != STATUS_OK) return status;
+    return self->state == SHARD_JOIN_DONE ? STATUS_END : stage_step(stage->input, execution);
+}
+
+static void shard_join_rewind(struct stage *stage, struct execution *execution) {
+    struct shard_join_stage *self = (struct shard_join_stage *)stage;
+    shard_join_close(stage, execution);
+    arena_reset(self->arena);
+    unjoined_clear(&self->unjoined, execution);
+    self->state = SHARD_JOIN_NEW;
+    self->at = self->batch.count = 0;
+    chain_set_input(self, execution, execution->stages[self->unjoined.stage.node->number]);
+    stage->input->rewind(stage->input, execution);
+}
+
+struct stage *exec_shard_join_open(struct execution *execution, const struct plan_node *node) {
+    struct shard_join_stage *self = arena_new(execution->arena, struct shard_join_stage);
+    self->stage.next = shard_join_next;
+    self->stage.rewind = shard_join_rewind;
+    self->stage.close = shard_join_close;
+    self->arena = exec_arena_open(execution);
+    self->unjoined.stage = (struct stage){.node = node->shard_join->outer, .next = unjoined_next};
+    self->unjoined.arena = exec_arena_open(execution);
+    unjoined_clear(&self->unjoined, execution);
+    return &self->stage;
+}

@@ -1,0 +1,33 @@
+/* sql/plan/shard_join.h: the plan of a chain of joins that runs in the shards. */
+#ifndef SQL_PLAN_SHARD_JOIN_H
+#define SQL_PLAN_SHARD_JOIN_H
+
+#include "cluster/join.h"
+#include "sql/plan/plan.h"
+
+/* A scan below an aggregate keeps InnoDB's order if each shard has at most STEP_ROWS_MAX rows for it
+ * (SCAN-5). The factor allows for errors of the estimate. */
+#define SHARD_JOIN_ORDERED_ROWS_MAX (2 * STEP_ROWS_MAX)
+
+struct plan_shard_step {
+    const struct plan_node *node; /* The operator that performs this join in the SQL daemon. */
+    struct pushed_join join;      /* The execution adds the source of the inner rows. */
+    struct scan_join_table inner;
+};
+
+struct plan_shard_join {
+    const struct plan_node *outer;                       /* The scan at the bottom of the chain. */
+    struct plan_shard_step steps[PUSHED_JOIN_COUNT_MAX]; /* The lowest join comes first. */
+    uint32_t step_count;
+    /* That scan with the program that aggregates or sorts the joined rows. A parameter that is a
+     * column belongs to an inner table, and gets its values in the shard. */
+    struct plan_scan joined;
+    /* For an aggregate, the GROUP above as it reads partial results. is_partial_slot is NULL while
+     * the GROUP gets a joined row instead. */
+    struct plan_group group;
+    uint32_t is_partial_slot;
+    /* The result depends on the order of the joined rows, so only a large join is pushed down. */
+    bool shows_order;
+};
+
+#endif

@@ -1,0 +1,220 @@
+/* participant_join.c: the index searches of co-located joins (row/program/pushed_join.h, K5).
+ *
+ *   (PARTICIPANT-JOIN-1) An inner row is read in the view of its outer row. Only a snapshot read may
+ *       join, because the SQL daemon must see the same rows if it has to join an outer row itself.
+ *   (PARTICIPANT-JOIN-2) The key of a search contains the shard key, so all rows that it finds are
+ *       in the outer row's bucket. The check of the request's buckets thus covers them (E3a).
+ *   (PARTICIPANT-JOIN-3) A prepared or cold inner row stops the scan before the outer row, as if
+ *       that row itself were prepared or cold.
+ */
+#include "storage/txn/participant_join.h"
+
+#include "base/work_budget.h"
+#include "row/format/stub.h"
+#include "row/program/pushed_join.h"
+#include "storage/rows/fragment_cache.h"
+
+/* A semi-join usually needs only its first candidate, so a search begins with a small batch. */
+#define SEARCH_ROWS_FIRST 2
+#define SEARCH_ROWS_MAX   32
+
+/* One join's search for the rows with a key. */
+struct index_search {
+    const struct shard_table *table;
+    uint32_t ordinal;
+    struct buffer key;
+    struct slice resume;
+    struct fragment_row rows[SEARCH_ROWS_MAX];
+    uint32_t row_count, row_at;
+    enum scan_result result; /* It tells what follows `rows`. */
+    uint32_t writer;         /* The prepared transaction, after SCAN_MUST_WAIT. */
+};
+
+struct participant_join {
+    struct pushed_join_reader reader;
+    struct position_scan *scan;
+    struct pushed_joins joins;
+    struct pushed_join_run *run;
+    struct index_search *searches;
+    uint32_t *examined;                 /* For each join, the live rows that it has found. */
+    const struct index_search *stopped; /* The search that has to wait, or NULL. */
+    uint32_t entry_work;                /* What the work budget is charged for an index entry. */
+};
+
+/* ---- searches ---- */
+
+static bool join_spend(const struct participant_join *join, uint32_t entry_count) {
+    return work_budget_spend(program_work(join->scan->program_run),
+                             (uint64_t)MAX(entry_count, 1u) * join->entry_work);
+}
+
+static enum status search_read_batch(struct participant_join *join, struct index_search *search,
+                                     uint32_t row_capacity) {
+    const struct fragment_scan scan = {.fragment = search->table->fragment,
+                                       .index = search->ordinal,
+                                       .direction = SCAN_FORWARD,
+                                       .want = SCAN_VISIBLE,
+                                       .range_flags = RANGE_UPPER_PREFIX,
+                                       .lower = buffer_slice(&search->key),
+                                       .upper = buffer_slice(&search->key),
+                                       .view = join->scan->view,
+                                       .resume = search->resume};
+    struct fragment_batch batch = {.rows = search->rows,
+                                   .row_capacity = row_capacity,
+                                   .examine_max = SEARCH_ROWS_MAX,
+                                   .arena = join->scan->run->out->arena};
+    search->result = fragment_scan_next(&scan, &batch);
+    search->row_count = batch.row_count;
+    search->row_at = 0;
+    search->resume = batch.resume;
+    search->writer = batch.writer;
+    return join_spend(join, batch.examined + batch.chain_work) ? STATUS_OK : STATUS_BUSY;
+}
+
+/* Looks a whole primary key up in the hash index, which knows only resident rows. */
+static enum status search_read_point(struct participant_join *join, struct index_search *search) {
+    const struct fragment_key key = fragment_key_of(buffer_slice(&search->key));
+    struct version_read read;
+    search->row_count = search->row_at = 0;
+    search->result = SCAN_END;
+    switch (fragment_read(search->table->fragment, &key, &join->scan->view, &read)) {
+    case VERSION_ABSENT: break;
+    case VERSION_MUST_WAIT:
+        search->result = SCAN_MUST_WAIT;
+        search->writer = read.writer;
+        break;
+    case VERSION_VISIBLE:
+        if (version_is_spilled(read.version)) return search_read_batch(join, search, 1);
+        search->rows[search->row_count++].row = version_row(read.version);
+        break;
+    }
+    return join_spend(join, 1) ? STATUS_OK : STATUS_BUSY;
+}
+
+static enum status search_seek(struct pushed_join_reader *reader, uint32_t place,
+                               const struct value *keys) {
+    struct participant_join *join = CONTAINER_OF(reader, struct participant_join, reader);
+    struct index_search *search = &join->searches[place];
+    const struct key_layout *parts = search->table->layout->parts[search->ordinal];
+    const uint32_t key_count = join->joins.items[place].key_count;
+    search->key.size = 0;
+    search->resume = SLICE_EMPTY;
+    if (key_of_values(parts, keys, key_count, &search->key) != STATUS_OK ||
+        search->key.size > KEY_ENCODED_BYTES_MAX)
+        return STATUS_BUSY;
+    const bool is_point = search->ordinal == 0 && key_count == parts->part_count &&
+                          !fragment_has_cold_rows(search->table->fragment);
+    if (is_point) return search_read_point(join, search);
+    const enum pushed_join_kind kind = join->joins.items[place].kind;
+    const bool wants_one = kind == PUSHED_JOIN_SEMI || kind == PUSHED_JOIN_ANTI;
+    return search_read_batch(join, search, wants_one ? SEARCH_ROWS_FIRST : SEARCH_ROWS_MAX);
+}
+
+static enum status search_next(struct pushed_join_reader *reader, uint32_t place,
+                               struct slice *row_out) {
+    struct participant_join *join = CONTAINER_OF(reader, struct participant_join, reader);
+    struct index_search *search = &join->searches[place];
+    const struct expiry_filter *expiry = &join->joins.items[place].index.expiry;
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK) {
+        while (search->row_at < search->row_count) {
+            *row_out = search->rows[search->row_at++].row;
+            if (expiry_rejects(expiry, reader->layouts[place], *row_out)) continue;
+            join->examined[place]++;
+            return row_is_stub(*row_out) ? STATUS_BUSY : STATUS_OK;
+        }
+        if (search->result == SCAN_END) return STATUS_END;
+        if (search->result != SCAN_MORE) {
+            join->stopped = search;
+            return STATUS_BUSY;
+        }
+        status = search_read_batch(join, search, SEARCH_ROWS_MAX);
+    }
+    return status;
+}
+
+/* ---- requests ---- */
+
+static enum status search_open(struct participant_join *join, uint32_t place) {
+    const struct pushed_join *pushed = &join->joins.items[place];
+    const struct pushed_join_index *index = &pushed->index;
+    struct index_search *search = &join->searches[place];
+    const struct run *run = join->scan->run;
+    struct shard_table *table;
+    enum status status =
+        schema_use(&run->shard->schema, index->table_id, index->schema_version, &table);
+    if (status != STATUS_OK) return status;
+    *search = (struct index_search){.table = table, .key = buffer_of(run->out->arena)};
+    status = table_index_ordinal(table, index->schema_version, index->index_id, &search->ordinal);
+    const struct fragment_schema *layout = table->layout;
+    const struct key_layout *parts = layout->parts[search->ordinal];
+    join->reader.layouts[place] = layout->row;
+    if (status == STATUS_OK && parts != NULL && pushed->key_count <= parts->part_count &&
+        !layout->is_index_table && expiry_filter_fits(&index->expiry, layout->row))
+        return STATUS_OK;
+    return table->version > index->schema_version ? STATUS_OLD_SCHEMA : STATUS_INVALID;
+}
+
+enum status participant_join_open(struct position_scan *scan, uint32_t *examined_io,
+                                  struct participant_join **out) {
+    const struct read *read = &scan->run->message->read;
+    const struct store_options *options = &scan->run->shard->store->options;
+    struct arena *arena = scan->run->out->arena;
+    if (read->lock_mode != LOCK_NONE || read->snapshot == 0 || scan->program == NULL ||
+        scan->table->layout->is_index_table)
+        return STATUS_INVALID; /* PARTICIPANT-JOIN-1 */
+    struct participant_join *join = arena_new(arena, struct participant_join);
+    join->reader.seek = search_seek;
+    join->reader.next = search_next;
+    join->scan = scan;
+    join->examined = examined_io;
+    join->entry_work = MAX(options->step_work / STEP_ROWS_MAX, 1u);
+    enum status status = pushed_joins_decode(read->joins, arena, &join->joins);
+    if (status != STATUS_OK) return status;
+    join->searches = arena_array(arena, struct index_search, join->joins.count);
+    for (uint32_t i = 0; i < join->joins.count && status == STATUS_OK; i++)
+        status = search_open(join, i);
+    if (status != STATUS_OK) return status;
+    *out = join;
+    return pushed_join_start(&join->joins, scan->program_run, &join->reader, arena, &join->run);
+}
+
+/* Stops the scan before the current outer row (PARTICIPANT-JOIN-3). */
+static enum scan_stop join_wait(const struct participant_join *join) {
+    const enum scan_result result = join->stopped->result;
+    if (result != SCAN_MUST_WAIT)
+        return position_scan_miss(join->scan,
+                                  result == SCAN_DAMAGED ? STATUS_DAMAGED : STATUS_NOT_CACHED);
+    join->scan->waits_for = join->stopped->writer;
+    return SCAN_STOP_OUTCOME;
+}
+
+enum scan_stop participant_join_collect(struct participant_join *join, struct slice row,
+                                        bool *is_unjoined_out) {
+    join->stopped = NULL;
+    const enum status status = row_is_stub(row) ? STATUS_BUSY : pushed_join_collect(join->run, row);
+    *is_unjoined_out = status == STATUS_BUSY && join->stopped == NULL;
+    if (join->stopped != NULL) return join_wait(join);
+    if (status == STATUS_OK || status == STATUS_BUSY) return SCAN_STOP_NONE;
+    join->scan->status = status;
+    return SCAN_STOP_FAILED;
+}
+
+struct slice participant_join_examined(const struct participant_join *join) {
+    struct buffer counts = buffer_of(join->scan->run->out->arena);
+    for (uint32_t i = 0; i < join->joins.count; i++) buffer_append_le32(&counts, join->examined[i]);
+    return buffer_slice(&counts);
+}
+
+bool participant_join_has_tables(const struct shard *shard, const struct read *read,
+                                 struct arena *scratch) {
+    struct pushed_joins joins;
+    if (read->joins.size == 0) return true;
+    if (pushed_joins_decode(read->joins, scratch, &joins) != STATUS_OK) return false;
+    for (uint32_t i = 0; i < joins.count; i++) {
+        const struct pushed_join_index *index = &joins.items[i].index;
+        const struct shard_table *table = schema_peek(&shard->schema, index->table_id);
+        if (table == NULL || table->version < index->schema_version) return false;
+    }
+    return true;
+}

@@ -1,0 +1,140 @@
+"""A differential test of the joins that run in the shards (K5).
+
+Each query is repeated with the joins in the SQL daemon. Both must give the same rows in the same
+order, the same warnings, and the same error. Half of the queries follow writes of their transaction.
+"""
+import random
+
+import pymysql
+
+from generators.indexes import Difference
+
+QUERIES = 40  # in each case
+RULES = ("colocated_joins",)
+ON = "SET tessera_switch = 'default'"
+OFF = f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in RULES)}'"
+
+NUMBERS = ("0", "1", "2", "3", "4", "5", "6", "77", "100")
+TEXTS = ("''", "'a'", "'A'", "'a '", "'ä'", "'b'", "'ss'", "'ß'", "'1'")
+DAYS = tuple(f"'2024-01-0{day}'" for day in range(1, 8))
+# Each case draws the types of its keys from one family. Only some pairs of them are co-located.
+KEY_FAMILIES = (
+    (NUMBERS, ("INT", "BIGINT", "INT UNSIGNED", "DECIMAL(9, 2)", "DOUBLE", "VARCHAR(9)")),
+    (NUMBERS, ("DECIMAL(30, 2)", "DECIMAL(30, 1)", "SMALLINT")),
+    (TEXTS, ("VARCHAR(9) COLLATE utf8mb4_0900_ai_ci", "VARCHAR(20) COLLATE utf8mb4_0900_ai_ci", "VARCHAR(9) COLLATE utf8mb4_bin")),
+    (TEXTS, ("CHAR(4) COLLATE utf8mb4_general_ci", "VARCHAR(4) COLLATE utf8mb4_general_ci", "CHAR(4) CHARSET latin1", "VARBINARY(9)")),
+    (DAYS, ("DATE", "DATETIME", "DATETIME(3)", "TIMESTAMP")),
+)
+# The ways to define a table whose shard key is `id`. The first has one row for each id.
+SHAPES = (
+    "PRIMARY KEY (id))",
+    "PRIMARY KEY (id, n)) PARTITION BY KEY (id)",
+    "PRIMARY KEY (id, n), KEY (id, a)) PARTITION BY KEY (id)",
+    "PRIMARY KEY (id, n), UNIQUE KEY (id, n, a)) ENGINE NDB PARTITION BY KEY (id)",
+    "PRIMARY KEY (n, id), KEY (id)) ENGINE NDB PARTITION BY KEY (id)",
+    "PRIMARY KEY (id DESC, n)) PARTITION BY KEY (id)",
+    "PRIMARY KEY (id, n)) PARTITION BY KEY (id) PARTITIONS 2",
+)
+TABLES = ("t", "u", "v")
+# In these templates {x} is the table that is being joined, and {y} is any table so far.
+EQUALITIES = ("{x}.id = {y}.id",) * 6 + ("{x}.id = {y}.k", "{x}.k = {y}.id", "{x}.k <=> {y}.k AND {x}.n = {y}.n", "{x}.a = {y}.n",
+                                         "{x}.id = {y}.id AND {x}.n = {y}.n", "{x}.id = {y}.id AND {x}.a = {y}.a", "{x}.s = {y}.s")
+CONDITIONS = ("{x}.a > 1", "{x}.a IS NULL", "{x}.n < {y}.n", "{x}.a <> {y}.a", "{x}.s LIKE 'a%'", "{x}.n IN (1, 3)",
+              "({x}.a = 2 OR {y}.s = 'b')", "{x}.a + {y}.n > 3", "{x}.big * {y}.n > 1", "{x}.a DIV {y}.a = 1", "{x}.n > '1x'",
+              "COALESCE({x}.a, {y}.a) = 1", "{x}.n <= (SELECT MAX(a) FROM t)")
+AGGREGATES = ("COUNT(*)", "COUNT({y}.a)", "COUNT({y}.id)", "SUM({y}.a)", "SUM({y}.a * {x}.n)", "AVG({y}.price)", "MIN({y}.price)",
+              "MAX({y}.n)", "SUM({y}.big + {x}.n)", "SUM(CASE WHEN {y}.s = 'a' THEN {x}.price ELSE 0 END)", "MAX({y}.id)")
+WRITES = ("UPDATE {x} SET a = n, price = price + 1 WHERE n < 3", "DELETE FROM {x} WHERE a = 2",
+          "INSERT IGNORE INTO {x} (id, n, a) SELECT id, 9, 1 FROM t")
+
+
+def outcome(client, statement):
+    try:
+        client.execute(statement)
+    except pymysql.err.MySQLError as error:
+        return error.args
+    rows = client.fetchall()
+    client.execute("SHOW WARNINGS")
+    return rows, client.fetchall()
+
+
+class ShardJoins:
+    name = "joins"
+    settings = ("SET NAMES utf8mb4",)
+
+    def __init__(self, options, known):
+        self.seed, self.asked = options.seed, 0
+
+    @staticmethod
+    def tables(client, rng, is_plain):
+        """Creates the tables, and returns the statements. Plain tables are certain to be co-located."""
+        values, types = KEY_FAMILIES[0] if is_plain else rng.choice(KEY_FAMILIES)
+        usual, statements = types[0] if is_plain else rng.choice(types), [f"DROP TABLE IF EXISTS {', '.join(TABLES)}"]
+        for table in TABLES:
+            kind = usual if is_plain or table == "t" or rng.random() < 0.7 else rng.choice(types)
+            shape = SHAPES[0] if table == "t" else SHAPES[1] if is_plain else rng.choice(SHAPES)
+            rows = ", ".join(
+                f"({rng.choice(values)}, {rng.randrange(1, 5)}, {rng.choice(values + ('NULL',))}, {rng.choice(NUMBERS[:4] + ('NULL',))}, "
+                f"{rng.choice(TEXTS + ('NULL',))}, {rng.randrange(999) / 100}, {2**63 - 2 if rng.random() < 0.03 else 1})"
+                for _ in range(rng.choice((1, 12, 30, 30))))
+            statements += [f"CREATE TABLE {table} (id {kind} NOT NULL, n INT NOT NULL, k {kind if is_plain else rng.choice(types)} NULL, a INT, "
+                           f"s VARCHAR(9) COLLATE utf8mb4_0900_ai_ci, price DECIMAL(9, 2), big BIGINT, {shape}",
+                           f"INSERT IGNORE INTO {table} VALUES {rows}"]
+        for statement in statements:
+            client.execute(statement)
+        return statements + (client.vary("t", "a") if "INT" in usual and not is_plain else [])
+
+    @staticmethod
+    def query(rng):
+        def some(templates, x=None):
+            return rng.choice(templates).format(x=x or rng.choice(names), y=rng.choice(names))
+
+        names, text, where = ["x0"], f"{rng.choice(TABLES)} x0", []
+        for at in range(1, rng.choice((2, 2, 3, 4))):
+            name, kind = f"x{at}", rng.choice(("JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "EXISTS", "NOT EXISTS"))
+            table = rng.choice(TABLES) if rng.random() < 0.9 else f"(SELECT DISTINCT * FROM {rng.choice(TABLES)})"
+            on = " AND ".join([some(EQUALITIES, name)] + [some(CONDITIONS, name) for _ in range(rng.choice((0, 0, 1, 2)))])
+            if kind.endswith("EXISTS"):
+                where.append(f"{kind} (SELECT * FROM {table} {name} WHERE {on})")
+            else:
+                text += f" {kind} {table} {name} ON {on}"
+                names.append(name)
+        where += [some(CONDITIONS) for _ in range(rng.choice((0, 0, 1)))]
+        text += f" WHERE {' AND '.join(where)}" if where else ""
+        aggregates, key = ", ".join(some(AGGREGATES) for _ in range(2)), some(("{y}.a", "{y}.n", "{y}.id", "{y}.s", "{x}.n, {y}.a"))
+        all_keys = ", ".join(f"{name}.id{rng.choice(('', ' DESC'))}, {name}.n" for name in names)
+        return rng.choice((
+            f"SELECT {aggregates} FROM {text}",
+            f"SELECT {aggregates} FROM {text}",
+            f"SELECT {key}, {aggregates} FROM {text} GROUP BY {key} ORDER BY {key}",
+            f"SELECT {key}, {aggregates} FROM {text} GROUP BY {key}",
+            f"SELECT {key}, {names[-1]}.price FROM {text} ORDER BY {some(('{y}.s', '{y}.a DESC', '{x}.a + {y}.n'))}, {all_keys} LIMIT 1, 4",
+            f"SELECT {key} FROM {text} ORDER BY x0.id LIMIT 3",
+            f"SELECT o.id, (SELECT COUNT(*) FROM {text} {'AND' if where else 'WHERE'} x0.id = o.id) FROM t o",
+        ))
+
+    def case(self, client, number):
+        rng = random.Random(f"{self.seed} joins {number}")
+        is_plain = number % 4 == 0
+        statements, fired = self.tables(client, rng, is_plain), set()
+        for at in range(QUERIES):
+            if at == QUERIES // 2:
+                writes = ["BEGIN", *(write.format(x=rng.choice(TABLES[1:])) for write in WRITES)]
+                statements += writes
+                for write in writes:
+                    client.execute(write)
+            query = self.query(rng)
+            client.execute(OFF)
+            expected = outcome(client, query)
+            client.execute(ON)
+            got = outcome(client, query)
+            self.asked += 1
+            if got != expected:
+                client.execute("ROLLBACK")
+                raise Difference([*statements, query, f"the same after {OFF}"], got, expected)
+            if is_plain:
+                plan = str(outcome(client, f"EXPLAIN FORMAT=TREE {query}"))
+                fired.update(rule for rule in RULES if rule in plan)
+        client.execute("ROLLBACK")
+        if is_plain and fired != set(RULES):
+            raise Difference(["a case in which some rules have no part"], sorted(fired), sorted(RULES))

@@ -1,0 +1,134 @@
+"""Tests that joins run in the shards, and that the rows which a shard cannot join still count (K5)."""
+import re
+
+import pymysql
+import pytest
+
+from expiring import FUTURE, PAST
+from live import Cluster
+from queries import run
+from replica import connect, value
+
+ORDERS = 20000
+SCHEMA = f"""CREATE DATABASE d; USE d; SET cte_max_recursion_depth = {ORDERS};
+CREATE TABLE orders (id INT PRIMARY KEY, shop INT, total INT, state VARCHAR(9)) STORAGE MEMORY;
+INSERT INTO orders WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < {ORDERS})
+    SELECT i, i % 100, i, ELT(1 + i % 3, 'new', 'paid', 'sent') FROM s;
+CREATE TABLE items (orders INT, number INT, amount INT, PRIMARY KEY (orders, number)) STORAGE MEMORY PARTITION BY KEY (orders);
+INSERT INTO items SELECT id, number, number FROM orders, (SELECT 1 AS number UNION SELECT 2) n WHERE id % 2 = 0;
+CREATE TABLE shops (id INT PRIMARY KEY, town VARCHAR(9));
+INSERT INTO shops SELECT id - 1, CONCAT('town ', id % 4) FROM orders WHERE id <= 100;
+ANALYZE TABLE orders, items, shops"""
+OFF = "SET tessera_switch = 'colocated_joins=off'"
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster("--shards", "8", "--durability", "replicated") as cluster:
+        cluster.mysql(SCHEMA)
+        yield cluster
+
+
+@pytest.fixture
+def connection(cluster):
+    with connect(cluster.port, database="d") as connection:
+        yield connection
+
+
+def plan_of(connection, query):
+    return value(connection, "EXPLAIN FORMAT=TREE " + query)
+
+
+def outcome(connection, query):
+    try:
+        return run(connection, query)
+    except pymysql.MySQLError as error:
+        return error.args
+
+
+def pushed_outcome(connection, query):
+    """Checks that the query is pushed down and that this does not change its outcome, which it returns."""
+    assert "Join in the shards" in plan_of(connection, query)
+    got = outcome(connection, query)
+    run(connection, OFF)
+    assert "Join in the shards" not in plan_of(connection, query)
+    assert got == outcome(connection, query)
+    run(connection, "SET tessera_switch = DEFAULT")
+    return got
+
+
+def bytes_of(connection, query):
+    return int(re.search(r"bytes=(\d+)", value(connection, "EXPLAIN ANALYZE " + query))[1])
+
+
+@pytest.mark.parametrize("query", (
+    "SELECT SUM(a.total + b.total) FROM orders a JOIN orders b ON a.id = b.id",
+    "SELECT state, COUNT(*), SUM(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id GROUP BY state ORDER BY state",
+    "SELECT COUNT(*) FROM orders o WHERE NOT EXISTS (SELECT * FROM items i WHERE i.orders = o.id AND i.amount > o.shop)",
+    "SELECT o.id, number FROM orders o JOIN items i ON i.orders = o.id ORDER BY total * amount DESC, o.id, number LIMIT 2",
+))
+def test_only_the_results_of_a_join_leave_the_shards(connection, query):
+    pushed_outcome(connection, query)
+    pushed_bytes = bytes_of(connection, query)
+    run(connection, OFF)
+    assert pushed_bytes * 25 < bytes_of(connection, query)
+
+
+def test_explain_shows_where_each_join_runs(connection):
+    query = "SELECT COUNT(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id"
+    assert "in the shards: co-located, using PRIMARY" in plan_of(connection, query)
+    outer, inner = run(connection, "EXPLAIN FORMAT=TRADITIONAL " + query)
+    assert "Using pushed aggregates" in outer[11] and "Using pushed join (co-located, using PRIMARY)" in inner[11]
+    assert '"pushed_join": "co-located, using PRIMARY"' in value(connection, "EXPLAIN FORMAT=JSON " + query)
+
+
+def test_a_join_stays_in_the_sql_daemon_if_it_locks_or_its_order_shows(connection):
+    join = "FROM orders o LEFT JOIN items i ON i.orders = o.id"
+    for query in (f"SELECT COUNT(amount) {join} FOR SHARE", f"SELECT state, COUNT(amount) {join} WHERE o.id IN (1, 2, 3) GROUP BY state",
+                  f"SELECT o.id {join} ORDER BY amount LIMIT 3"):
+        assert "in the shards" not in plan_of(connection, query)
+
+
+def test_a_serializable_transaction_locks_the_rows_of_a_join(cluster, connection):
+    query = "SELECT SUM(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id WHERE o.id IN (2, 4)"
+    assert pushed_outcome(connection, query) == ((6,),)
+    run(connection, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+    run(connection, "BEGIN")
+    assert run(connection, query) == ((6,),)
+    with connect(cluster.port, database="d") as other:
+        assert outcome(other, "SELECT * FROM items WHERE orders = 2 FOR UPDATE NOWAIT")[0] == 3572
+
+
+def test_the_sql_daemon_joins_a_row_with_too_many_matches(connection):
+    run(connection, "BEGIN")
+    run(connection, "INSERT INTO items SELECT 7, id, 1 FROM orders WHERE id <= 3000")
+    query = "SELECT state, COUNT(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id GROUP BY state ORDER BY state"
+    assert sum(count for _, count in pushed_outcome(connection, query)) == ORDERS + 3000
+
+
+def test_long_rows_are_joined_even_if_they_spill(connection):
+    run(connection, "CREATE TABLE texts (id INT PRIMARY KEY, body LONGTEXT)")
+    run(connection, "INSERT INTO texts SELECT id, CONCAT(REPEAT('x', IF(id % 4, 1, 2000000)), id % 8) FROM orders WHERE id <= 16")
+    run(connection, "SET tmp_table_size = 1024")
+    query = "SELECT COUNT(b.id) FROM texts a LEFT JOIN texts b ON b.id = a.id AND b.body > 'xx' AND a.body = b.body"
+    assert pushed_outcome(connection, query) == ((4,),)
+
+
+def test_an_overflow_names_its_expression(connection):
+    query = f"SELECT SUM(amount + 1), SUM(amount * total * {2**50}) FROM orders o LEFT JOIN items i ON i.orders = o.id"
+    number, message = pushed_outcome(connection, query)
+    assert number == 1690 and "+" not in message
+
+
+def test_expired_inner_rows_do_not_match(connection):
+    run(connection, "CREATE TABLE offers (id INT PRIMARY KEY, ends DATETIME) COMMENT 'NDB_TABLE=TTL=0@ends'")
+    run(connection, "BEGIN")  # No purge can delete uncommitted rows.
+    run(connection, f"INSERT INTO offers SELECT id, IF(id % 2, {PAST}, {FUTURE}) FROM orders WHERE id <= 20")
+    query = "SELECT COUNT(f.id) FROM orders o LEFT JOIN offers f ON f.id = o.id WHERE o.id <= 30"
+    assert pushed_outcome(connection, query) == ((10,),)
+
+
+def test_a_table_that_is_newer_than_the_snapshot_is_refused(cluster, connection):
+    run(connection, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    cluster.mysql("CREATE TABLE d.late (id INT PRIMARY KEY); INSERT INTO d.late VALUES (1)")
+    assert pushed_outcome(connection, "SELECT COUNT(l.id) FROM orders o LEFT JOIN late l ON l.id = o.id")[0] == 1412
