@@ -26,7 +26,7 @@ struct scan_join {
      * aggregates or sorts the joined rows. */
     struct slice program, parameters;
     struct slice joins; /* The joins, each encoded with pushed_join_encode. */
-    struct scan_join_table tables[PUSHED_JOIN_COUNT_MAX]; /* One for each join. */
+    struct scan_join_table tables[PUSHED_JOIN_COUNT_MAX]; /* `table` is NULL in a broadcast join. */
     uint32_t table_count;
 };
 

@@ -78,7 +78,7 @@ void scan_join_note_examined(const struct scan *scan, struct slice counts) {
     struct reader reader = reader_of(counts);
     for (uint32_t i = 0; i < join->table_count; i++) {
         const uint32_t row_count = reader_u32(&reader);
-        if (row_count == 0) continue;
+        if (row_count == 0 || join->tables[i].table == NULL) continue;
         txn_note_examined(scan->txn, row_count);
         cluster_count_io(scan->txn->cluster, &(struct table_io){.table = join->tables[i].table,
                                                                 .index = join->tables[i].index,

@@ -13,6 +13,7 @@
 #include "row/program/pushed_join.h"
 
 #include "base/planted.h"
+#include "row/program/broadcast_table.h"
 #include "row/program/private.h"
 
 /* Bounds the memory for one outer row, and the groups that it can add to a reply. */
@@ -50,14 +51,18 @@ void pushed_join_encode(const struct pushed_join *join, struct buffer *out) {
     buffer_append_byte(out, (uint8_t)join->kind);
     buffer_append_byte(out, (uint8_t)join->key_count);
     append_u16(out, (uint16_t)join->column_count);
-    for (uint32_t i = 0; i < join->key_count; i++) append_u16(out, join->keys[i]);
+    for (uint32_t i = 0; i < join->key_count; i++) {
+        append_u16(out, join->keys[i]);
+        append_u16(out, join->collations[i]);
+    }
     for (uint32_t i = 0; i < join->column_count; i++) {
         append_u16(out, join->columns[i].column);
         append_u16(out, join->columns[i].param);
     }
     buffer_append_sized32(out, join->condition);
     buffer_append_sized32(out, join->filter);
-    index_encode(&join->index, out);
+    buffer_append_sized32(out, join->hash_table);
+    if (join->hash_table.size == 0) index_encode(&join->index, out);
 }
 
 static bool join_decode(struct reader *reader, struct arena *arena, struct pushed_join *join) {
@@ -69,7 +74,10 @@ static bool join_decode(struct reader *reader, struct arena *arena, struct pushe
         join->column_count > PUSHED_JOIN_COLUMN_COUNT_MAX)
         return false;
     join->kind = (enum pushed_join_kind)kind;
-    for (uint32_t i = 0; i < join->key_count; i++) join->keys[i] = reader_u16(reader);
+    for (uint32_t i = 0; i < join->key_count; i++) {
+        join->keys[i] = reader_u16(reader);
+        join->collations[i] = reader_u16(reader);
+    }
     struct pushed_join_column *columns =
         arena_array(arena, struct pushed_join_column, join->column_count + 1);
     for (uint32_t i = 0; i < join->column_count; i++) {
@@ -79,8 +87,9 @@ static bool join_decode(struct reader *reader, struct arena *arena, struct pushe
     join->columns = columns;
     join->condition = reader_slice32(reader);
     join->filter = reader_slice32(reader);
-    index_decode(reader, &join->index);
-    return !reader->failed;
+    join->hash_table = reader_slice32(reader);
+    if (join->hash_table.size == 0) index_decode(reader, &join->index);
+    return !reader->failed && join->hash_table.size <= BROADCAST_BYTES_MAX;
 }
 
 enum status pushed_joins_decode(struct slice bytes, struct arena *arena, struct pushed_joins *out) {
@@ -107,6 +116,9 @@ struct join_loop {
     struct program_run *condition, *filter; /* `filter` may be NULL. */
     enum loop_state state;
     bool has_candidates; /* It is false if a key is NULL. */
+    /* For a broadcast join, the hash of the keys and the rest of their bucket. */
+    uint32_t hash;
+    struct reader bucket;
 };
 
 struct pushed_join_run {
@@ -150,9 +162,9 @@ static enum status loop_start(struct pushed_join_run *run, uint32_t place, struc
         return STATUS_CORRUPT;
     for (uint32_t i = 0; i < join->column_count; i++) {
         const struct pushed_join_column *column = &join->columns[i];
-        if (column->param >= program->param_count ||
-            column->column >= run->reader->layouts[place]->column_count)
-            return STATUS_CORRUPT;
+        const bool exists =
+            join->hash_table.size > 0 || column->column < run->reader->layouts[place]->column_count;
+        if (!exists || column->param >= program->param_count) return STATUS_CORRUPT;
         run->joined_params[run->joined_param_count++] = column->param;
     }
     enum status status = filter_start(run, join->condition, arena, &loop->condition);
@@ -207,11 +219,30 @@ static enum status loop_begin(struct pushed_join_run *run, uint32_t place) {
     }
     if (program_spend(collecting, work) != STATUS_OK) return STATUS_BUSY;
     loop->has_candidates = true;
-    return run->reader->seek(run->reader, place, keys);
+    if (loop->join->hash_table.size == 0) return run->reader->seek(run->reader, place, keys);
+    loop->hash = broadcast_hash(keys, loop->join->collations, loop->join->key_count);
+    loop->bucket = broadcast_bucket(loop->join->hash_table, loop->hash);
+    return STATUS_OK;
 }
 
-/* Stores the columns of the join's next candidate in their parameters. */
-static enum status loop_read_candidate(struct pushed_join_run *run, uint32_t place) {
+/* These two store the columns of the join's next candidate in their parameters. */
+static enum status loop_read_bucket(struct pushed_join_run *run, struct join_loop *loop) {
+    const struct pushed_join *join = loop->join;
+    struct slice values;
+    uint32_t hash;
+    do {
+        if (!broadcast_next(&loop->bucket, &hash, &values))
+            return loop->bucket.failed ? STATUS_CORRUPT : STATUS_END;
+        if (program_spend(run->collecting, WORK_PER_ITEM) != STATUS_OK) return STATUS_BUSY;
+    } while (hash != loop->hash);
+    struct reader reader = reader_of(values);
+    for (uint32_t i = 0; i < join->column_count; i++)
+        run->params[join->columns[i].param] = value_decode(&reader, run->collecting->scratch);
+    if (reader.failed) return STATUS_CORRUPT;
+    return program_spend(run->collecting, WORK_PER_ITEM * join->column_count);
+}
+
+static enum status loop_read_index(struct pushed_join_run *run, uint32_t place) {
     const struct pushed_join *join = run->loops[place].join;
     const struct row_layout *layout = run->reader->layouts[place];
     struct slice row;
@@ -226,10 +257,11 @@ static enum status loop_read_candidate(struct pushed_join_run *run, uint32_t pla
 }
 
 static enum status loop_find_match(struct pushed_join_run *run, uint32_t place) {
-    const struct join_loop *loop = &run->loops[place];
+    struct join_loop *loop = &run->loops[place];
     enum status status = loop->has_candidates ? STATUS_OK : STATUS_END;
     for (bool matches = false; status == STATUS_OK && !matches;) {
-        status = loop_read_candidate(run, place);
+        status = loop->join->hash_table.size > 0 ? loop_read_bucket(run, loop)
+                                                 : loop_read_index(run, place);
         if (status == STATUS_OK) status = filter_accepts(run, loop->condition, &matches);
     }
     return status;

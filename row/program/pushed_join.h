@@ -3,7 +3,8 @@
  *     scanned row --filter--> join --> join --> .. --> program_collect
  *
  * The joins form a left-deep chain of nested loops, whose outer row is the scanned one. Each join
- * finds candidates by key in an index of a co-located table, and tests them with its condition.
+ * finds candidates by key and tests them with its condition. A co-located join searches an index
+ * of the shard. A broadcast join searches a hash table that comes with the request.
  * All programs of the chain have the scanned row as their input, and share one list of parameters.
  * A join stores the columns of its current inner row in some of these parameters, so the
  * interpreter needs to know nothing about joins.
@@ -16,8 +17,9 @@
  *
  * The joins of a request are encoded one after the other, with all numbers little endian:
  *
- *   kind u8 | key count u8 | column count u16 | keys: operand u16 |
+ *   kind u8 | key count u8 | column count u16 | keys: operand u16, collation u16 |
  *   columns: column u16, parameter u16 | condition, filter: size u32, program |
+ *   hash table: size u32, bytes | and only if that is empty, the index:
  *   table id u32 | schema version u32 | index id u16 | expiry: kind u8, column u16, threshold u64
  */
 #ifndef ROW_PROGRAM_PUSHED_JOIN_H
@@ -39,7 +41,8 @@ enum pushed_join_kind {
     PUSHED_JOIN_ANTI = 3,
 };
 
-/* A column of the inner rows, and the parameter that receives its value. */
+/* A column of the inner rows, and the parameter that receives its value. The rows of a hash table
+ * have exactly the listed columns, so `column` is then ignored. */
 struct pushed_join_column {
     uint16_t column, param;
 };
@@ -52,15 +55,18 @@ struct pushed_join_index {
 
 struct pushed_join {
     enum pushed_join_kind kind;
-    /* The values of the leading parts of the index. Each is a column of the scanned row or a
-     * parameter. If one is NULL, there are no candidates. */
+    /* The keys of the hash table, or the leading parts of the index. Each is a column of the
+     * scanned row or a parameter. If one is NULL, there are no candidates. */
     program_operand keys[PUSHED_JOIN_KEY_COUNT_MAX];
+    uint16_t collations[PUSHED_JOIN_KEY_COUNT_MAX]; /* Those in which string keys are hashed. */
     uint32_t key_count;
     const struct pushed_join_column *columns;
     uint32_t column_count;
     /* Two programs of which only the filter is used. `condition` decides whether a candidate
-     * matches. `filter` may be empty, and tests the join's result, including a NULL-extended row. */
+     * matches. `filter` may be empty, and tests the join's result, even a NULL-extended row. */
     struct slice condition, filter;
+    /* The inner rows of a broadcast join (broadcast_table.h). If it is empty, `index` applies. */
+    struct slice hash_table;
     struct pushed_join_index index;
 };
 

@@ -12,7 +12,7 @@ static const char *const joins[] = {
     "carts c LEFT JOIN items i ON i.cart = c.id AND i.amount > 3",
     "items i STRAIGHT_JOIN carts c ON c.id = i.cart WHERE i.number > 1",
     "carts c STRAIGHT_JOIN notes i ON i.cart = c.id",
-    "carts c LEFT JOIN notes i ON i.amount = c.id % 4 + 1",
+    "carts c LEFT JOIN notes i ON i.amount = c.id",
     "carts c STRAIGHT_JOIN items i ON i.cart = c.id STRAIGHT_JOIN notes n ON n.amount = i.amount",
     ("carts c STRAIGHT_JOIN items i ON i.cart = c.id WHERE NOT EXISTS "
      "(SELECT * FROM items o WHERE o.cart = c.id AND o.amount > i.amount)"),

@@ -1,9 +1,9 @@
 /* sim/workload/join_client.h: SQL clients whose joins run in the shards, while the rows change.
  *
  * These clients check rule K5. The table `items` is co-located with `carts`. The table `notes` has
- * the same key but another run length, so it is not.
+ * the same key but another run length, so it can only be broadcast.
  *
- *   (JOIN-CLIENT-1) After every commit, the total of a cart is the sum of its items' amounts. A join
+ *   (JOIN-CLIENT-1) After each commit, the total of a cart is the sum of its items' amounts. A join
  *       of the two tables therefore finds the same sum as a scan of the carts.
  *   (JOIN-CLIENT-2) Within a transaction, a join gives the same result in the shards as in the SQL
  *       daemon. That also holds after the transaction's own writes.

@@ -120,6 +120,10 @@ struct stage *exec_gate_open(struct execution *execution, struct stage *behind);
 struct stage *exec_values_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lookup_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_hash_open(struct execution *execution, const struct plan_node *node);
+/* Lets a hash join read its inner side now. Each row of *rows_out has the join's keys, and then the
+ * inner node's slots. It is NULL if the rows have spilled. */
+MUST_USE enum status exec_hash_build(struct stage *stage, struct execution *execution,
+                                     const struct value_table **rows_out);
 struct stage *exec_loop_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_shard_join_open(struct execution *execution, const struct plan_node *node);
 struct stage *exec_lateral_open(struct execution *execution, const struct plan_node *node);

@@ -152,6 +152,14 @@ static enum status read_inner(struct kept_join_stage *self, struct execution *ex
     return status;
 }
 
+enum status exec_hash_build(struct stage *stage, struct execution *execution,
+                            const struct value_table **rows_out) {
+    struct kept_join_stage *self = (struct kept_join_stage *)stage;
+    const enum status status = self->is_read ? STATUS_OK : read_inner(self, execution);
+    *rows_out = self->block == NULL ? &self->rows : NULL;
+    return status;
+}
+
 static enum status next_outer(struct kept_join_stage *self, struct execution *execution) {
     const struct plan_join *join = self->stage.node->join;
     enum status status = stage_step(self->stage.input, execution);

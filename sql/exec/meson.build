@@ -2,6 +2,7 @@ sources = files(
     'apply.c',
     'lookup_batch.c',
     'block_join.c',
+    'broadcast.c',
     'derived.c',
     'distinct_spill.c',
     'distinct.c',

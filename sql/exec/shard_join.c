@@ -4,12 +4,13 @@
  *     scan with joins --> partial aggregates, or first rows ------------------> consumer
  *                     \-> unjoined rows --> stored --> the chain's operators --/
  *
- * The operators of the chain stay in the plan as this operator's input (sql/plan/shard_join.c). They
+ * The chain's operators stay in the plan as this operator's input (sql/plan/shard_join.c). They
  * run at most once, after the scan, and read the stored rows in place of their own scan. If an
  * execution cannot push the joins down, the operator only passes their rows on.
  */
 #include "sql/plan/shard_join.h"
 #include "cluster/join.h"
+#include "sql/exec/broadcast.h"
 #include "sql/exec/spill.h"
 
 /* Longer parameters would make each request expensive. */
@@ -113,14 +114,18 @@ static bool parameters_encode(const struct plan_scan *joined, struct execution *
 
 /* Returns UNSUPPORTED if the SQL daemon has to join in this execution. */
 static enum status joins_encode(const struct plan_shard_join *plan, struct execution *execution,
-                                struct arena *arena, struct scan_join *out) {
+                                const struct slice *tables, struct arena *arena,
+                                struct scan_join *out) {
     struct buffer joins = buffer_of(arena), parameters = buffer_of(arena);
     for (uint32_t i = 0; i < plan->step_count; i++) {
         const struct plan_shard_step *step = &plan->steps[i];
         struct pushed_join join = step->join;
         out->tables[out->table_count++] = step->inner;
+        join.hash_table = tables[i];
         const enum status status =
-            txn_name_join_index(execution->context->txn, &step->inner, &join.index);
+            step->inner.table == NULL
+                ? STATUS_OK
+                : txn_name_join_index(execution->context->txn, &step->inner, &join.index);
         /* The table is newer than the snapshot, which is an error only if a join reads it. */
         if (status == STATUS_OLD_SNAPSHOT) return STATUS_UNSUPPORTED;
         if (status != STATUS_OK) return exec_report_failure(execution, status);
@@ -149,8 +154,13 @@ static enum status shard_join_start(struct shard_join_stage *self, struct execut
     exec_null_slots(execution, self->stage.node);
     if (!txn_may_push_joins(execution->context->txn) || !exec_pushes_joins(execution, plan))
         return STATUS_OK;
+    struct slice tables[PUSHED_JOIN_COUNT_MAX];
+    bool is_built;
+    enum status status = broadcast_build(plan, execution, self->arena, tables, &is_built);
+    exec_null_slots(execution, self->stage.node); /* The inner rows have passed through them. */
+    if (status != STATUS_OK || !is_built) return status;
     struct scan_join *join = arena_new(self->arena, struct scan_join);
-    enum status status = joins_encode(plan, execution, self->arena, join);
+    status = joins_encode(plan, execution, tables, self->arena, join);
     if (status != STATUS_OK) return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
     struct access_positions positions;
     self->state = SHARD_JOIN_DONE;

@@ -84,6 +84,7 @@ const char *explain_join_place(const struct plan_shard_join *joins, const struct
     for (uint32_t i = 0; joins != NULL && i < joins->step_count; i++) {
         const struct scan_join_table *inner = &joins->steps[i].inner;
         if (joins->steps[i].node != join) continue;
+        if (inner->table == NULL) return "broadcast if small";
         const struct slice index = inner->table->definition->indexes[inner->index].name;
         return arena_printf(arena, "co-located, using %.*s", (int)index.size,
                             (const char *)index.data);

@@ -44,7 +44,7 @@ MUST_USE enum status explain_partitions(struct execution *execution, const struc
 /* Returns the joins of a SHARD_JOIN node if they run in the shards, and otherwise NULL. */
 const struct plan_shard_join *explain_shard_join(const struct execution *execution,
                                                  const struct plan_node *node);
-/* Tells how the shards perform `join`. Returns NULL unless it is among `joins`, which may be NULL. */
+/* Tells how the shards perform `join`. Returns NULL unless it is in `joins`, which may be NULL. */
 const char *explain_join_place(const struct plan_shard_join *joins, const struct plan_node *join,
                                struct arena *arena);
 

@@ -214,6 +214,7 @@ static program_operand column_operand(const struct bound_column *column,
         return operand_column(column->column);
     }
     const struct expr joined = {.kind = EXPR_COLUMN,
+                                .type = column->type,
                                 .slot = column->slot,
                                 .table = column->table,
                                 .column = column->column};

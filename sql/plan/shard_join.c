@@ -2,14 +2,15 @@
  *
  *     GROUP > join > join > SCAN     becomes     GROUP > SHARD_JOIN > join > join > SCAN
  *
- * This pass runs on the finished plan, and changes neither the order nor the operators of the joins.
+ * The pass runs on the finished plan, and changes neither the order nor the operators of the joins.
  * They remain for the rows that a shard cannot join, and for executions that push nothing down
  * (sql/exec/shard_join.c). shard_join_consumer.c decides about the GROUP or SORT.
  *
  *   (SHARD-JOIN-1) All joins between the scan and the consumer are pushed down, or none. The shards
  *       must be able to evaluate all of their conditions.
  *   (SHARD-JOIN-2) A join is co-located if it equates the shard key of its inner table with that of
- *       a table whose rows are known to be in the scanned row's bucket (K5).
+ *       a table whose rows are known to be in the scanned row's bucket (K5). Any other hash
+ *       join may be broadcast. The execution decides that when it has read the inner side.
  */
 #include "sql/plan/shard_join_private.h"
 
@@ -24,6 +25,8 @@
 #define ROWS_PER_KEY_MAX 128.0
 /* A shard waits for each cold inner row by itself, whereas a batched lookup overlaps the reads. */
 #define COLD_SHARE_MAX 0.1
+/* No more rows than this fit into the hash table of a request, even if the estimate is too high. */
+#define BROADCAST_ROWS_MAX 150000.0
 
 struct expr_list {
     struct expr **items;
@@ -248,11 +251,46 @@ static bool step_colocate(struct join_chain *chain, uint32_t place, struct expr_
         list_add(planner, conditions, scan->want->conjuncts, scan->want->conjunct_count);
     else
         list_add(planner, conditions, scan->pushed, scan->pushed_count);
-    slots_of_table(scan->bound, chain->joined_slots);
+    uint64_t *slots = slots_new(planner);
+    slots_of_table(scan->bound, slots);
+    chain->step_slots[place] = slots;
     step->inner = (struct scan_join_table){scan->bound->base, keys.index};
     step->join.key_count = keys.count;
     for (uint32_t i = 0; i < keys.count; i++) chain->keys[i] = keys.columns[i];
     return true;
+}
+
+/* ---- broadcast joins ---- */
+
+/* Returns whether value_hash agrees on the values of two types that compare equal. */
+static bool keys_hash_alike(const struct column_type *a, const struct column_type *b) {
+    const bool is_exact_a = column_kind_is_integer(a->kind) || a->kind == COLUMN_DECIMAL;
+    if (is_exact_a) return column_kind_is_integer(b->kind) || b->kind == COLUMN_DECIMAL;
+    if (column_kind_is_string(a->kind)) return column_kind_is_string(b->kind);
+    return column_kind_is_temporal(a->kind) && a->kind == b->kind;
+}
+
+/* Makes the step a broadcast join. The keys that it leaves out are still among its conditions. */
+static bool step_broadcast(struct join_chain *chain, uint32_t place) {
+    struct plan_shard_step *step = &chain->plan->steps[place];
+    const struct plan_node *node = step->node;
+    const struct plan_join *join = node->join;
+    if (!rule_is_on(chain->planner, RULE_BROADCAST_JOINS) || node->kind != PLAN_HASH ||
+        node->inner->rows > BROADCAST_ROWS_MAX)
+        return false;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < join->key_count && count < PUSHED_JOIN_KEY_COUNT_MAX; i++) {
+        const struct expr *outer = join->outer_keys[i];
+        if (join->is_null_safe[i] || outer->kind != EXPR_COLUMN ||
+            !keys_hash_alike(&outer->type, &join->inner_keys[i]->type))
+            continue;
+        chain->keys[count] = outer;
+        step->join.collations[count] = join->key_collations[i];
+        step->key_places[count++] = i;
+    }
+    step->join.key_count = count;
+    chain->step_slots[place] = node_slots(chain->planner, node->inner);
+    return count > 0;
 }
 
 /* ---- all joins ---- */
@@ -265,7 +303,8 @@ static bool step_compile(struct join_chain *chain, uint32_t place) {
     struct plan_shard_step *step = &chain->plan->steps[place];
     const struct plan_join *join = step->node->join;
     struct expr_list conditions = {0};
-    if (!step_colocate(chain, place, &conditions)) return false;
+    if (!step_colocate(chain, place, &conditions) && !step_broadcast(chain, place)) return false;
+    slots_add(chain->planner, chain->joined_slots, chain->step_slots[place]);
     list_add(chain->planner, &conditions, join->conditions, join->condition_count);
     const struct expr_list filters = filters_above(chain, step->node);
     step->join.kind = kinds[join->kind];
@@ -290,7 +329,7 @@ static bool steps_assign_columns(const struct join_chain *chain) {
         for (uint32_t i = 0; i < joined->parameter_count; i++) {
             const struct expr *column = joined->parameters[i];
             if (!expr_is_joined_parameter(column)) continue;
-            if (column->table != step->node->inner->scan->bound) continue;
+            if (!slots_have(chain->step_slots[place], column->slot)) continue;
             if (count == PUSHED_JOIN_COLUMN_COUNT_MAX) return false;
             columns[count++] = (struct pushed_join_column){(uint16_t)column->column, (uint16_t)i};
             step->join.column_count++;
@@ -342,7 +381,9 @@ struct plan_node *join_chain_finish(const struct join_chain *chain) {
         node->gate = chain->gated->gate;
         chain->gated->gate = (struct plan_gate){0};
     }
-    rule_fired(planner, RULE_COLOCATED_JOINS);
+    for (uint32_t i = 0; i < plan->step_count; i++)
+        rule_fired(planner, plan->steps[i].inner.table != NULL ? RULE_COLOCATED_JOINS
+                                                               : RULE_BROADCAST_JOINS);
     return node;
 }
 

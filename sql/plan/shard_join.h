@@ -5,14 +5,16 @@
 #include "cluster/join.h"
 #include "sql/plan/plan.h"
 
-/* A scan below an aggregate keeps InnoDB's order if each shard has at most STEP_ROWS_MAX rows for it
- * (SCAN-5). The factor allows for errors of the estimate. */
+/* A scan below an aggregate keeps InnoDB's order if no shard has more than STEP_ROWS_MAX rows for
+ * it (SCAN-5). The factor allows for errors of the estimate. */
 #define SHARD_JOIN_ORDERED_ROWS_MAX (2 * STEP_ROWS_MAX)
 
 struct plan_shard_step {
     const struct plan_node *node; /* The operator that performs this join in the SQL daemon. */
     struct pushed_join join;      /* The execution adds the source of the inner rows. */
-    struct scan_join_table inner;
+    struct scan_join_table inner; /* `table` is NULL in a broadcast join. */
+    /* In a broadcast join, the position of each key among those of the hash join. */
+    uint32_t key_places[PUSHED_JOIN_KEY_COUNT_MAX];
 };
 
 struct plan_shard_join {

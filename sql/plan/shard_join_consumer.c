@@ -4,18 +4,14 @@
  * The shards return their results in no particular order. Applications rely on InnoDB's order even
  * where SQL promises none (SCAN-5), so these rules keep the results as they are without pushdown:
  *
- *   (SHARD-JOIN-3) If the order of the joined rows can show in the groups, the scan must be so large
- *       that it would not keep that order anyway.
- *   (SHARD-JOIN-4) The keys of a top-n sort must tell any two joined rows apart, because a sort
- *       leaves equal rows in the order of its input.
+ *   (SHARD-JOIN-CONSUMER-1) If the order of the joined rows can show in the groups, the scan must
+ *       be so large that it would not keep that order anyway.
+ *   (SHARD-JOIN-CONSUMER-2) The keys of a top-n sort must tell any two joined rows apart, because
+ *       a sort leaves equal rows in the order of its input.
  */
 #include "sql/expr/aggregate.h"
 #include "sql/expr/node.h"
 #include "sql/plan/shard_join_private.h"
-
-static bool slots_have(const uint64_t *slots, uint32_t slot) {
-    return (slots[slot / 64] >> slot % 64 & 1) != 0;
-}
 
 /* Returns the expression behind a sort key, if a PROJECT from `node` down to `end` computes it. */
 static struct expr *key_resolve(struct expr *key, const struct plan_node *node,
@@ -139,7 +135,7 @@ static void fix_equal_columns(const struct plan_node *node, uint64_t *fixed) {
     }
 }
 
-/* Returns whether the sort keys determine the row of every table (SHARD-JOIN-4). */
+/* Returns whether the sort keys determine the row of every table (SHARD-JOIN-CONSUMER-2). */
 static bool order_is_total(const struct join_chain *chain, const struct scan_push *push) {
     const struct plan_shard_join *plan = chain->plan;
     uint64_t *fixed = slots_new(chain->planner);

@@ -15,13 +15,18 @@ struct join_chain {
     /* The parameters of the programs that have been compiled so far, which all of them share. */
     struct expr_program program;
     uint64_t *joined_slots; /* The columns of the inner sides of those joins. */
+    const uint64_t *step_slots[PUSHED_JOIN_COUNT_MAX];  /* The same for each join by itself. */
     const struct expr *keys[PUSHED_JOIN_KEY_COUNT_MAX]; /* The outer keys of the current join. */
 };
 
+static inline bool slots_have(const uint64_t *slots, uint32_t slot) {
+    return (slots[slot / 64] >> slot % 64 & 1) != 0;
+}
+
 /* Finds the joins from `top` down to their scan. Returns false if they have the wrong form. */
 bool join_chain_open(struct join_chain *chain, struct planner *planner, struct plan_node *top);
-/* Compiles the joins, and then plan->joined with `top`, or with plan->group if that is NULL. The caller has set plan->joined to a copy
- * of the scan. Returns false if the shards cannot run all of it. */
+/* Compiles the joins, and then plan->joined with `top`, or with plan->group if that is NULL. The
+ * caller has set plan->joined to a copy of the scan. Returns false if the shards cannot run it. */
 bool join_chain_compile(struct join_chain *chain, const struct scan_push *top);
 /* Returns the SHARD_JOIN node, whose input is the chain. */
 struct plan_node *join_chain_finish(const struct join_chain *chain);

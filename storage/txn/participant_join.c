@@ -1,7 +1,7 @@
 /* participant_join.c: the index searches of co-located joins (row/program/pushed_join.h, K5).
  *
- *   (PARTICIPANT-JOIN-1) An inner row is read in the view of its outer row. Only a snapshot read may
- *       join, because the SQL daemon must see the same rows if it has to join an outer row itself.
+ *   (PARTICIPANT-JOIN-1) An inner row is read in the view of its outer row. Only a snapshot read
+ *       may join, because the SQL daemon must see the same rows if it joins an outer row itself.
  *   (PARTICIPANT-JOIN-2) The key of a search contains the shard key, so all rows that it finds are
  *       in the outer row's bucket. The check of the request's buckets thus covers them (E3a).
  *   (PARTICIPANT-JOIN-3) A prepared or cold inner row stops the scan before the outer row, as if
@@ -173,7 +173,7 @@ enum status participant_join_open(struct position_scan *scan, uint32_t *examined
     if (status != STATUS_OK) return status;
     join->searches = arena_array(arena, struct index_search, join->joins.count);
     for (uint32_t i = 0; i < join->joins.count && status == STATUS_OK; i++)
-        status = search_open(join, i);
+        if (join->joins.items[i].hash_table.size == 0) status = search_open(join, i);
     if (status != STATUS_OK) return status;
     *out = join;
     return pushed_join_start(&join->joins, scan->program_run, &join->reader, arena, &join->run);
@@ -213,6 +213,7 @@ bool participant_join_has_tables(const struct shard *shard, const struct read *r
     if (pushed_joins_decode(read->joins, scratch, &joins) != STATUS_OK) return false;
     for (uint32_t i = 0; i < joins.count; i++) {
         const struct pushed_join_index *index = &joins.items[i].index;
+        if (joins.items[i].hash_table.size > 0) continue;
         const struct shard_table *table = schema_peek(&shard->schema, index->table_id);
         if (table == NULL || table->version < index->schema_version) return false;
     }

@@ -17,7 +17,7 @@ enum scan_stop participant_join_collect(struct participant_join *join, struct sl
                                         bool *is_unjoined_out);
 /* Returns the field `join_examined` of the reply. */
 struct slice participant_join_examined(const struct participant_join *join);
-/* Returns whether this replica has the inner tables in at least the versions that the READ names. */
+/* Returns whether this replica has the inner tables in at least the READ's versions. */
 bool participant_join_has_tables(const struct shard *shard, const struct read *read,
                                  struct arena *scratch);
 

@@ -291,7 +291,7 @@ static enum scan_stop read_accept(struct position_scan *scan, struct slice key, 
     return SCAN_STOP_FAILED;
 }
 
-/* Accepts the outer row of a request with joins. A row that stays unjoined is returned as a stub. */
+/* Accepts the outer row of a request with joins. An unjoined row is returned as a stub. */
 static enum scan_stop read_accept_outer(struct position_scan *scan, struct slice key,
                                         struct slice row) {
     struct read_answer *answer = scan->context;

@@ -1,6 +1,6 @@
 /* fuzz_program.c: fuzzes the interpreter of pushdown programs. A program that passes validation
- * must not crash, loop forever or produce malformed rows. An input is a program, or else a u16 size, a
- * program of that size, and its joins. */
+ * must not crash, loop forever or produce malformed rows. An input is a program, or else a u16
+ * size, a program of that size, and its joins. */
 #include "base/work_budget.h"
 #include "row/program/pushed_join.h"
 #include "tests/base/chunks.h"

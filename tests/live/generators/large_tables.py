@@ -12,7 +12,7 @@ from generators.planner_rules import DEFAULT, rules_of
 QUERIES = 70  # in each case
 IN_MEMORY = "SET tmp_table_size = DEFAULT"
 ROWS = 20000
-MUST_FIRE = {"index_merge", "join_bloom_filters", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit",
+MUST_FIRE = {"index_merge", "join_bloom_filters", "broadcast_joins", "firstmatch", "aggregate_pushdown", "first_rows_pushdown", "automatic_index", "early_limit",
              "materialization", "subquery_materialization_cost_based", "dependent_joins", "loose_index_scan", "prefer_ordering_index"}
 MANY = f"WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < {ROWS})"
 SCHEMA = (

@@ -10,7 +10,7 @@ import pymysql
 from generators.indexes import Difference
 
 QUERIES = 40  # in each case
-RULES = ("colocated_joins",)
+RULES = ("broadcast_joins", "colocated_joins")
 ON = "SET tessera_switch = 'default'"
 OFF = f"SET tessera_switch = '{','.join(f'{rule}=off' for rule in RULES)}'"
 

@@ -16,10 +16,10 @@ INSERT INTO orders WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM 
     SELECT i, i % 100, i, ELT(1 + i % 3, 'new', 'paid', 'sent') FROM s;
 CREATE TABLE items (orders INT, number INT, amount INT, PRIMARY KEY (orders, number)) STORAGE MEMORY PARTITION BY KEY (orders);
 INSERT INTO items SELECT id, number, number FROM orders, (SELECT 1 AS number UNION SELECT 2) n WHERE id % 2 = 0;
-CREATE TABLE shops (id INT PRIMARY KEY, town VARCHAR(9));
-INSERT INTO shops SELECT id - 1, CONCAT('town ', id % 4) FROM orders WHERE id <= 100;
+CREATE TABLE shops (id INT PRIMARY KEY, city VARCHAR(9));
+INSERT INTO shops SELECT id - 1, CONCAT('city ', id % 4) FROM orders WHERE id <= 100;
 ANALYZE TABLE orders, items, shops"""
-OFF = "SET tessera_switch = 'colocated_joins=off'"
+OFF = "SET tessera_switch = 'colocated_joins=off,broadcast_joins=off'"
 
 
 @pytest.fixture(scope="module")
@@ -66,6 +66,8 @@ def bytes_of(connection, query):
     "SELECT state, COUNT(*), SUM(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id GROUP BY state ORDER BY state",
     "SELECT COUNT(*) FROM orders o WHERE NOT EXISTS (SELECT * FROM items i WHERE i.orders = o.id AND i.amount > o.shop)",
     "SELECT o.id, number FROM orders o JOIN items i ON i.orders = o.id ORDER BY total * amount DESC, o.id, number LIMIT 2",
+    "SELECT city, SUM(total) FROM orders o JOIN shops s ON s.id = o.shop GROUP BY city ORDER BY city",
+    "SELECT city, SUM(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id LEFT JOIN shops s ON s.id = o.shop GROUP BY city ORDER BY city",
 ))
 def test_only_the_results_of_a_join_leave_the_shards(connection, query):
     pushed_outcome(connection, query)
@@ -104,6 +106,13 @@ def test_the_sql_daemon_joins_a_row_with_too_many_matches(connection):
     run(connection, "INSERT INTO items SELECT 7, id, 1 FROM orders WHERE id <= 3000")
     query = "SELECT state, COUNT(amount) FROM orders o LEFT JOIN items i ON i.orders = o.id GROUP BY state ORDER BY state"
     assert sum(count for _, count in pushed_outcome(connection, query)) == ORDERS + 3000
+
+
+@pytest.mark.parametrize("inner", ("(SELECT DISTINCT total AS shop, state FROM orders)", "(SELECT DISTINCT id % 2 AS shop, id FROM orders WHERE id < 600)"))
+def test_a_hash_table_is_not_sent_if_it_is_large_or_has_a_frequent_key(connection, inner):
+    query = f"SELECT COUNT(d.shop) FROM orders o LEFT JOIN {inner} d ON d.shop = o.shop"
+    pushed_outcome(connection, query)
+    assert "never executed" not in value(connection, "EXPLAIN ANALYZE " + query)
 
 
 def test_long_rows_are_joined_even_if_they_spill(connection):

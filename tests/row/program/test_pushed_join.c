@@ -1,4 +1,5 @@
 #include "base/work_budget.h"
+#include "row/program/broadcast_table.h"
 #include "row/program/pushed_join.h"
 #include "tests/row/tables.h"
 
@@ -193,4 +194,66 @@ Test(pushed_join, operands_that_do_not_exist_are_refused) {
         cr_assert_eq(bench_start(&b), STATUS_CORRUPT, "case %u", i);
     }
     fixture_close(&b.fixture);
+}
+
+/* Has the keys from 0 to 99, each with the amounts 1 and 2. */
+static struct broadcast_builder broadcast_sample(struct bench *b) {
+    struct broadcast_builder builder = broadcast_builder_of(b->arena);
+    for (int64_t i = 0; i < 200; i++) {
+        const struct value row[] = {value_of_int(i % 100), value_of_int(1 + i / 100)};
+        broadcast_add(&builder, broadcast_hash(row, b->joins.items[0].collations, 1), row, 2);
+    }
+    return builder;
+}
+
+Test(pushed_join, a_hash_table_gives_all_matches_in_their_order) {
+    static const char *const expected[] = {[PUSHED_JOIN_INNER] = "(200, 500)",
+                                           [PUSHED_JOIN_LEFT] = "(250, 500)",
+                                           [PUSHED_JOIN_SEMI] = "(100, 100)",
+                                           [PUSHED_JOIN_ANTI] = "(50, NULL)"};
+    for (uint32_t kind = 0; kind < ARRAY_COUNT(expected); kind++) {
+        struct bench b;
+        bench_open(&b, (enum pushed_join_kind)kind);
+        const struct broadcast_builder builder = broadcast_sample(&b);
+        cr_assert_eq(broadcast_finish(&builder, 1).size, 0);
+        b.joins.items[0].hash_table = broadcast_finish(&builder, 200);
+        cr_assert_eq(bench_start(&b), STATUS_OK);
+        for (int64_t key = 0; key < 150; key++)
+            cr_assert_eq(join(&b, value_of_int(key)), STATUS_OK);
+        cr_assert_str_eq(result(&b), expected[kind]);
+        fixture_close(&b.fixture);
+    }
+}
+
+Test(pushed_join, a_damaged_hash_table_ends_in_a_status) {
+    struct bench b;
+    bench_open(&b, PUSHED_JOIN_INNER);
+    const struct broadcast_builder builder = broadcast_sample(&b);
+    const struct slice table = broadcast_finish(&builder, 200);
+    uint32_t corrupt_count = 0;
+    for (size_t at = 0; at < 700; at++) {
+        const struct slice copy = arena_copy(b.arena, table);
+        ((uint8_t *)(uintptr_t)copy.data)[at] ^= 0xa5;
+        b.joins.items[0].hash_table = copy;
+        enum status status = bench_start(&b);
+        for (int64_t key = 0; key < 100 && status != STATUS_CORRUPT; key++)
+            status = join(&b, value_of_int(key));
+        corrupt_count += status == STATUS_CORRUPT;
+    }
+    cr_assert_gt(corrupt_count, 100);
+    fixture_close(&b.fixture);
+}
+
+/* A SQL daemon and a shard of different releases must agree on these. */
+Test(pushed_join, the_hashes_of_keys_never_change) {
+    const struct value keys[] = {value_of_int(-7),
+                                 {.kind = VALUE_DECIMAL, .scale = 2, .i = 1250},
+                                 value_of_temporal(VALUE_TIME, 3600000000, 0),
+                                 text_value("Stra\u00dfe ", 255),
+                                 text_value("Stra\u00dfe ", 255),
+                                 text_value("Stra\u00dfe ", 255)};
+    const uint16_t collations[] = {
+        0, 0, 0, COLLATION_UTF8MB4_0900_AI_CI, COLLATION_UTF8MB3_GENERAL_CI, COLLATION_BINARY};
+    const uint32_t hash = broadcast_hash(keys, collations, ARRAY_COUNT(keys));
+    cr_assert_eq(hash, 0x7d1e290du, "%#x", hash);
 }

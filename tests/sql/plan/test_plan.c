@@ -306,7 +306,8 @@ Test(plan, conditions_without_an_index_are_tried_on_a_sample) {
 
 Test(plan, a_hash_join_pushes_its_keys_to_the_other_scan) {
     static const char *const with[] = {"Hash inner join", "Table scan on b, with pushed",
-                                       "with Bloom filter", "\nRules: join_bloom_filters"};
+                                       "with Bloom filter",
+                                       "\nRules: broadcast_joins, join_bloom_filters"};
     static const char *const without[] = {"Table scan on b  ("};
     const char *text = "SELECT COUNT(*), SUM(b.id) FROM b JOIN c ON c.v = b.v WHERE c.id < 40";
     const char *explained = arena_printf(&world->arena, "EXPLAIN FORMAT=TREE %s", text);

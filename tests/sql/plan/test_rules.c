@@ -135,7 +135,7 @@ static const struct rule_case cases[] = {
     {RULE_BUSHY_JOINS,
      "SELECT COUNT(*), SUM(a.id) FROM many a JOIN many b ON b.w = a.w JOIN few ON few.m_w = b.v "
      "AND few.s = 'B'",
-     {"Hash inner join", "Rules: bushy_joins"},
+     {"Hash inner join", "bushy_joins"},
      NULL,
      "91|196287"},
 };
