@@ -84,6 +84,8 @@ static bool key_may_push(struct planner *planner, struct expr *key, const struct
     const bool is_short_string =
         column_kind_is_string(type->kind) && column_type_bytes_max(type) <= COMPUTED_KEY_BYTES_MAX;
     if (is_date || is_short_string) return plan_is_computable(planner, scan->bound, key);
+    /* Such a result may have more digits than its type, to which a shard would clamp it. */
+    if (type->kind == COLUMN_DECIMAL && type->precision >= DECIMAL_PRECISION_MAX) return false;
     return is_number_of(planner, key, scan);
 }
 

@@ -41,6 +41,7 @@ QUERIES = (
     ("SELECT COUNT(*) FROM line GROUP BY LEFT(tag, 2)", {COMPUTED}),
     ("SELECT IF(q > 9, 'many ', 'few'), COALESCE(q, -1) < 0, COUNT(*) FROM line GROUP BY 1, 2", {COMPUTED}),
     ("SELECT LEFT(note, 2), COUNT(*) FROM line GROUP BY 1", {COMPUTED}),
+    ("SELECT COUNT(DISTINCT price * price * 1.00000000000000000000000001) FROM line", set()),
     ("SELECT q / 7, COUNT(*) FROM line GROUP BY 1", set()),
     ("SELECT COUNT(DISTINCT q), SUM(DISTINCT q), AVG(DISTINCT q), COUNT(*), MIN(day) FROM line", {DISTINCT}),
     ("SELECT f, COUNT(DISTINCT YEAR(day)), COUNT(DISTINCT u, f) FROM line GROUP BY f", {DISTINCT, COMPUTED}),
